@@ -54,10 +54,12 @@ struct Session {
     next_number: u64,
 }
 
-/// The result of sending one request until a server has answered it.
+/// The final result of a request that the clerk has tried on one server after another: the answer, or the reason for
+/// giving up.
 struct Outcome<R> {
     answer: Result<R, Cause>,
-    /// True if an attempt that got no result may have been executed, or may still be executed.
+    /// True if the request may take effect even though the clerk got no result, because an RPC was lost or timed out on
+    /// the server.
     maybe_executed: bool,
 }
 
@@ -74,8 +76,8 @@ impl Clerk {
         Self { servers, leader: 0, patience: None, session: None }
     }
 
-    /// Sets a timeout for each call of the clerk. The clerk still waits for an RPC that is in flight, which may take
-    /// another 7 seconds on a bad network.
+    /// Makes each call of the clerk give up after the time `patience`. An RPC that is already in flight is still
+    /// awaited, which may take another 7 seconds on a bad network.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience: Some(patience), ..self }

@@ -60,10 +60,10 @@ pub enum WriteOutcome {
 /// The reason why a server has no result for a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Refusal {
-    /// The server is not the leader. This attempt was not executed, and will not be.
+    /// The server is not the leader. It has not executed this attempt of the request, and never will.
     NotLeader,
-    /// The server has dropped the command, because another leader's entry replaced it or it exceeds the server's
-    /// [limits](raft_config::Limits). This attempt was not executed, and will not be.
+    /// The command was not executed on this attempt, and will not be. Another leader's entry has replaced it in the
+    /// log, or it exceeds the server's [limits](raft_config::Limits).
     Lost,
     /// The server did not learn the result in time. This attempt may have been executed, or may still be executed.
     TimedOut,

@@ -23,7 +23,8 @@ use crate::replica::SubmitError;
 /// A callback that receives the result of one call. `A` is the state machine's answer type.
 pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
-/// The index and term at which a command is in the log, if it is ever committed. Positions are ordered by index first.
+/// The place of a submitted command in the log: the index and term that it has if it is ever committed. Positions are
+/// ordered by index first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct LogPosition {
     pub(crate) index: Index,
@@ -36,10 +37,12 @@ impl From<EntryId> for LogPosition {
     }
 }
 
-/// A call whose command is being passed to Raft, between [`PendingCalls::begin`] and [`PendingCalls::wait`].
+/// A token for a client call whose command is being passed to `Raft::start`, and so has no log position yet.
+/// [`PendingCalls::begin`] issues it, and [`PendingCalls::wait`] takes it back.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Submission {
-    /// The last applied index when the call began. The call's command gets a higher index.
+    /// The last applied log index just before the command was passed to Raft. The command gets a higher index, so no
+    /// answer up to this index can belong to it.
     applied_before: Index,
 }
 
@@ -56,9 +59,11 @@ pub(crate) struct PendingCalls<A> {
     applied: LogPosition,
     /// The last index that the latest installed snapshot includes.
     snapshot_index: Index,
-    /// The calls whose commands are being passed to `Raft::start` right now, oldest first.
+    /// The client calls that are inside `Raft::start` right now, and so do not know their log position yet, oldest
+    /// first.
     submissions: Vec<Submission>,
-    /// The answers of applied commands for which no call waits yet. A call in `submissions` may still claim one.
+    /// The answers of applied commands for which no client call was waiting. They are kept because a command can be
+    /// applied before `Raft::start` has returned its position to the call.
     unclaimed: BTreeMap<LogPosition, A>,
 }
 
@@ -74,15 +79,16 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Notes that a call is about to pass its command to `Raft::start`.
+    /// Registers a client call that is about to pass its command to `Raft::start`, so that its answer is kept if the
+    /// command is applied very quickly. Pass the returned token to `wait`.
     pub(crate) fn begin(&mut self) -> Submission {
         let submission = Submission { applied_before: self.applied.index };
         self.submissions.push(submission);
         submission
     }
 
-    /// Registers a call as waiting for the log position that `Raft::start` returned. Finishes the call at once if its
-    /// result is already known.
+    /// Registers a client call as waiting for its command to be applied. `started` is the result of `Raft::start`, and
+    /// `submission` is the token from `begin`. Finishes the call at once if its result is already known.
     pub(crate) fn wait(
         &mut self,
         submission: Submission,
@@ -112,8 +118,8 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Makes a retried call wait for the log entry of its earlier attempt. An earlier call that still waits there fails
-    /// with `Unknown`.
+    /// Lets a client's retry wait for the log entry at `position`, which an earlier attempt of the same write has
+    /// appended. If that attempt is still waiting, it fails with `Unknown`.
     pub(crate) fn take_over(&mut self, position: LogPosition, deadline: Instant, callback: Callback<A>) {
         if position.index <= self.applied.index {
             self.finished.push((callback, Err(SubmitError::Unknown)));
@@ -131,7 +137,8 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Notes that the entry at `applied` was applied, and fails the calls whose commands can no longer be committed.
+    /// Records that the log is applied up to the position `applied`. Fails the waiting calls whose commands can no
+    /// longer be committed, because their index is taken or their term is older.
     pub(crate) fn advance_to(&mut self, applied: LogPosition) {
         let is_lost = |position: &LogPosition| position.index <= applied.index || position.term < applied.term;
         // Within a term it is enough to look at the first waiting call.

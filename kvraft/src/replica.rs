@@ -41,8 +41,8 @@ pub trait Machine: Send + 'static {
     /// Encodes the whole state of the machine.
     fn snapshot(&self) -> Bytes;
 
-    /// Freezes the present state, and returns a function that encodes it later. Commands that are applied in between do
-    /// not change the result.
+    /// Captures the machine's current state, and returns a closure that encodes it as a snapshot later. Commands that
+    /// are applied in between do not change that snapshot.
     ///
     /// Commands wait while this method runs, but not while the returned function runs. So a large machine overrides
     /// this method, and does the work in the function.
@@ -60,7 +60,8 @@ pub trait Machine: Send + 'static {
 pub enum SubmitError {
     /// Raft did not accept the command, because this server is not the leader or was killed.
     NotTaken,
-    /// The leader has dropped the command, which will never be executed.
+    /// The command will never be executed, because another leader's entry has replaced it or it exceeds the server's
+    /// limits.
     Lost,
     /// The outcome is unknown. The command may have been executed, or may still be executed.
     Unknown,
@@ -83,7 +84,8 @@ pub(crate) struct State<M: Machine> {
     /// The index of the last entry that the machine has executed.
     pub(crate) last_applied: Index,
     pub(crate) pending: PendingCalls<M::Answer>,
-    /// The number of threads that wait for `applied_advanced`.
+    /// The number of reads that are blocked until the state machine has applied more of the log. They wait on the
+    /// Condvar `applied_advanced`.
     waiting_readers: usize,
     /// True once the service thread has ended.
     pub(crate) is_stopped: bool,
@@ -141,8 +143,8 @@ impl<M: Machine> Replica<M> {
         answer_rx.recv_timeout(self.answer_timeout).unwrap_or(Err(SubmitError::Unknown))
     }
 
-    /// Submits a command like [`submit`](Self::submit), but returns at once and passes the result to the callback
-    /// `then`.
+    /// Submits a command to Raft without blocking, unlike [`submit`](Self::submit). The callback `then` receives the
+    /// state machine's answer, or an error.
     ///
     /// The callback runs with no lock held, usually on the service thread, and must not block.
     pub fn submit_then(
@@ -153,7 +155,8 @@ impl<M: Machine> Replica<M> {
         _ = self.start(command, Box::new(then));
     }
 
-    /// Passes a command to Raft, and returns its log position. The callback `then` receives the command's result.
+    /// Passes a command to `Raft::start`, and returns the log position that it gets. The callback `then` receives the
+    /// state machine's answer once the command is applied, or an error.
     pub(crate) fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
         let command = Bytes::from(labrpc::encode(command));
         let submission = self.state.lock().pending.begin();
@@ -209,7 +212,8 @@ impl<M: Machine> Replica<M> {
         self.read_queued.notify_one();
     }
 
-    /// Starts a snapshot of the state machine for Raft if the log has grown long enough (lab part 3B).
+    /// Starts to take a snapshot of the state machine in the background, if the log has reached its size limit (lab
+    /// part 3B). Raft gets the snapshot when it is encoded.
     pub(crate) fn snapshot_if_due(self: &Arc<Self>, state: &mut State<M>) {
         if state.snapshot_policy.is_due() {
             let index = state.last_applied;

@@ -38,7 +38,8 @@ struct Session {
     /// The sequence number of the session's last executed write. A clerk makes one call at a time, so all its earlier
     /// calls have ended.
     number: u64,
-    /// The log index of the last command that used the session.
+    /// The log index of the last command that used this session. The session with the lowest such index is evicted
+    /// first.
     used: Index,
 }
 
@@ -80,8 +81,8 @@ impl Sessions {
         Freshness::New
     }
 
-    /// Returns true if the session is open and [`use_number`](Self::use_number) would treat write `number` as a
-    /// duplicate.
+    /// Returns true if the session is open and its write with sequence number `number` is a duplicate. Unlike
+    /// [`use_number`](Self::use_number), it changes nothing.
     pub(crate) fn has_executed(&self, id: SessionId, number: u64) -> bool {
         self.sessions.get(&id).is_some_and(|session| number <= session.number)
     }
@@ -120,7 +121,8 @@ mod tests {
     }
 
     proptest! {
-        /// No sequence of calls makes a write count as new twice, or makes the table exceed its session limit.
+        /// For any order of writes, the session table lets each write execute at most once, and never holds more
+        /// sessions than its limit.
         #[test]
         fn no_number_is_new_twice_3a(calls in prop::collection::vec((0_u64..6, 1_u64..5), 0..60)) {
             let mut sessions = Sessions::new(3);

@@ -22,7 +22,8 @@ pub enum Answer {
     Written(WriteOutcome),
 }
 
-/// Keys with their values, and the sessions of the clerks that write them.
+/// The key-value state machine. It holds the keys with their values, and the client sessions that detect duplicate
+/// writes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Store {
     /// A map from keys to values that is cheap to clone for a snapshot.

@@ -49,7 +49,8 @@ fn a_call_that_no_server_takes_is_not_executed_3a() {
     });
 }
 
-/// A write that a leader accepts but cannot commit in time fails with `MaybeExecuted`, and takes effect at most once.
+/// If the leader accepts a write but cannot commit it before the clerk's timeout, the clerk returns `MaybeExecuted`.
+/// The write then takes effect once or never.
 #[test]
 #[ignore = "a clerk's patience is optional"]
 fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {

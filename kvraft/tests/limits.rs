@@ -15,13 +15,15 @@ use self::cluster::Cluster;
 const SEEDS: u64 = 5;
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
-/// A value size that is small enough for a clerk to send without first asking the server for room.
+/// The size in bytes of a small test value, which a clerk sends without first asking whether the server would accept
+/// it.
 const SMALL: usize = 10_000;
-/// A value size that is so large that a clerk first asks the server for room.
+/// The size in bytes of a large test value, for which a clerk first asks whether the server would accept it.
 const LARGE: usize = 70_000;
 const UNLIMITED: usize = usize::MAX;
 
-/// Runs `body` on a cluster with these limits under each seed, and returns the results.
+/// Runs the test `body` once per seed on a simulated cluster, and returns the results. The servers limit one command to
+/// `command_bytes`, and all uncommitted commands together to `uncommitted_bytes`.
 fn with_limits<T: Send + 'static>(
     command_bytes: usize,
     uncommitted_bytes: usize,
@@ -42,7 +44,8 @@ fn leader(cluster: &Cluster) -> usize {
     statuses.filter(|(_, (_, is_leader))| *is_leader).max_by_key(|(_, (term, _))| *term).expect("a server leads").0
 }
 
-/// A clerk that runs on its own simulated node, and already has a session and knows the leader.
+/// A test client, which is a clerk on a simulated node of its own. It has made one write, so it already has a session
+/// and knows the leader.
 struct Client {
     node: Node,
     clerk: Clerk,
@@ -76,8 +79,8 @@ fn length_after(cluster: &Cluster, appends: Vec<JoinHandle<()>>) -> usize {
     cluster.client("reader", |ends| Clerk::new(ends).get("k")).unwrap().len()
 }
 
-/// Returns how many values a partitioned leader writes to its disk while `count` clerks each append `bytes` bytes. Also
-/// checks that all appends succeed once that leader is re-elected.
+/// Cuts the servers off from each other while `count` clerks each append a value of `bytes` bytes, and returns how many
+/// of those values the leader writes to its disk. Also checks that all appends succeed once that leader is re-elected.
 fn values_taken_without_a_majority(cluster: &Cluster, count: usize, bytes: usize) -> usize {
     let clients = Client::several(cluster, count);
     let alone = leader(cluster);
@@ -144,7 +147,8 @@ fn retries_of_an_uncommitted_write_share_its_entry_3a() {
     }
 }
 
-/// A write is appended to the log only once, even if its commit takes so long that the clerk times out and retries.
+/// The leader appends a write to its log only once, even if committing takes so long that the call times out and the
+/// clerk sends the write again.
 #[test]
 fn a_write_that_commits_slowly_is_appended_once_3a() {
     with_limits(UNLIMITED, 100 * SMALL, |cluster| {
@@ -161,8 +165,9 @@ fn a_write_that_commits_slowly_is_appended_once_3a() {
     });
 }
 
-/// A leader without a majority stops appending at its limit of uncommitted bytes, and recovers when it is re-elected.
-/// To recover it must find room for a new command, since its old entries commit only with one.
+/// A leader that has lost its majority stops appending when it reaches its limit on uncommitted bytes, and accepts
+/// commands again once it is re-elected. It must, since entries of its earlier term commit only together with a new
+/// one.
 #[test]
 fn a_leader_without_a_majority_stops_at_its_budget_and_recovers_3a() {
     for bytes in [SMALL, LARGE] {

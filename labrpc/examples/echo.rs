@@ -26,17 +26,19 @@ use labsim::thread::{self, JoinHandle};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Outcome, note, run_real, simulate};
 
-/// The most attempts that the client makes for one request. Reaching this limit means a bug, not bad luck.
+/// The most times that the client sends one request before the example panics. Message loss alone is very unlikely to
+/// reach this limit.
 const TRIES_MAX: u32 = 100;
 const USAGE: &str = "usage: echo [--seed N] [--real]    N: default 2; --real: OS threads, real time";
 
 /// The client's attempts, each with the text that it sent and whether it got a reply.
 type Tries = Vec<(String, bool)>;
-/// The texts that the server has received. The list lives outside the simulated machines, so the example can count
-/// them.
+/// A shared list of every text that the echo server has received. The example reads it afterwards to count lost and
+/// duplicated requests.
 type Heard = Arc<Mutex<Vec<String>>>;
 
-/// The client and server machines, and the network between them.
+/// The simulated world of this example: a client node, an echo server node, the network between them, and the texts
+/// that the server has received.
 struct Setup {
     client: Node,
     server: Node,
@@ -127,7 +129,8 @@ fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
     panic!("`{question}` was asked {TRIES_MAX} times in vain");
 }
 
-/// Counts of the client's attempts, and of how many lost the request, lost the reply or ran twice.
+/// Statistics of the client's RPC attempts over lossy links: how many it made, how many lost their request or their
+/// reply, and how many the server executed twice.
 struct Counts {
     tries: usize,
     requests_lost: usize,

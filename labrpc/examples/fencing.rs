@@ -34,12 +34,14 @@ const LEASE: Duration = Duration::from_millis(100);
 
 type Token = u64;
 
-/// The state that the store server keeps on its disk.
+/// The persistent state of the example's storage server: the counter that clients increment, and the fencing tokens
+/// that it has seen.
 #[derive(Default, Serialize, Deserialize)]
 struct Store {
     number: u64,
     newest: Token,
-    /// The tokens of the leases under which a write was executed, so that a repeated write is recognised.
+    /// The fencing token of each write that was executed. A lease allows one write, so a write with a known token is a
+    /// duplicate.
     written: BTreeSet<Token>,
 }
 
@@ -68,7 +70,8 @@ fn lock_service(disk: Disk) -> Service {
     Service::new().method("acquire", acquire)
 }
 
-/// Returns the store server. Its `read` and `write` methods reply `None` to a stale token, unless `careless` is set.
+/// Returns the RPC service of the storage server, which holds the counter that clients increment. Its `read` and
+/// `write` methods refuse an outdated fencing token by replying `None`, unless `careless` turns that check off.
 fn store_service(disk: Disk, careless: bool) -> Service {
     let store = Arc::new(Mutex::new((load::<Store>(&disk, "store"), disk)));
     let to_read = Arc::clone(&store);
@@ -123,7 +126,8 @@ fn ask<A: Serialize + Message, R: DeserializeOwned + Message>(end: &ClientEnd, m
     std::iter::repeat_with(|| end.call(method, args)).find_map(Result::ok).expect("it asks for ever")
 }
 
-/// Simulates the servers and clients under random faults for one seed, and returns the final stored number.
+/// Runs one simulation in which clients increment a shared counter under leases, while nodes crash and clients pause.
+/// Returns the counter's final value. If `careless` is set, the store ignores fencing tokens.
 fn run(seed: u64, careless: bool) -> Outcome<u64> {
     simulate(Config::seed(seed), move || {
         let network = Network::new();
@@ -159,7 +163,8 @@ fn run(seed: u64, careless: bool) -> Outcome<u64> {
     })
 }
 
-/// Runs all seeds, prints a summary, and returns the first run that loses an increment.
+/// Runs the simulation under every seed, prints a summary, and returns the first run in which an increment of the
+/// counter was lost. If `careless` is set, the store ignores fencing tokens.
 fn sweep(careless: bool) -> Option<Outcome<u64>> {
     let (red, green): (Vec<_>, Vec<_>) =
         (0..SEEDS).map(|seed| run(seed, careless)).partition(|run| run.result.is_err());
@@ -169,8 +174,8 @@ fn sweep(careless: bool) -> Option<Outcome<u64>> {
     red.into_iter().next()
 }
 
-/// Prints the log messages that explain a lost increment. They cover the lease of the last write, the faults since, and
-/// the write before it.
+/// Prints the log messages that explain how a failed run lost an increment of the counter. They show the lease under
+/// which the last write ran, the crashes and pauses since it was granted, and the write before.
 fn print_notes(outcome: &Outcome<u64>) {
     let lease = outcome.notes.last().and_then(|last| last.text.split_once("lease ")).map_or("", |(_, lease)| lease);
     let is_its = |text: &str| text.split_once("lease ").is_some_and(|(_, rest)| rest.split(' ').next() == Some(lease));

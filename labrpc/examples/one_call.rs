@@ -1,5 +1,5 @@
-//! An example that traces one RPC over five faulty links. They lose, delay, duplicate or hold the request, and the last
-//! does all four.
+//! An example that prints the events of one RPC over each of five faulty links. Four links lose, delay, duplicate or
+//! hold back the request, and the fifth combines these faults.
 //!
 //! The moments of each call in order, as the record of the run has them: what
 //! the client sees on the left, what the server sees on the right. The link to

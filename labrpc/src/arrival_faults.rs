@@ -24,16 +24,18 @@ pub struct Arrival {
     pub to: Node,
     /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
-    /// True for a reply, false for a request.
+    /// True if the arriving message is a reply, and false if it is a request.
     pub is_reply: bool,
     bytes: Vec<u8>,
-    /// A number that identifies the message on its link, and seeds the random numbers that faults draw for it.
+    /// A number that is unique to this message among the calls between its two nodes. It seeds the random number
+    /// generator that a fault gets for this message.
     number: u64,
     is_changed: bool,
     is_lost: bool,
 }
 
-/// The bytes of a message that has passed all faults without being dropped.
+/// An arriving message after the injected faults have run on it, none of which has dropped it. Its bytes may have been
+/// changed.
 pub(crate) struct Arrived {
     pub(crate) bytes: Vec<u8>,
     /// True if a fault has changed the bytes. A failure to decode them is then a loss, and not a bug of the program.
@@ -48,8 +50,8 @@ impl Arrival {
         Self { from, to, method, is_reply, bytes, number: 3 * nth + leg as u64, is_changed: false, is_lost: false }
     }
 
-    /// Runs each fault on the message, and returns its bytes, or `None` if a fault drops it. A new fault that is a
-    /// property of links belongs in this function, before the network's faults.
+    /// Runs each injected fault on the arriving message, and returns the resulting bytes, or `None` if a fault has
+    /// dropped it. To add a built-in fault of links, apply it here, before `faults`.
     pub(crate) fn apply_faults<'a>(mut self, faults: impl Iterator<Item = &'a Fault>) -> Option<Arrived> {
         faults.for_each(|fault| fault(&mut self));
         (!self.is_lost).then_some(Arrived { bytes: self.bytes, is_changed: self.is_changed })
@@ -60,8 +62,8 @@ impl Arrival {
         links::get(self.from, self.to)
     }
 
-    /// Returns a random number generator that is specific to this message and to the fault named `fault`. Drawing from
-    /// it does not affect any other random numbers of the simulation.
+    /// Returns a random number generator with which a fault can decide what to do to this message. It depends only on
+    /// the run's seed, the message and the name `fault`, so using it changes no other random numbers of the simulation.
     pub fn draws(&self, fault: &str) -> Stream {
         let owner = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
         Stream::new(labsim::seed().unwrap_or_default(), fault, owner, self.number)

@@ -27,17 +27,18 @@ use crate::network_state::{NetworkState, Server};
 use crate::observe::{CallPhase, Message};
 use crate::service::ReplySink;
 
-/// A call over a cut link fails within this many milliseconds.
+/// The most milliseconds that a call over a cut link takes to fail, if `Network::set_long_delays` is off.
 const CUT_MS: u64 = 100;
 /// A call over a cut link fails within this many milliseconds if `Network::set_long_delays` is on.
 const CUT_LONG_MS: u64 = 7000;
 /// A call fails within this many milliseconds if a link loses its request or reply. The MIT original has no such limit,
 /// as its links lose nothing. With zero, a caller that retries at once would flood the network.
 const LOSS_MS: u64 = 100;
-/// How often a waiting caller checks whether a reply can still come.
+/// How often a simulated caller that waits for a reply checks whether the server has crashed or the link has been cut.
 const DEADNESS_CHECK: Duration = Duration::from_millis(100);
 
-/// The route of calls from one simulated node to another, with a count of those calls.
+/// The part of a simulated `ClientEnd` that says which node calls which, and on what network. It also counts the calls
+/// between the two nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
     /// The simulated network. The reference is weak to avoid a cycle: the network owns servers, which own `ClientEnd`s.
@@ -51,18 +52,19 @@ pub(crate) struct Route {
 /// Why a call ends without a reply.
 enum NoReply {
     Refused,
-    /// A message was lost, and the caller learns of the loss only after this time.
+    /// The request or the reply was lost. The caller has to wait this much longer before its call fails.
     LostAfter(Duration),
 }
 
 impl NoReply {
-    /// Returns the loss of a call to a dead server or over a cut link, which the caller notices after a random wait.
-    /// The caller cannot tell which it was.
+    /// Returns the outcome of a call to a dead server or over a cut link: the call fails after a random wait. The
+    /// caller cannot tell the two causes apart.
     fn after_cut(call: CallId, network: &NetworkState) -> Self {
         Self::within(call, if network.short_delays.load(Ordering::Relaxed) { CUT_MS } else { CUT_LONG_MS })
     }
 
-    /// Returns a loss that the caller notices after a random time below `wait_ms`.
+    /// Returns the outcome of a call whose message was lost: the call fails after a random wait of less than `wait_ms`
+    /// milliseconds.
     fn within(call: CallId, wait_ms: u64) -> Self {
         Self::LostAfter(Duration::from_millis(call.stream("gives up").below(wait_ms)))
     }
@@ -84,8 +86,8 @@ impl Route {
         }
     }
 
-    /// Makes a call, and passes its result to the callback `then`. If the caller's node crashes, it may return without
-    /// calling `then`, so it should be a thread's whole body.
+    /// Makes a simulated RPC on the current thread, and passes its result to the callback `then`. If the caller's node
+    /// crashes, it may return without calling `then`, so the thread should do nothing after it.
     pub(crate) fn call_then<A, R>(&self, method: &'static str, args: &A, then: impl FnOnce(&A, Result<R, CallError>))
     where
         A: Serialize + Message,
@@ -100,9 +102,9 @@ impl Route {
         then(args, result);
     }
 
-    /// Makes a call, and returns its result. If a message is lost, the outer error says how long the caller must wait
-    /// before it reports the loss. The caller waits outside this function, so a crash during the wait leaves nothing to
-    /// clean up.
+    /// Makes a simulated RPC, without the final wait after a lost message. In that case it returns `Err` with the time
+    /// that the caller must wait before the call fails. Waiting outside this function means that a crash during the
+    /// wait leaves nothing to clean up.
     #[track_caller]
     fn try_call<A, R>(&self, method: &'static str, args: &A) -> Result<Result<R, CallError>, Duration>
     where
@@ -131,8 +133,8 @@ impl Route {
         }
     }
 
-    /// Sends an encoded request and waits for the reply (steps 2 to 8 in README.md). Returns the event-log number of
-    /// the reply's arrival, and the encoded reply.
+    /// Carries an encoded request to its server and the reply back, with the simulated delays and losses (steps 2 to 8
+    /// in README.md). Returns the number of the reply's arrival in the simulation's event log, and the encoded reply.
     fn call_bytes(
         &self,
         network: &Arc<NetworkState>,
@@ -260,9 +262,11 @@ struct Request {
     /// The encoded arguments. They are empty once the handler has taken them.
     args: Vec<u8>,
     leg: Leg,
-    /// True if a fault has changed the arguments.
+    /// True if an injected fault has corrupted the encoded arguments on arrival. If they then fail to decode, the
+    /// request counts as lost.
     is_changed: bool,
-    /// The channel to the caller. None tells the caller that the server will not reply.
+    /// The channel on which the server sends its reply to the waiting caller. Sending `None` means that no reply will
+    /// come.
     reply_tx: Sender<Option<Reply>>,
     trace: CallTrace,
 }
@@ -287,13 +291,13 @@ impl Request {
 }
 
 struct Reply {
-    /// The encoded reply, or None if the server has no such method.
+    /// The encoded reply, or `None` if the server refuses the call because it has no method of that name.
     bytes: Option<Vec<u8>>,
     trace: CallTrace,
 }
 
-/// Delivers a request after the time `travel`, on a thread that belongs to no node. So the request survives if its
-/// sender crashes or its receiver restarts meanwhile.
+/// Spawns a thread that delivers a request to its server after the network delay `travel`. The thread belongs to no
+/// node, so the request survives if its sender crashes or its receiver restarts meanwhile.
 fn carry(request: Request, travel: Duration) {
     thread::spawn_off_node("message", move || {
         let CallId { caller, server, .. } = request.call;

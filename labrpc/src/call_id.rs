@@ -26,27 +26,29 @@ pub(crate) enum Leg {
 }
 
 impl CallId {
-    /// Packs the ids of the caller and the server into one number, which keys the random numbers and faults of their
-    /// calls.
+    /// Returns one number that identifies the pair of caller and server. It seeds the random numbers of their calls,
+    /// and is part of the name of each fault that hits them.
     fn owner(self) -> u64 {
         (u64::from(self.caller.id().0) << 32) | u64::from(self.server.id().0)
     }
 
-    /// Returns this call's random number stream for the purpose `name`.
+    /// Returns a random number generator that is specific to this call and to `name`, which says what the numbers are
+    /// for.
     pub(crate) fn stream(self, name: &str) -> Stream {
         Stream::new(labsim::seed().unwrap_or_default(), name, self.owner(), self.nth)
     }
 
-    /// Returns whether a fault that was drawn for one message of the call, such as a loss, takes effect. It does unless
-    /// it was removed to simplify a failing run (shrinking). The fault is recorded with the message's name followed by
-    /// `text`.
+    /// Returns true if a random fault on one message of this call, such as a loss, should take effect. It is false only
+    /// if shrinking has left the fault out. `leg` says which message, and `text` describes the fault for the run's list
+    /// of decisions.
     pub(crate) fn keeps(self, kind: Kind, leg: Leg, text: &dyn Fn() -> String) -> bool {
         // The bits of the leg distinguish this name from the names of the link's own decisions.
         let name = Name(kind, self.owner() ^ ((leg as u64 + 1) << 28), self.nth);
         decision::keeps(name, || format!("{} {}", self.describe(leg), text()))
     }
 
-    /// Describes one message of the call in words, for the list of the faults that a run has injected.
+    /// Returns a text that names the request or the reply of this call, such as "Get from C0 to S1", for the list of a
+    /// run's injected faults.
     pub(crate) fn describe(self, leg: Leg) -> String {
         let (method, caller, server) = (self.method, self.caller.name(), self.server.name());
         match leg {

@@ -22,19 +22,20 @@ use labsim::record::{self, Field};
 
 use crate::call_id::CallId;
 
-/// Writes the event-log entries for one copy of a request, and for the reply to that copy.
+/// Follows one simulated call, and writes the sending, delivery or loss of its messages to the simulation's event log.
+/// A duplicated request gets a trace of its own.
 pub(crate) struct CallTrace {
     call: CallId,
     stage: Cell<Stage>,
-    /// The event-log number of the call's latest event, which is the cause of its next event. It is 0 if the run keeps
-    /// no event log.
+    /// The number of this call's latest event in the simulation's event log. The call's next event cites it as its
+    /// cause. It is 0 if the run keeps no event log.
     event: Cell<u64>,
 }
 
-/// How far a call has progressed.
+/// Where a simulated RPC currently is: on its way to the server, in the handler, on its way back, or finished.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// The request is on its way.
+    /// The request is travelling from the caller to the server.
     Request,
     /// The server is handling the request.
     Server,
@@ -55,7 +56,8 @@ impl CallTrace {
         self.event.get()
     }
 
-    /// Records that the link duplicates the request, and returns the trace of the copy.
+    /// Writes to the simulation's event log that the network has duplicated the request. Returns a separate `CallTrace`
+    /// that follows the copy.
     pub(crate) fn duplicate(&self) -> Self {
         record::emit_caused_by("duplicate", &[self.event()], || endpoint_fields(self.call, Stage::Request));
         Self { call: self.call, stage: Cell::new(Stage::Request), event: self.event.clone() }
@@ -79,7 +81,8 @@ impl CallTrace {
         self.event.set(record::emit("send", fields));
     }
 
-    /// Records that the reply has reached the caller. Returns the number of that event in the simulation's event log.
+    /// Writes to the simulation's event log that a reply of `bytes` bytes has reached the caller, and returns the
+    /// number of that event.
     pub(crate) fn reply_arrives(self, bytes: usize) -> u64 {
         self.deliver(Stage::End, || message_fields(self.call, Stage::Reply, bytes));
         self.event()
@@ -90,7 +93,8 @@ impl CallTrace {
         self.event.set(record::emit_caused_by("deliver", &[self.event()], fields));
     }
 
-    /// Records the loss of the message, unless the call has ended already.
+    /// Writes to the simulation's event log that the call's request or reply was lost, for the reason `why`. Does
+    /// nothing if the call has ended already.
     pub(crate) fn lost(&self, why: &'static str) {
         let stage = self.stage.replace(Stage::End);
         if stage == Stage::End || self.event() == 0 {

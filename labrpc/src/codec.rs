@@ -30,7 +30,7 @@ use serde::de::DeserializeOwned;
 ///
 /// Panics if the type's `Serialize` implementation fails, which a derived one never does.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    /// The initial capacity of the buffer, which is enough for most messages.
+    /// The initial capacity of the buffer that `encode` writes to. Most messages fit, so it seldom has to grow.
     const USUAL_BYTES: usize = 120;
     let mut bytes = Sink(Vec::with_capacity(USUAL_BYTES));
     bincode::serde::encode_into_writer(value, &mut bytes, bincode::config::standard())
@@ -38,7 +38,8 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes.0
 }
 
-/// The output buffer of the encoder. It is not generic, so its code is optimized even if the calling crate is not.
+/// The byte buffer that `encode` writes to. It is a non-generic type, so that its code is compiled with this crate's
+/// optimizations even if the calling crate is built without any.
 struct Sink(Vec<u8>);
 
 impl bincode::enc::write::Writer for Sink {
@@ -85,12 +86,14 @@ pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R
     decode(reply).unwrap_or_else(|error| panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>()))
 }
 
-/// The input size up to which decoding uses the smallest memory limit. Nearly every message is smaller.
+/// The largest input that `decode` treats as small, and for which it allows at most 16 times this size in memory. The
+/// cap keeps a corrupt length from causing a huge allocation. Nearly every message is smaller.
 const SMALL_BYTES: usize = 4 << 20;
 /// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
 
-/// Decodes a value of at most `LIMIT` bytes in memory. Returns it with the number of input bytes that it took.
+/// Decodes a value, and fails if it would take more than `LIMIT` bytes in memory. Returns the value and the number of
+/// input bytes that were consumed.
 fn decode_within<T: DeserializeOwned, const LIMIT: usize>(
     bytes: &[u8],
 ) -> Result<(T, usize), bincode::error::DecodeError> {

@@ -5,13 +5,15 @@
 use std::fmt;
 use std::io::{self, ErrorKind};
 
-/// The reason why the last connection of a `ClientEnd` has failed, or why its server has refused a request.
+/// The reason for a failure over TCP, in words for an operator: why a `ClientEnd` last failed to connect or lost its
+/// connection, or why its server refused a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Trouble {
     /// Nothing has answered at the address, or the connection has broken.
     Unreachable(String),
-    /// A process runs at the address, and one side has refused the other side or its request.
+    /// The address is reachable, but the connection or a request was rejected, by the server or by the caller. The text
+    /// says why.
     Refused(String),
 }
 
@@ -43,7 +45,8 @@ impl fmt::Display for Trouble {
     }
 }
 
-/// Makes an I/O error that converts to a [`Trouble::Refused`].
+/// Creates an I/O error that means that a connection or request was rejected for the reason `why`. It converts to a
+/// [`Trouble::Refused`].
 pub(crate) fn refusal(why: impl Into<String>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why.into())
 }

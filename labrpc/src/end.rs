@@ -31,7 +31,8 @@ pub(crate) enum Transport {
 /// The calling side of a connection to another process. The module `tcp` implements it.
 pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
     fn address(&self) -> &str;
-    /// Returns a `ClientEnd` for another address, with the same connection settings.
+    /// Returns a `ClientEnd` that calls the server at `address`, with the same connection settings, such as TLS, as
+    /// this one.
     fn end_to(&self, address: &str) -> ClientEnd;
     fn trouble(&self) -> Option<Trouble>;
     /// Sends a request without waiting, and calls `then` with the result.
@@ -75,8 +76,9 @@ impl ClientEnd {
         Self::simulated(&route.network.upgrade().unwrap_or_default(), route.from, node)
     }
 
-    /// Returns why the last TCP connection failed or why the server last refused a request. A new connection clears it.
-    /// In a simulation it is always `None`, since a caller cannot see causes there.
+    /// Returns the reason why this endpoint's last TCP connection failed, or why the server last refused a request. A
+    /// new connection clears the reason. In a simulation it is always `None`, since a caller there cannot learn why a
+    /// call failed.
     pub fn trouble(&self) -> Option<Trouble> {
         let Transport::Remote(caller) = &self.transport else { return None };
         caller.trouble()

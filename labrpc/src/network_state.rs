@@ -19,27 +19,30 @@ use crate::unreliable::Unreliability;
 #[derive(Default)]
 pub(crate) struct NetworkState {
     pub(crate) unreliability: Unreliability,
-    /// True if a call over a cut link fails within 100 ms instead of 7 s.
+    /// True if a call over a cut link fails within 100 ms. If false, it may take up to 7 s.
     pub(crate) short_delays: AtomicBool,
     pub(crate) traffic: Traffic,
     /// The observers, in the order in which they were added.
     pub(crate) observers: AppendOnlyList<Observer>,
     pub(crate) faults: AppendOnlyList<Fault>,
-    /// The server of each node. The lock is held for a lookup only, never while other code runs.
+    /// The RPC service that each node has registered. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
-    /// The number of calls so far for each pair of caller and server. A call's number seeds its random numbers.
+    /// A count of the calls so far for each pair of caller and server. Each call takes its sequence number from here,
+    /// which seeds its random delays and losses.
     pub(crate) pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
 }
 
 impl NetworkState {
-    /// Passes a message of `call` to every observer.
+    /// Shows a request or reply of `call` to every callback that was registered with `Network::observe`. `moment` says
+    /// whether it leaves or arrives, and `event` is its number in the simulation's event log.
     pub(crate) fn show(&self, call: CallId, event: u64, moment: CallPhase, value: &dyn Message) {
         let CallId { number, caller, server, method, .. } = call;
         let message = ObservedMessage { call: number, caller, server, method, moment, event, value };
         self.observers.iter().for_each(|observer| observer(&message));
     }
 
-    /// Applies the faults to an arriving message. Returns None if a fault drops it.
+    /// Runs the faults that were registered with `Network::add_fault` on an arriving message. Returns the resulting
+    /// bytes, or `None` if a fault drops the message.
     pub(crate) fn arrive(&self, call: CallId, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
         // Shrinking may leave the fault out, and then the message arrives as it was sent.
         let sent = decision::may_calm().then(|| bytes.clone());
@@ -62,7 +65,7 @@ impl NetworkState {
     }
 }
 
-/// A list that only grows, and so is read without a lock.
+/// A linked list to which items can only be appended, so that threads can iterate over it without a lock.
 pub(crate) struct AppendOnlyList<T>(OnceLock<Box<(T, Self)>>);
 
 impl<T> Default for AppendOnlyList<T> {
@@ -127,7 +130,8 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// True if the node has not crashed since it registered this server.
+    /// Returns true if this service is still running, which means that its node has not crashed since the service was
+    /// registered.
     pub(crate) fn is_alive(&self) -> bool {
         self.node.is_in_life(self.life)
     }

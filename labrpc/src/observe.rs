@@ -23,8 +23,8 @@ pub struct ObservedMessage<'a> {
     pub method: &'static str,
     /// Whether the message is the request or the reply, and whether it leaves or arrives.
     pub moment: CallPhase,
-    /// The number of the message's event in the simulation's event log, which an observer can
-    /// [`amend`](labsim::record::amend). It is 0 if the run keeps no event log.
+    /// The number under which the simulation's event log has this sending or arrival. An observer can pass it to
+    /// [`amend`](labsim::record::amend) to add details to that event. It is 0 if the run keeps no event log.
     pub event: u64,
     /// The decoded arguments or reply, in the program's own type.
     pub value: &'a dyn Message,
@@ -43,7 +43,8 @@ impl dyn Message + '_ {
     }
 }
 
-/// The point that a call has reached: its request or its reply leaves or arrives.
+/// One of the four points at which an observer sees an RPC: when the request leaves or arrives, and when the reply
+/// leaves or arrives.
 ///
 /// A request that is lost never arrives. A duplicated one arrives twice, and two
 /// replies leave, of which one at the most arrives.
@@ -53,14 +54,14 @@ pub enum CallPhase {
     RequestLeaves,
     /// The server is about to handle the request.
     RequestArrives,
-    /// The server has handled the request, and sends its reply.
+    /// The server has handled the request, and its reply is about to enter the network.
     ReplyLeaves,
     /// The caller receives the reply.
     ReplyArrives,
 }
 
 impl ObservedMessage<'_> {
-    /// Returns the node that sends the message.
+    /// Returns the node that sends this message, which is the caller for a request and the server for a reply.
     pub fn from(&self) -> Node {
         match self.moment {
             CallPhase::RequestLeaves | CallPhase::RequestArrives => self.caller,

@@ -9,12 +9,15 @@ use serde::de::DeserializeOwned;
 use crate::codec::{decode, encode};
 use crate::observe::Message;
 
-/// A method's handler with its types erased: it takes the encoded arguments, and a sink for the reply.
+/// The handler of an RPC method, with its argument and reply types erased. It takes the encoded arguments, and the
+/// object through which it sends the reply.
 type Handler = Box<dyn Fn(&[u8], Box<dyn ReplySink>) + Send + Sync>;
 
-/// Carries the reply to one request back to the caller, in a simulation or over TCP.
+/// The transport's side of one received request, through which the handler's reply goes back to the caller. The
+/// simulated network and TCP each implement it.
 pub(crate) trait ReplySink: Send {
-    /// Reports the decoded arguments of the request, so that observers can see them.
+    /// Is called with the request's decoded arguments just before the handler runs, so that the network's observers can
+    /// see them.
     fn arrived(&self, _args: &dyn Message) {}
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>);
     /// Refuses the request, because its arguments cannot be decoded.

@@ -57,8 +57,8 @@ impl Unreliability {
 }
 
 impl DelayOrLoss {
-    /// Records this loss or delay as a fault of the run, and returns it. The result omits a fault that was switched off
-    /// to minimize a failed run.
+    /// Returns the loss or delay that really hits the call's request or reply (`leg`), and records it as a fault of the
+    /// run. A replay that minimizes a failed run may switch a drawn fault off, and the result then omits it.
     #[inline]
     pub(crate) fn kept(self, call: CallId, leg: Leg) -> Self {
         if self.is_lost && call.keeps(Kind::Loss, leg, &|| "is lost".to_owned()) {

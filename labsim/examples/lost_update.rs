@@ -52,7 +52,8 @@ fn write(counter: &mut u32, sum: u32) {
     note!("write", "{sum}");
 }
 
-/// Runs one simulation in which each thread adds 1 to the counter. Its result is the final sum.
+/// Runs one simulation in which each thread adds 1 to a shared counter by calling `add`. `rate` is how often threads
+/// are preempted, and None lets the seed decide. The run's result is the final sum.
 fn run(seed: u64, rate: Option<Preemption>, add: Add) -> Outcome<u32> {
     let config = Config { preemption: rate, ..Config::seed(seed) };
     simulate(config, move || {
@@ -74,7 +75,8 @@ fn loses(outcome: &Outcome<u32>) -> bool {
     *outcome.result.as_ref().expect("nothing here fails a run") != ADDERS
 }
 
-/// Runs all seeds, and returns how many of them lose an update, and the first that does.
+/// Runs the counter example under each seed, with `add` as the increment and the preemption rate `rate`. Returns how
+/// many seeds lose an update, and the first such seed.
 fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
     let red: Vec<u64> = (0..SEEDS).filter(|seed| loses(&run(*seed, rate, add))).collect();
     (red.len(), red.first().copied())

@@ -23,7 +23,8 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, Preemption, simulate, thread};
 
 const LINES: usize = 5;
-/// How long the alarm thread sleeps. Its timer expires at about the third of the worker's five steps.
+/// How long the example's second thread ("alarm") sleeps. It is chosen so that the sleep ends in the middle of the main
+/// thread's work, at about the third of its five steps.
 const ALARM: Duration = Duration::from_micros(7);
 const SEEDS: u64 = 1000;
 
@@ -51,8 +52,8 @@ fn print_polling(seed: u64, pollers: usize) {
     }
 }
 
-/// Returns how many lines of work are done when the alarm's timer expires, and how many when the alarm thread then
-/// runs.
+/// Runs a thread that does five small operations while a second thread ("alarm") sleeps briefly. Returns how many
+/// operations are done when that sleep ends, and how many when the alarm thread gets to run.
 fn lines_before_alarm(seed: u64, preemption: Option<Preemption>) -> (usize, usize) {
     let outcome = simulate(Config { preemption, ..Config::seed(seed) }, || {
         let done = Arc::new(AtomicUsize::new(0));

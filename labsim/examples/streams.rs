@@ -22,8 +22,8 @@ use labsim::{Config, simulate};
 const MESSAGES: usize = 5;
 const TRAVEL: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(20);
 
-/// Returns the delays of node a's messages as labsim draws them, from one random stream for each link and message
-/// number.
+/// Returns the delays of five messages from node a, as labsim draws them: from a separate random stream for each link
+/// and message number. With `with_c`, node c sends unrelated messages in between.
 fn from_streams(seed: u64, with_c: bool) -> String {
     let outcome = simulate(Config::seed(seed), move || {
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Node::new);
@@ -44,7 +44,8 @@ fn from_streams(seed: u64, with_c: bool) -> String {
     outcome.result.expect("nothing here fails a run")
 }
 
-/// Returns the delays that node a's messages would have if all messages shared one random generator.
+/// Returns the delays that five messages from node a would have if all messages shared one random generator. With
+/// `with_c`, node c's unrelated messages draw from it in between.
 fn from_one_generator(seed: u64, with_c: bool) -> String {
     let mut all = Stream::new(seed, "all", 0, 0);
     let mut message = || {
@@ -56,7 +57,8 @@ fn from_one_generator(seed: u64, with_c: bool) -> String {
     row((0..MESSAGES).map(|_| message()))
 }
 
-/// Returns the dice that node a rolls: `in_first` rolls before a crash and restart, and five rolls after it.
+/// Returns the dice that node a rolls: `in_first` rolls before a crash and restart, and five rolls after it. With
+/// `with_b`, node b also rolls before each of them.
 fn rolls(seed: u64, in_first: usize, with_b: bool) -> [String; 2] {
     let outcome = simulate(Config::seed(seed), move || {
         let (a, b) = (Node::new("a"), Node::new("b"));

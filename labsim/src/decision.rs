@@ -35,12 +35,14 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// How far a delay must exceed its minimum before a minimized replay may remove it. If a delay could shrink to zero, a
-/// client that retries at once would make more calls than any real network allows.
+/// What is left, at most, of a random delay above its minimum when a replay removes the delay to minimize a failure.
+/// Shorter delays are never removed. If a delay could shrink to zero, a client that retries at once would make more
+/// calls than any real network allows.
 const CALM: Duration = Duration::from_micros(200);
 
-/// Returns whether the caller should carry out the fault or other optional event `name`. It is false only if a
-/// [`Decider`] leaves the event out, to minimize a failed run.
+/// Asks whether the fault or other optional event with the id `name` should happen in this run. The answer is false
+/// only in a replay whose [`Decider`] leaves the event out, to minimize a failure. `text` describes the event for
+/// reports.
 ///
 /// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
 /// what happens. It is called only in a recorded run, and must not call labsim's locks or clocks.
@@ -49,10 +51,10 @@ pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
-/// Looks up an event that a minimized replay must repeat with its original value, such as its time. That value is
-/// encoded in the index of the event's `Name`. Returns `now`, the name that the event would get in this run, if all
-/// events of its kind are kept. Otherwise returns the first kept name of the same kind and owner whose index is at
-/// least `least`. Pass the result to [`keeps`].
+/// Returns the id under which a replay should repeat an event with its original value, such as its time. A `Name`
+/// stores that value as its index. If the run keeps all events of this kind, the result is `now`, the id that the event
+/// would get in this run. Otherwise it is the first kept id of the same kind and owner whose index is at least `least`,
+/// if there is one. Pass the result to [`keeps`].
 pub fn recall(now: Name, least: u64) -> Option<Name> {
     let Name(kind, owner, _) = now;
     let recalled = dispatch::with_world(|world| {
@@ -74,8 +76,9 @@ pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// Returns the random delay as it was drawn, or nearly its minimum if a minimized replay leaves it out. `text` turns
-/// the formatted delay into a description for the report.
+/// Returns how long a randomly delayed message, sync or thread start really waits. That is the drawn delay, or nearly
+/// the minimum `least` if a replay removes the delay to minimize a failure. `text` turns the formatted delay into a
+/// description for reports.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
     if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
@@ -95,7 +98,8 @@ impl Decider {
         Self(Arc::new(Decisions { kept, taken: parking_lot::Mutex::default() }))
     }
 
-    /// Makes the calling thread's simulation obey this filter. Call this first in the simulation's main closure.
+    /// Makes the current simulation allow only the faults and preemptions that this `Decider` keeps. Call this first in
+    /// the simulation's main closure.
     ///
     /// # Panics
     ///

@@ -132,7 +132,8 @@ enum Backing {
 #[derive(Debug)]
 pub struct Staged(Content);
 
-/// An event that a disk in a real folder [publishes](crate::watch::subscribe_outside) for monitoring.
+/// A monitoring event of a disk that is stored in a real folder, such as a finished sync or a full file system. The
+/// disk [publishes](crate::watch::subscribe_outside) it to subscribers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Activity {
@@ -143,11 +144,13 @@ pub enum Activity {
         /// How long the sync took.
         took: Duration,
     },
-    /// A sync begins to wait for free space or a file descriptor. Nothing becomes durable meanwhile.
+    /// A sync is blocked, because the file system is full or the process has no free file descriptor. Nothing becomes
+    /// durable until that changes.
     Full,
     /// A sync that had to wait for free space or a file descriptor has finished.
     HasRoom,
-    /// [`Disk::stage`] begins to wait for free space or a file descriptor. Syncs go on, as long as they fit.
+    /// [`Disk::stage`], which writes a large file ahead of time, is blocked because the file system is full or no file
+    /// descriptor is free. Syncs go on as long as their data fits.
     StageWaits,
     /// A [`Disk::stage`] that had to wait for free space or a file descriptor has finished.
     StageDone,
@@ -249,8 +252,8 @@ impl Disk {
         self.write(file, 0, |content| *content = bytes);
     }
 
-    /// Writes the concatenated `parts` ahead of time, as the contents for a later `replace_staged`. No file changes
-    /// yet, and other threads can sync meanwhile.
+    /// Writes large contents ahead of time, so that `replace_staged` can later make them a file's contents quickly. The
+    /// contents are `parts`, concatenated. No file changes yet, and other threads can sync meanwhile.
     pub fn stage(&self, parts: &[&[u8]]) -> Staged {
         match &self.backing {
             Backing::Node(_) => Staged(Content::Bytes(parts.concat())),
@@ -329,7 +332,8 @@ impl Disk {
         }
     }
 
-    /// Calls the disk observers with a write or a sync. No internal lock is held while they run.
+    /// Reports a write or a sync to the callbacks that were registered with `disk::observe`. `event` is its number in
+    /// the run's event log. No internal lock is held while the callbacks run.
     fn show(&self, event: u64, change: Change<'_>) {
         let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {
@@ -361,7 +365,8 @@ impl Disk {
         life
     }
 
-    /// Runs `f` on the disk, unless the node has crashed since this handle was made.
+    /// Runs `f` on the in-memory state of a node's disk. Returns None instead if the node has crashed since this handle
+    /// was made.
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
         let life = self.life();

@@ -42,7 +42,8 @@ pub fn set<T: Any + Send + Sync>(value: T) {
     });
 }
 
-/// Returns the setting of the type `T` in the calling thread's run, if one was set.
+/// Returns a clone of the value of type `T` that `environment::set` has stored for the calling thread's run, if there
+/// is one.
 pub fn get<T: Any + Clone>() -> Option<T> {
     with(|values| values.iter().find(|value| value.is::<T>()).cloned())?.downcast_ref().cloned()
 }

@@ -124,8 +124,8 @@ mod glibc {
         found
     }
 
-    /// Defines overrides of C library functions. Each runs its block in a simulation, and calls the original function
-    /// outside of one, or if the block does not return.
+    /// Defines replacements for C library functions such as `clock_gettime`. In a simulation, each runs the given
+    /// block. It calls the original function outside of a simulation, and also if the block ends without a `return`.
     macro_rules! functions {
         ($(fn $name:ident($($argument:ident: $type:ty),+) -> $result:ty $simulated:block)+) => {$(
             /// # Safety

@@ -87,8 +87,9 @@ pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// Decides whether the next message over the link is lost, delayed or duplicated, as [`send`] does. It is duplicated
-/// only if `may_double`. `what` describes the message for the report of such a fault (a [decision]).
+/// Decides whether the next message over the link is lost, delayed or duplicated, as [`send`] does, with two more
+/// parameters. The message may be duplicated only if `may_double` is true. `what` returns a description of the message,
+/// which reports use to name such a fault (a [decision]).
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
@@ -101,7 +102,8 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// Returns `fate` without the loss, duplicate or delay that a minimized replay leaves out.
+/// Removes the loss, duplicate or delay from a message's `fate`, if the replay leaves that fault out to minimize a
+/// failure. `what` describes the message for reports.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);

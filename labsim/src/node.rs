@@ -74,10 +74,10 @@ impl Node {
         dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
     }
 
-    /// Runs `call` on the calling thread, as if that thread belonged to this node. A thread that `call` spawns belongs
-    /// to the node and dies with it, and [`current`](Self::current) returns the node. As in [`visit`], the calling
-    /// thread survives a crash of the node, but the threads that it spawns after the crash never run. This method never
-    /// switches threads by itself.
+    /// Runs `call` on the calling thread as if that thread belonged to this node, so a test can call a server's code
+    /// directly. Threads that `call` spawns belong to the node and die with it, and [`current`](Self::current) returns
+    /// the node. As in [`visit`], the calling thread survives a crash of the node, but the threads that it spawns after
+    /// the crash never run. This method never switches threads by itself.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread};
@@ -192,9 +192,9 @@ impl Node {
         self.change("crash", take_down, Core::crash, real::crash);
     }
 
-    /// Carries out a crash, pause or resume of the node. `change` updates the node's state. Then `simulated` (in a
-    /// simulation) or `real` (on OS threads) applies the change to the threads of the incarnation that `change`
-    /// returns.
+    /// The shared implementation of `crash`, `pause` and `resume`, which it records as an event named `kind`. `change`
+    /// updates the node's state, and returns the affected incarnation, if any. Then `simulated` (in a simulation) or
+    /// `real` (on OS threads) kills, pauses or resumes that incarnation's threads.
     #[track_caller]
     fn change(
         self,

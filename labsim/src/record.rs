@@ -86,9 +86,9 @@ pub fn emit_caused_by(kind: &'static str, causes: &[u64], fields: impl FnOnce() 
     write(Class::Normal, kind, Causes::These(causes), fields)
 }
 
-/// Records an event with the given causes, even from a destructor of a thread whose node has crashed. Use it to log,
-/// for example, the loss of a message that the thread held. The crash is then a cause too. Nothing is recorded once the
-/// run is over, when all threads are unwound without a crash.
+/// Records an event as `emit_caused_by` does, but also works in a destructor of a thread whose node has crashed. The
+/// crash is then added to `causes`. Use it to log, for example, the loss of a message that the thread held. Nothing is
+/// recorded once the run is over, when all threads are unwound without a crash.
 pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
@@ -126,8 +126,8 @@ pub fn set_class(number: u64, class: Class) {
     }
 }
 
-/// The calling thread's last event, which would be the cause of its next one; 0 if
-/// there is none.
+/// Returns the number of the calling thread's latest recorded event, or 0 if there is none. The next event that the
+/// thread records will name it as its cause.
 pub fn last() -> u64 {
     if is_on() { sim::with(sim::Core::last_event) } else { 0 }
 }
@@ -138,8 +138,8 @@ pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Runs the closure `waits`, and keeps its timers and lock waits out of the event log. Libraries use this when they
-/// wait on behalf of the calling thread.
+/// Runs the closure `waits` without recording its timeouts and lock waits in the run's event log. A library uses this
+/// for its internal waits, which are not the calling program's own.
 pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     if !is_on() {
         return waits();

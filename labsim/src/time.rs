@@ -44,9 +44,11 @@ pub use std::time::Duration;
 /// ```
 #[derive(Clone, Copy)]
 pub struct Instant {
-    /// The nanoseconds between the start of the clock and this moment. `is_before` gives the sign.
+    /// The distance in nanoseconds between this instant and the zero of its clock. If `is_before` is set, the instant
+    /// lies that far before the zero.
     nanos: u64,
-    /// True if the moment lies before the start of its clock.
+    /// Whether the instant lies before the zero of its clock, so that `nanos` counts backwards. Subtracting a
+    /// `Duration` can lead there.
     is_before: bool,
     clock: Clock,
 }
@@ -86,7 +88,7 @@ impl Instant {
         (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }
 
-    /// The moment `nanos` after the start of a simulation.
+    /// Creates the virtual `Instant` that lies `nanos` nanoseconds after the start of a simulation.
     pub(crate) fn at(nanos: u64) -> Self {
         Self { nanos, is_before: false, clock: Clock::Virtual }
     }
@@ -105,7 +107,8 @@ impl Instant {
         Self { nanos, is_before: moment < origin, clock: Clock::Machine }
     }
 
-    /// Converts a moment of the machine's clock to std's type. Returns None if std cannot represent it.
+    /// Converts an `Instant` of the machine's real clock to a `std::time::Instant`. Returns `None` if it is too far in
+    /// the future for std. Panics for a virtual one.
     #[track_caller]
     pub(crate) fn to_std(self) -> Option<std::time::Instant> {
         self.same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });
@@ -258,7 +261,8 @@ impl Sub for Instant {
     }
 }
 
-/// Prints seconds with three decimals. It truncates, so that an event is never shown later than it was.
+/// Formats the instant as seconds with three decimals, such as `12.345s`. It truncates and does not round, so that an
+/// event is never shown later than it was.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", if self.is_before { "-" } else { "" }, Seconds(self.nanos))

@@ -50,8 +50,8 @@ pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'stati
     subscribe_with_owner(move |seen, _, value| listener(seen, value));
 }
 
-/// Calls `listener` with every `V` that is published from now on, as [`subscribe`] does, and with the node that owns
-/// it.
+/// Calls `listener` with every `V` that is published from now on, as [`subscribe`] does. The listener is also told the
+/// node that the value belongs to, which may differ from the node of the publishing thread.
 ///
 /// The owner of an observed lock is the node on which the lock was made, whichever thread releases it. The owner of a
 /// value that is given to [`publish`] is the [current](crate::node::Node::current) node.
@@ -88,7 +88,8 @@ pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'stat
     OUTSIDE.lock().push(entry(move |_, _, value| listener(value)));
 }
 
-/// Passes a value directly to the listeners for its type, with no need for `Mutex::observed`. Takes no simulation step.
+/// Publishes the result of the closure `value` to all listeners that have subscribed to its type. It is for values that
+/// are not behind a `Mutex::observed`, which publishes at each unlock. Takes no simulation step.
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
     Watch::of_current_node().publish(value);
 }
@@ -113,14 +114,15 @@ impl Watch {
         Self { owner: dispatch::visit::acting_life().ok().flatten().map(|life| life.node) }
     }
 
-    /// Passes the result of `view` to all listeners for its type. Does not call `view` if there are none.
+    /// Publishes a value to all listeners that have subscribed to the type `V`. The closure `view` builds the value,
+    /// and is not called if there is no such listener.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
         if let Some(first) = find_listener(TypeId::of::<V>(), 0) {
             self.show(first, &view());
         }
     }
 
-    /// Shows `value` to the first listener for its type, and then to the others.
+    /// Calls each listener that has subscribed to the type of `value`, beginning with `first`.
     fn show(&self, first: FoundListener, value: &dyn Any) {
         let mut found = Some(first);
         while let Some(FoundListener { listener, next }) = found {
@@ -140,7 +142,7 @@ impl Watch {
 /// A listener's handle, cloned from the table of listeners so that the table is not locked while it runs.
 struct FoundListener {
     listener: Listener,
-    /// The position of the next listener for the same type.
+    /// The index, in the table of listeners, of the next one that has subscribed to the same type, if there is one.
     next: Option<usize>,
 }
 
@@ -159,7 +161,8 @@ pub fn waiting_threads(node: NodeId) -> Vec<String> {
     waiting_thread_infos(node).iter().map(ToString::to_string).collect()
 }
 
-/// Returns the threads of `node` that wait without a time-out. Takes no step, and is empty outside of simulations.
+/// Describes each thread of `node` that is blocked without a time-out, and what it waits for. Takes no simulation step,
+/// and returns an empty list outside of simulations.
 pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
     dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
 }
@@ -169,8 +172,9 @@ pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }
 
-/// Installs `listener` to judge each [`Hazard`], a risky act such as a wait under a lock. It returns true to tolerate
-/// the act, and false to fail the run as usual. Does nothing on OS threads, where no hazard is noticed.
+/// Installs a callback that decides whether a [`Hazard`], a risky act such as a wait under a lock, fails the run.
+/// `listener` returns true to tolerate the act, and false to fail the run as usual. Does nothing on OS threads, where
+/// hazards are not detected.
 ///
 /// The listener runs on the thread at fault, and must not wait, lock, or fail. Once a wait under a lock is tolerated, a
 /// thread that waits long for a lock is stuck only if the holder's own wait has no end in sight.

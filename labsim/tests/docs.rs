@@ -76,7 +76,8 @@ fn quotes(page: &str) -> BTreeMap<String, Vec<String>> {
     quotes
 }
 
-/// True if a quoted paragraph matches a printed one.
+/// Returns true if a paragraph that the documentation quotes matches one that an example has printed. In the quote,
+/// `..` stands for any text.
 fn is_quote(quoted: &str, printed: &str) -> bool {
     fn lines_match(quoted: &[&str], printed: &[&str]) -> bool {
         match quoted {
@@ -164,7 +165,8 @@ fn two_dots_match_any_text() {
 
 /// A source location (`FILE:LINE`) that a documentation page mentions.
 struct Named<'a> {
-    /// The text of the page's line up to the source location, including the word `at`.
+    /// The part of the documentation's line that comes before the source location. In a quoted stack trace, this is the
+    /// function's name and the word `at`.
     before: &'a str,
     file: PathBuf,
     line: usize,
@@ -187,8 +189,8 @@ fn places(line: &str) -> Vec<Named<'_>> {
     places
 }
 
-/// Extracts the function's name from the start of a stack-trace line, such as `new` from
-/// `raft::peer::Raft::new::{{closure}} at `.
+/// Returns the bare function name from the part of a stack-trace line before its source location. For example,
+/// `raft::peer::Raft::new::{{closure}} at ` gives `new`.
 fn function(before: &str) -> Option<String> {
     let before = before.strip_suffix(" at ")?.trim();
     let before = before.rsplit_once(" (").map_or(before, |(path, _arguments)| path);

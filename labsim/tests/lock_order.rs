@@ -220,7 +220,8 @@ fn a_tried_lock_is_not_reported() {
     });
 }
 
-/// Shows that the lock-order check sees the end of a `Condvar` wait as taking the mutex while other locks are held.
+/// Shows that retaking the mutex at the end of a `Condvar` wait counts in the lock-order check. A thread that holds a
+/// second lock during the wait thus takes the two in the opposite order.
 #[test]
 fn a_wait_takes_its_lock_again() {
     assert_reported(|| {
@@ -235,7 +236,8 @@ fn a_wait_takes_its_lock_again() {
     });
 }
 
-/// Three read-write locks for the tests: two to take in either order, and one to hold around both.
+/// The read-write locks that a test's threads share. Locks 0 and 1 are taken in opposite orders, and lock 2 can be held
+/// around both.
 type Shared = Arc<[RwLock<u32>; 3]>;
 
 #[test]
@@ -292,8 +294,9 @@ fn a_guard_lock_that_both_read_does_not_count() {
     });
 }
 
-/// Shows that opposite lock orders are reported if the main thread takes its locks again after spawning the other
-/// thread. Its first time, before the spawn, could not deadlock.
+/// Shows that the lock-order check does not ignore a repeat of a known lock order. The main thread takes two locks
+/// before it spawns a thread that uses the opposite order, which cannot deadlock. Then it takes them again, which can,
+/// and is reported.
 #[test]
 fn a_repeated_acquisition_counts_again() {
     assert_reported(|| {
@@ -308,7 +311,8 @@ fn a_repeated_acquisition_counts_again() {
     });
 }
 
-/// Shows that the lock-order check remembers several recent uses of a pair of locks, and not only the latest one.
+/// Shows that the lock-order check remembers several recent acquisitions of a pair of locks. So it finds a cycle with
+/// an earlier one, even if the latest is harmless because a third lock guards it.
 #[test]
 fn the_latest_acquisitions_are_remembered() {
     assert_reported(|| {
@@ -329,7 +333,8 @@ fn the_latest_acquisitions_are_remembered() {
     });
 }
 
-/// Shows that the lock-order check still finds a cycle among live locks after forgetting thousands of old ones.
+/// Shows that the lock-order check still finds opposite orders of two long-lived locks while thousands of short-lived
+/// locks overflow its table.
 #[test]
 fn old_locks_and_threads_are_forgotten() {
     fn many(opposite: bool) {

@@ -44,8 +44,9 @@ fn an_inner_run_equals_the_same_run_alone() {
     }
 }
 
-/// Returns the body of an outer simulation that calls `inner` many times. The calls come from a disk observer and a
-/// lock observer during twenty writes, and once from the main thread.
+/// Returns a program for an outer simulation that calls `inner`, which may start a nested simulation, from three
+/// places. They are a callback on each disk sync and a callback on each unlock during twenty writes, and the main
+/// thread.
 fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     move || {
         let node = Node::new("S");
@@ -150,7 +151,8 @@ fn a_wait_for_an_inner_run_is_no_stall() {
     });
 }
 
-/// The CPU time of an inner simulation counts for the outer one, and the wait for it does not count as sleep.
+/// A simulation's CPU time includes that of a simulation nested in it. Waiting for the nested one does not count as
+/// being blocked in the OS.
 #[test]
 fn cpu_time_of_an_inner_run_counts_for_the_outer_one() {
     fn works() {

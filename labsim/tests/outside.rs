@@ -27,8 +27,8 @@ fn failure<T: std::fmt::Debug>(outcome: Outcome<T>) -> Failure {
     outcome.result.expect_err("the program is a bad one")
 }
 
-/// Asserts that `failure` has this `kind`, contains the text `part`, and blames thread `culprit` of node S1 at a line
-/// of this file.
+/// Asserts that `failure` has this `kind` and that its message contains `part`. It must also point to a line of this
+/// file, and to the test's misbehaving thread, which is named `culprit` and runs on node S1.
 fn assert_names(failure: &Failure, kind: FailureKind, part: &str) {
     assert_eq!(failure.kind, kind, "{failure}");
     assert!(failure.message.contains(part), "{failure}");
@@ -308,8 +308,8 @@ fn std_is_unchanged_outside_of_simulations() {
     assert_ne!(RandomState::new().hash_one(7), RandomState::new().hash_one(7));
 }
 
-/// When a simulated program calls `process::exit`, the process ends with that code within seconds. Nothing has to call
-/// `labsim::exit` for that.
+/// When a simulated program calls `process::exit`, the real process exits with that code within seconds, even if the
+/// caller of `simulate` never calls `labsim::exit`.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn a_process_ends_by_itself_after_a_fatal_outcome() {
@@ -320,7 +320,8 @@ fn a_process_ends_by_itself_after_a_fatal_outcome() {
     assert_eq!(inner.status.code(), Some(3));
 }
 
-/// A loop that keeps allocating and never calls labsim is a fatal memory failure, even far below the memory limit.
+/// A loop that keeps allocating and never calls labsim is reported as a memory failure, even far below the memory
+/// limit. The outcome is marked `fatal`, which means that the process has to end.
 #[test]
 #[cfg(target_os = "linux")]
 fn a_loop_that_takes_memory_is_named_and_fatal() {
@@ -343,7 +344,8 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
     });
 }
 
-/// Loops for ever, and computes for about a millisecond before each sleep. All the work is on one source line.
+/// Simulates a slow program: an endless loop that computes `work` iterations and then sleeps for a millisecond. All
+/// computing is on one source line, so that stack samples point to it.
 fn works_slowly(work: u64) {
     loop {
         (0..work).for_each(|number| _ = std::hint::black_box(number));
@@ -351,7 +353,8 @@ fn works_slowly(work: u64) {
     }
 }
 
-/// Returns a configuration with a CPU limit of one second, which is long enough that a late stack sample does no harm.
+/// Returns a configuration that limits a run to one second of CPU time. That is long enough for the stack samples in
+/// the failure report, even if one is taken late.
 fn short_cpu_limit(seed: u64) -> Config {
     Config { cpu_limit: Duration::from_secs(1), ..Config::seed(seed) }
 }
@@ -429,7 +432,8 @@ fn repeated_waits_for_the_machine_are_named() {
     assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
 }
 
-/// A run fails if the destructor of a thread-local blocks afterwards, and so keeps the simulation's OS thread alive.
+/// A run fails if a thread-local's destructor blocks after the simulated program has ended, since the simulation's OS
+/// thread then cannot exit.
 #[test]
 fn a_thread_local_whose_destructor_does_not_end_is_named() {
     struct Waits;
@@ -543,7 +547,8 @@ mod faults {
     }
 }
 
-/// The binary does not require `gettid`, so it starts with a glibc before 2.30. std refers to it only weakly.
+/// The test binary does not require the symbol `gettid`, which glibc has only since 2.30, so it starts on older
+/// systems. std's own reference to it is a weak symbol.
 #[test]
 fn no_recent_function_of_glibc_is_needed() {
     let program = std::env::current_exe().expect("it runs");

@@ -36,7 +36,8 @@ struct Shared {
     queues: [(Sender<Owned>, Receiver<Owned>); 3],
 }
 
-/// A value whose destructor performs a labsim operation, such as a send or a spawn, chosen by its number.
+/// A test value that performs a labsim operation when it is dropped, such as a send or a spawn. The `u64` field selects
+/// the operation.
 struct Owned(Option<Arc<Shared>>, u64);
 
 impl Drop for Owned {

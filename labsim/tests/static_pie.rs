@@ -1,6 +1,7 @@
 //! Tests that statics are reset between seeds. A test in `outside.rs` links this file statically and runs it.
 
-/// `static` variables are reset before each seed. This covers zeroed ones and others, which the linker keeps apart.
+/// `static` variables are reset to their initial values before each seed. This is checked for a zero and a non-zero
+/// initial value, since the linker puts them in different sections.
 #[cfg(target_os = "linux")]
 #[test]
 fn statics_of_both_sections_are_reset() {

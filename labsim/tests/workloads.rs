@@ -65,16 +65,16 @@ fn main() {
     bench("crash and restart, 3 blocked threads", &crashes);
 }
 
-/// Measures the CPU time that `make` needs for 10,000 simulations, and returns that count and the time. It is the whole
-/// process's time, since each simulation uses two OS threads.
+/// Measures the CPU time of 10,000 simulations, which `make` runs when it is called with that count. Returns the count
+/// and the time. The time is that of the whole process, since each simulation uses two OS threads.
 fn runs(make: fn(u64)) -> (u64, Duration) {
     let begun = cpu_time::ProcessTime::now();
     make(10_000);
     (10_000, begun.elapsed())
 }
 
-/// Simulates `body` once, and returns the number of operations and the CPU time. `operations` counts them in the
-/// outcome.
+/// Runs one benchmark simulation of `body` with the preemption `rate`. Returns how many operations it performed, which
+/// the closure `operations` computes from the outcome, and its CPU time.
 fn measure<T: Send + 'static>(
     rate: Preemption,
     operations: impl FnOnce(&Outcome<T>) -> u64,
@@ -248,9 +248,9 @@ fn decode<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> T {
     bincode::serde::decode_from_slice(bytes, bincode::config::legacy()).expect("encoded above").0
 }
 
-/// Benchmarks about 180,000 heartbeat RPCs. Each node calls the next `peers` nodes periodically, at its own time
-/// offset. Large clusters send less often, because each step costs virtual time and a simulation that is never idle
-/// falls behind its timers.
+/// Benchmarks about 180,000 heartbeat RPCs in a cluster of `nodes` nodes, each of which periodically calls `peers`
+/// others, starting at a random time. Large clusters use a longer period, because each simulator step costs virtual
+/// time, and a simulation that is never idle falls behind its timers.
 fn heartbeats(nodes: u64, peers: u64, rate: Preemption) -> (u64, Duration) {
     let period_ms = if nodes > 100 { 1000 } else { 10 };
     let virtual_ms = 180_000 * period_ms / (nodes * peers);

@@ -51,7 +51,8 @@ impl Raft {
         }
     }
 
-    /// Becomes a candidate in a new term, and asks every peer for its vote.
+    /// Becomes a candidate in a new term, and asks every peer for its vote. Does nothing unless `is_still_due`
+    /// confirms, under the lock, that an election is still needed.
     ///
     /// The lock was released since the caller decided on an election, and a leader may have been heard meanwhile. So
     /// `is_still_due` is asked again under the lock.

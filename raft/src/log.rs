@@ -27,13 +27,14 @@ impl Log {
         self.base
     }
 
-    /// Returns the id of the last entry, or `base` if the log has no entries after the snapshot.
+    /// Returns the id of the log's last entry. If no entries follow the snapshot, that is the snapshot's last entry.
     pub(crate) fn last(&self) -> EntryId {
         let index = self.base.index + self.entries.len() as Index;
         EntryId { term: self.entries.last().map_or(self.base.term, |entry| entry.term), index }
     }
 
-    /// Returns the term of the entry at `index`, or `None` if `index` is past the end or before `base`.
+    /// Returns the term of the entry at `index`, or `None` if `index` is past the end of the log or before the
+    /// snapshot's last entry.
     pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -41,7 +42,8 @@ impl Log {
         self.entries.get(self.slot(index)?).map(|entry| entry.term)
     }
 
-    /// Returns the id of the entry at `index`, or `None` if `index` is past the end or before `base`.
+    /// Returns the id of the entry at `index`, or `None` if `index` is past the end of the log or before the snapshot's
+    /// last entry.
     pub(crate) fn id_at(&self, index: Index) -> Option<EntryId> {
         self.term_at(index).map(|term| EntryId { term, index })
     }
@@ -127,7 +129,8 @@ impl Log {
         std::mem::replace(&mut self.entries, kept)
     }
 
-    /// Converts a log index to a position in `entries`. Returns `None` for `base` and earlier indexes.
+    /// Converts a log index to a position in the vector `entries`. Returns `None` for an index that the snapshot
+    /// covers.
     fn slot(&self, index: Index) -> Option<usize> {
         let slot = index.checked_sub(self.base.index + 1)?;
         Some(usize::try_from(slot).expect("a log fits in memory"))
@@ -197,12 +200,13 @@ mod tests {
         assert_eq!(first(&log)[2..], [4, 4, 5, 6], "as far back as the log goes");
     }
 
-    /// An operation that the property test applies both to a `Log` and to a plain list that serves as its model.
+    /// One random operation of the log's property test. The test applies it both to a `Log` and to a plain `Vec` of
+    /// entries, and compares the two.
     #[derive(Clone, Debug)]
     enum Step {
         /// Merges entries with these `terms` into the log, starting `back` entries before its end.
         Merge { back: usize, terms: Vec<Term> },
-        /// Compacts the log, keeping its last `back` entries.
+        /// Compacts the log as a snapshot would, so that only its last `back` entries remain.
         Compact { back: usize },
     }
 

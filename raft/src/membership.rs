@@ -26,7 +26,8 @@ use crate::state::{Role, State};
 pub(crate) struct Members {
     /// The cluster's initial configuration. It is not in the log, but is given to each server when it starts.
     first: Configuration,
-    /// The configuration of the snapshot, and the configurations in the log.
+    /// The cluster configuration stored with the snapshot, followed by every configuration that a later log entry
+    /// holds.
     history: Configurations,
 }
 
@@ -36,7 +37,8 @@ impl Members {
     }
 }
 
-/// The cluster's configuration (its members) as of a snapshot's last entry. It is stored and sent with the snapshot.
+/// The cluster's members as of a snapshot's last entry, which are either the initial ones or a changed configuration.
+/// It is stored and sent with the snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) enum SnapshotConfiguration {
     /// The configuration with which the cluster began.
@@ -110,7 +112,8 @@ impl State {
         present.voters().eq([old]) && !new.is_empty() && new.iter().all(is_same)
     }
 
-    /// Takes the leader's next step in a membership change, if one is due.
+    /// Moves a membership change on to its next configuration, by appending that to the leader's log once the current
+    /// one is committed and the new servers have caught up. A leader whose own removal is committed steps down.
     pub(crate) fn advance_membership(&mut self) {
         let (index, configuration) = self.members.history.latest();
         let (is_member, next) = (configuration.is_member(self.me.0), configuration.next());
@@ -133,8 +136,8 @@ impl State {
     }
 
     /// Returns true if the new members' logs are close enough to the leader's to enter joint consensus (Membership.2).
-    /// Every added server, and a majority of the new configuration, must lack at most one batch. Otherwise the joint
-    /// configuration could commit nothing for a long time.
+    /// Every added server, and a majority of the new configuration, may lack at most the entries of one AppendEntries.
+    /// Otherwise the joint configuration could commit nothing for a long time.
     fn have_caught_up(&self) -> bool {
         let (index, Configuration::CatchingUp { old, new }) = self.members.history.latest() else { return true };
         let needed = index.max(self.commit_index.saturating_sub(self.tuning.batch_entries as Index));
@@ -143,9 +146,9 @@ impl State {
             && new.keys().filter(|id| is_close(id)).count() >= majority(new)
     }
 
-    /// Returns true if this server is a member, and so may become a candidate (Membership.2). That includes a member
-    /// that is not a voter yet, and a server whose removal may be uncommitted. Such a server may have the newest log,
-    /// and would then vote for no other.
+    /// Returns true if this server may become a candidate, because it is a member of the cluster (Membership.2). A
+    /// member that has no vote yet counts, and so does a server whose removal may be uncommitted. Either may have the
+    /// newest log, and would then vote for no other candidate.
     pub(crate) fn may_campaign(&self) -> bool {
         self.members.history.since(self.commit_index).any(|configuration| configuration.is_member(self.me.0))
     }

@@ -45,7 +45,8 @@ pub(crate) struct Tuning {
 }
 
 impl Tuning {
-    /// Returns the timeouts and limits that the host program has set, or else the defaults of the labs.
+    /// Builds a server's tuning from its `Settings`, and from the timeouts and limits that the program has stored in
+    /// `labsim::environment`. Where none are stored, it uses the defaults of the labs.
     pub(crate) fn from_environment(Settings { batch_entries }: Settings) -> Self {
         assert!(batch_entries >= 1, "a batch has at least one entry");
         let of_labs = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };

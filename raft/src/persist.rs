@@ -71,14 +71,15 @@ impl Unsaved {
 /// The byte offsets at which the entries end in the log file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LogFile {
-    /// The log index just before the file's first entry.
+    /// The index of the last entry in the snapshot. The log file begins with the entry after it.
     base: Index,
     /// For each entry, the length of the file up to the end of that entry.
     ends: Vec<usize>,
 }
 
 impl LogFile {
-    /// Drops the offsets of the entries from index `first` on, and returns the length to truncate the file to.
+    /// Forgets the log file's entries from index `first` on, and returns the length in bytes to which the caller must
+    /// truncate the file.
     fn cut(&mut self, first: Index) -> usize {
         let kept = usize::try_from(first - self.base - 1).expect("a log fits in memory");
         self.ends.truncate(kept);

@@ -32,11 +32,11 @@ pub(crate) struct Progress {
     pub(crate) reads: ReadRounds,
 }
 
-/// The kind of request that the leader should send to a follower next.
+/// Says whether the leader's next request to a follower is an empty heartbeat or carries entries.
 pub(crate) enum Due {
     Heartbeat,
-    /// Send the entries from this index on. It is the follower's `next`, or later if some entries are already in
-    /// flight.
+    /// The request carries the entries from this log index on. It is the follower's next index, or a later one if some
+    /// entries are already in flight.
     EntriesFrom(Index),
 }
 
@@ -68,8 +68,8 @@ impl Progress {
         PeerProgress { server: *server, next: progress.next, matched: progress.matched }
     }
 
-    /// Returns when the next request to this follower is due. That is as soon as entries can be sent, or else at the
-    /// next heartbeat. A time in the past, such as `heard_at`, means at once.
+    /// Returns the time at which the leader should send this follower its next request: as soon as entries can be sent,
+    /// or else at the next heartbeat. A time in the past means at once, as when a read waits to confirm the leadership.
     pub(crate) fn due_at(&self, leader: &State) -> Instant {
         if self.reads.is_waiting(leader.read_round) {
             return self.heard_at; // §8
@@ -77,8 +77,8 @@ impl Progress {
         self.entries_due_at(leader).map_or(self.heartbeat_due, |due| due.min(self.heartbeat_due))
     }
 
-    /// Returns when more entries may be sent to the follower. Returns `None` if there are no unsent entries, or if a
-    /// reply must come first.
+    /// Returns the time at which the leader may send this follower more entries. Returns `None` if there are no unsent
+    /// entries, or if the leader must first get a reply.
     fn entries_due_at(&self, leader: &State) -> Option<Instant> {
         // Leaders.3: "If last log index ≥ nextIndex for a follower: send AppendEntries RPC".
         if leader.log.last().index < self.first_unsent() {
@@ -93,7 +93,8 @@ impl Progress {
         self.flow.last_in_flight().map_or(self.next, |last| last + 1)
     }
 
-    /// Decides whether the request that is now due for the follower carries entries or is only a heartbeat.
+    /// Decides whether the request that the leader is about to send to the follower carries entries or is an empty
+    /// heartbeat.
     pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
         if now >= self.heartbeat_due {
             self.flow.stop_waiting(); // Entries without a reply may be lost, so they go again with the heartbeat.
@@ -130,8 +131,8 @@ impl Progress {
         true
     }
 
-    /// Moves the follower's next index back to `retry_at`, because it lacks the entry at index `refused`. Returns
-    /// false, and leaves the next index as it is, if the refusal is stale.
+    /// Handles a follower's refusal of an AppendEntries whose prevLogIndex was `refused`, by moving its next index back
+    /// to `retry_at`. Returns false, and leaves the next index as it is, if the refusal is stale.
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
         // StaleReply: only the refusal of the present guess says that the guess is wrong.
         if refused + 1 != self.next || refused <= self.matched {

@@ -45,7 +45,8 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// Returns the callback that the state's lock runs at each unlock to publish a view.
+    /// Returns the callback that publishes the server's state to the tests. The mutex around the state runs it at each
+    /// unlock.
     pub(crate) fn observer() -> impl FnMut(&State, &Watch) + Send + 'static {
         let mut publisher = Self::default();
         move |state: &State, watch: &Watch| watch.publish(|| publisher.publish(state.view()))
@@ -74,7 +75,8 @@ impl Publisher {
         }
     }
 
-    /// Returns the first log index that is new since the last published view, and remembers this log for the next call.
+    /// Compares the log with the one in the last published view, and returns the first index that has changed. `base`
+    /// is the snapshot's last index, and `entries` follow it. Remembers this log for the next call.
     ///
     /// Two logs that have the same term at an index are the same up to there (Log Matching, Figure 3). So the search
     /// runs backwards from the end, and stops at the first known entry.
@@ -114,8 +116,8 @@ mod tests {
         terms.iter().map(|term| Entry { term: *term, command: bytes::Bytes::default() }).collect()
     }
 
-    /// Feeds a series of logs, each a snapshot index and entry terms, to one `Publisher`. Returns the first new index
-    /// of each.
+    /// Publishes each of `logs` in turn, and returns for each the first index that the `Publisher` reports as changed.
+    /// A log is given as its snapshot's last index and the terms of its entries.
     fn said(logs: &[(Index, &[Term])]) -> Vec<Index> {
         let mut publisher = Publisher::default();
         logs.iter().map(|(base, terms)| publisher.note(*base, &entries_of(terms))).collect()

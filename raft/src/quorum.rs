@@ -16,7 +16,8 @@ pub(crate) fn majority(voters: &Servers) -> usize {
 }
 
 impl State {
-    /// Returns true if `agrees` holds for a majority of each set of voters.
+    /// Returns true if the servers for which `agrees` is true are a majority of the voters. During joint consensus (§6)
+    /// they must be a majority of both the old and the new voters.
     pub(crate) fn is_majority(&self, agrees: impl Fn(ServerId) -> bool) -> bool {
         self.voter_sets().all(|voters| voters.keys().filter(|id| agrees(ServerId(**id))).count() >= majority(voters))
     }

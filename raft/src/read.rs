@@ -17,19 +17,22 @@ use crate::message::{Index, ServerId, Term};
 use crate::peer::Raft;
 use crate::state::{Role, State};
 
-/// The latest heartbeat rounds that one follower was asked in and has replied in. A leader uses such rounds to confirm
-/// its leadership for reads.
+/// Tracks whether one follower has confirmed the leader's authority for pending reads. Each read starts a numbered
+/// round of heartbeats, and this holds the latest round sent to the follower and the latest that it replied to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ReadRounds {
-    /// The latest heartbeat round in which the leader sent this follower a request.
+    /// The number of the latest round of heartbeats that the leader has sent to this follower. Each read starts a
+    /// round, to confirm the leadership.
     asked: u64,
-    /// The latest heartbeat round in which this follower replied.
+    /// The number of the latest round of heartbeats that this follower has replied to. Each read starts a round, to
+    /// confirm the leadership.
     replied: u64,
 }
 
 impl ReadRounds {
-    /// Returns true if the follower should get a heartbeat now, to confirm the leadership for the read that started
-    /// `round`. A follower is asked for only one round at a time.
+    /// Returns true if the leader should send this follower a heartbeat now, because a read waits for the leadership to
+    /// be confirmed. `round` is the number of the read's round of heartbeats. The follower must have replied to the
+    /// previous round first.
     pub(crate) fn is_waiting(self, round: u64) -> bool {
         self.asked < round && self.asked == self.replied
     }
@@ -70,7 +73,9 @@ impl Raft {
 }
 
 impl State {
-    /// Starts a heartbeat round to confirm the leadership for a read. Returns the term, the round and the commit index.
+    /// Begins a linearizable read by starting a new numbered round of heartbeats, whose replies confirm that this
+    /// server still leads. Returns the current term, the round's number, and the commit index that the read must wait
+    /// for.
     pub(crate) fn begin_read(&mut self) -> Result<(Term, u64, Index), ReadError> {
         if self.killed {
             return Err(ReadError::Killed);
@@ -91,8 +96,9 @@ impl State {
         self.is_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.reads.has_replied(round)))
     }
 
-    /// Records that `from` has replied in heartbeat round `round`, and returns true if it had not yet. A refusal counts
-    /// too, since any reply in this term shows that the follower has accepted no later leader.
+    /// Counts a reply of the follower `from` toward confirming the leadership for reads, and returns true if it is the
+    /// first for the heartbeats numbered `round`. `asked` is the request's term. A refusal counts too, since any reply
+    /// in this term shows that the follower has accepted no later leader.
     pub(crate) fn count_read_reply(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
         let Some(progress) = self.progress_if_current(from, asked) else { return false };
         let is_news = !progress.reads.has_replied(round);

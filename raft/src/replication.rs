@@ -120,8 +120,8 @@ impl Raft {
         }
     }
 
-    /// Runs `handle` on the state to process a follower's reply, and then tries to commit. `handle` returns true if the
-    /// follower's next or match index moved; only then is a commit tried.
+    /// Processes a follower's reply to the request `sent`, by running `handle` under the lock. If `handle` returns
+    /// true, the follower's next or match index has moved, and the leader tries to advance its commit index.
     fn on_reply(&self, sent: RequestInfo, handle: impl FnOnce(&mut State) -> bool) {
         let concerns_reads = self.with_state(|state| {
             if handle(state) {
@@ -158,8 +158,8 @@ impl State {
         Ok(self.append_own(command))
     }
 
-    /// Appends an entry of this leader's term to its log. The saver and replicator threads wake when the lock is
-    /// released.
+    /// Appends `command` to this leader's log as an entry of the current term. The threads that save and replicate
+    /// entries wake when the lock is released.
     pub(crate) fn append_own(&mut self, command: Bytes) -> EntryId {
         let id = self.log.append(Entry { term: self.current_term, command });
         self.unsaved.note_log(id.index);
@@ -173,7 +173,8 @@ impl State {
         progress.values().map(|progress| progress.due_at(self)).min()
     }
 
-    /// Returns true if a request is due before the replicator thread plans to wake up.
+    /// Returns true if the thread that sends AppendEntries must be woken, because a request has to go out before its
+    /// sleep would end.
     pub(crate) fn is_sending_due_sooner(&self) -> bool {
         self.first_request_due().is_some_and(|due| self.sending_due.is_none_or(|known| due < known))
     }
@@ -199,8 +200,8 @@ impl State {
         Some(request)
     }
 
-    /// Builds an AppendEntries request with `entries`, which begin at index `first`. If the entry before them is
-    /// already compacted, which happens only for heartbeats, the request names the snapshot's last entry instead.
+    /// Builds an AppendEntries request with `entries`, which begin at index `first`. If the entry before `first` is
+    /// compacted, the snapshot's last entry serves as prevLogIndex and prevLogTerm. That happens only for heartbeats.
     fn append_request(&self, first: Index, entries: &[Entry]) -> Request {
         Request::Append(AppendEntriesArgs {
             term: self.current_term,
@@ -243,8 +244,8 @@ impl State {
         AppendEntriesReply { term: self.current_term, success: true, retry_at: 0 }
     }
 
-    /// Returns the index from which the leader should resend, after this log failed to match at index `refused`. It
-    /// skips the whole conflicting term, which saves a request per entry (end of §5.3).
+    /// Returns the index from which the leader should resend, after this follower has refused an AppendEntries with the
+    /// prevLogIndex `refused`. It skips the whole conflicting term, which saves a request per entry (end of §5.3).
     fn first_index_to_retry(&self, refused: Index) -> Index {
         let last = self.log.last().index;
         if refused > last { last + 1 } else { self.log.first_of_term_at(refused) }
@@ -297,8 +298,8 @@ impl State {
         self.advance_membership(); // §6
     }
 
-    /// Returns the highest log index that this leader knows to be on the disk of `server`. The leader's own entries
-    /// count only once they are synced.
+    /// Returns the highest log index that this leader knows `server` to have on disk. That is a follower's match index,
+    /// or for the leader itself its last synced entry.
     pub(crate) fn stored_on(&self, server: ServerId) -> Index {
         match &self.role {
             Role::Leader { progress } if server != self.me => progress.get(&server).map_or(0, |peer| peer.matched),

@@ -17,8 +17,8 @@ use crate::persist::Unsaved;
 use crate::state::State;
 
 impl Raft {
-    /// Runs `body` on the locked state, and passes its result to the callback `then` once the persistent state is on
-    /// disk.
+    /// Changes the state by running `body` under the lock, and delays the result until the persistent state is on disk.
+    /// The callback `then` receives the result, usually to send it as a reply.
     ///
     /// Figure 2 wants the persistent state "updated on stable storage before responding to RPCs" (Persistent). The
     /// result waits even if `body` has changed nothing, since it may rely on an earlier change that is not synced yet.
@@ -88,7 +88,8 @@ impl Raft {
 }
 
 impl State {
-    /// Returns true if the saver thread is idle, and a callback or a leader's new entry waits for a sync.
+    /// Returns true if the thread that saves the state should start a disk sync now. That is so if it is idle, and a
+    /// reply or a leader's new entry waits to be made durable.
     pub(crate) fn is_saving_due(&self) -> bool {
         let has_new_entry = self.is_leader() && self.unsaved.log_from.is_some();
         self.group_commit.is_idle() && (self.group_commit.has_callbacks() || has_new_entry)

@@ -21,7 +21,8 @@ use crate::state::State;
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(crate) data: Bytes,
-    /// A copy of `data` that was written to the disk in advance, and only has to replace the snapshot file.
+    /// A copy of `data` that is already written to the disk, if there is one. Saving the snapshot then only has to swap
+    /// that copy in as the snapshot file.
     pub(crate) staged: Option<Staged>,
 }
 

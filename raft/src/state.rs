@@ -43,13 +43,13 @@ pub(crate) struct State {
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
-    /// The latest snapshot of the service's state, which covers the log up to its base (§7).
+    /// The latest snapshot of the service's state. It stands in for all entries that the log has dropped (§7).
     pub(crate) snapshot: Snapshot,
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
-    /// The index of the last entry that was sent, or is being sent, to the service. If it is below the log's base, the
-    /// service has yet to receive the snapshot.
+    /// The index of the last entry that was sent, or is being sent, to the service. If it is below the snapshot's last
+    /// index, the service has yet to receive the snapshot.
     pub(crate) last_applied: Index,
 
     // Follower, candidate or leader. The volatile state on leaders is part of the role.
@@ -60,7 +60,7 @@ pub(crate) struct State {
     pub(crate) election_deadline: Option<Instant>,
     /// When this server last heard from a leader.
     pub(crate) leader_heard_at: Option<Instant>,
-    /// When the replicator thread plans to wake up, unless it is notified earlier.
+    /// When the thread that sends AppendEntries will next wake by itself, or `None` if it sleeps until it is notified.
     pub(crate) sending_due: Option<Instant>,
     /// The parts of the persistent state that have changed since they were written.
     pub(crate) unsaved: Unsaved,
@@ -68,15 +68,15 @@ pub(crate) struct State {
     pub(crate) log_file: LogFile,
     /// The last log entry that a sync has made durable since the server started.
     pub(crate) last_saved: EntryId,
-    /// The replies that wait for a sync, and whether a sync is under way.
+    /// The replies that wait for the state to be synced to disk, and whether a sync is under way.
     pub(crate) group_commit: GroupCommit,
     pub(crate) killed: bool,
 
     // Parts 2A to 2D need none of the remaining fields.
     /// The cluster configurations in the snapshot and the log (§6).
     pub(crate) members: Members,
-    /// The number of the latest heartbeat round that confirms the leadership for a read (§8). Each read starts a new
-    /// round.
+    /// The number of the latest round of heartbeats that this server has started in order to confirm its leadership
+    /// (§8). Each read without a log entry starts a new round.
     pub(crate) read_round: u64,
     pub(crate) skipped_snapshots: SkippedSnapshots,
     pub(crate) leadership_transfer: Option<LeadershipTransfer>,
@@ -200,7 +200,7 @@ impl State {
         }
     }
 
-    /// Panics if an invariant of this type does not hold.
+    /// Panics if the server's state is inconsistent, for example if the commit index is past the end of the log.
     pub(crate) fn check_invariants(&self) {
         let Self { me, current_term, voted_for, commit_index, last_applied, .. } = self;
         let (base, last) = (self.log.base(), self.log.last());

@@ -29,7 +29,8 @@ fn restarted(me: ServerId, count: u32, stored: PersistentState) -> State {
     State::new(me, members, Tuning::from_environment(Settings::default()), stored)
 }
 
-/// Returns the state of server `me` on its first boot, in a cluster of `count` servers.
+/// Builds a fresh `State` for a test, that of server `me` in a cluster of `count` servers, with an empty log and
+/// term 0.
 pub(crate) fn server_named(me: u32, count: u32) -> State {
     restarted(ServerId(me), count, PersistentState::default())
 }

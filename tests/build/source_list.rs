@@ -6,12 +6,15 @@ use std::hash::{DefaultHasher, Hasher};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-/// Makes cargo run this script again in another workspace that shares the target folder (`.cargo/config.toml`).
+/// Makes this build script depend on an environment variable that identifies the workspace (set in
+/// `.cargo/config.toml`). Cargo then reruns the script when another workspace uses the same target folder.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
-/// The packages whose source lists are compiled into the `tests` crate, in addition to its own list.
+/// The other packages whose lists of source files are compiled into the `tests` crate, beside its own list. The `lab`
+/// command uses the lists to detect a stale build.
 const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
-/// Packages that have this build script, each with the packages without one whose source files it lists as well.
+/// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
+/// produce a list of their own with this build script.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
@@ -36,8 +39,8 @@ fn main() {
     println!("cargo::metadata=SOURCES={}", sources.join("\t"));
 }
 
-/// Lists a package's source files in one tab-separated string: the package's name and the current time, then each
-/// file's digest and path.
+/// Builds the list of a package's source files with which `lab` later detects a stale build. It is one tab-separated
+/// string: the package's name and the current time, then each file's hash and path.
 fn list(root: &Path, package: &str) -> String {
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
     let mut files = BTreeMap::new();
@@ -61,8 +64,8 @@ fn list(root: &Path, package: &str) -> String {
     list
 }
 
-/// Reads the `.rs` files below `folder` into `files`, plus other files that they mention, as in `include_str!`. Skips
-/// editors' files, and `src/bin`, which is not part of the library.
+/// Reads a crate's sources below `folder` into `files`: all `.rs` files, and any other file whose name they mention, as
+/// in `include_str!`. Skips hidden files such as those of editors, and `src/bin`, which is not part of the library.
 fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) {
     let mut folders = vec![folder.to_owned()];
     let mut others = Vec::new();

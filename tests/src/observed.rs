@@ -114,8 +114,8 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// True for a reply to AppendEntries or InstallSnapshot. A vote does not count, even if its candidate leads by
-    /// then.
+    /// True if the message is a reply to AppendEntries or InstallSnapshot, the requests that only a leader sends. A
+    /// reply to RequestVote does not count, even if the candidate has become leader by then.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.said, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
@@ -126,7 +126,8 @@ impl<'a> MessageEvent<'a> {
     }
 }
 
-/// A marker type that makes `Lab::observe` report events with the message types of this workspace's Raft.
+/// A marker type that selects the event type for `Lab::observe`: its callback gets a `ServerEvent`, whose messages have
+/// the types of this workspace's Raft.
 #[derive(Debug)]
 pub enum Own {}
 

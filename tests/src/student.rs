@@ -169,8 +169,8 @@ fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {
     }
 }
 
-/// Converts the state that the student's Raft publishes to the tests' own `View`. `buffers` are the last view's
-/// vectors, for reuse.
+/// Converts the view that the student's Raft publishes into the tests' own `View` type. `buffers` are the vectors of
+/// the previous view, which are reused to save allocations.
 fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProgress>)) -> known::View {
     let (mut changed, mut progress) = buffers;
     changed.clear();

@@ -31,7 +31,8 @@ pub(crate) struct ServerGate {
     id: u32,
     stored: Arc<StoredIdentity>,
     raft_methods: OnceLock<Arc<[&'static str]>>,
-    /// The term in which this server is the leader, or `None` if it is not. `leads_changes` counts the changes to it.
+    /// The term in which this server is the leader, or `None` if it is not the leader. The server tells its peers this
+    /// in the connection handshake. `leads_changes` counts the changes to it.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
     /// True if this server's Raft term is above 0, which means that an election has begun.
@@ -39,17 +40,19 @@ pub(crate) struct ServerGate {
     heard: Arc<Mutex<Option<LeaderContact>>>,
     /// How long after a leader's last call this server still reports that it follows that leader.
     election_timeout: Duration,
-    /// The reason why this server has to exit. It is set when a peer remembers another data folder for this server's
-    /// id.
+    /// The error with which this server has to exit, once it finds that it has lost its data. That shows when a peer
+    /// remembers a different data folder for this server's id.
     verdict: OnceLock<String>,
 }
 
-/// A record of the latest call from a server that claims to be the leader.
+/// The latest RPC that this server has received from a peer that claims to be the leader. The server's status uses it
+/// to say which leader it follows.
 struct LeaderContact {
     leader: u32,
     term: u64,
     at: Instant,
-    /// A weak reference that stays alive only as long as the leader's connection is open.
+    /// Tells whether the leader's connection to this server is still open. The connection holds the only strong
+    /// reference.
     connection: Weak<()>,
 }
 
@@ -73,8 +76,8 @@ impl ServerGate {
         self.raft_methods.get_or_init(|| raft.names().collect());
     }
 
-    /// Records Raft's term and whether this server is the leader. Each peer learns of a change with the next call to
-    /// it.
+    /// Records Raft's current term and whether this server is the leader, for the connection handshake. After a change
+    /// of leadership, each peer is told before the next RPC to it.
     pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
         self.has_term.store(term > 0, Ordering::SeqCst);
         let term = is_leader.then_some(term);
@@ -91,12 +94,14 @@ impl ServerGate {
         self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
     }
 
-    /// Fails if this server must exit, because a peer remembers another data folder for this server's id.
+    /// Returns an error if this server has to exit because it has lost its data. That shows when a peer remembers a
+    /// different data folder for this server's id.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
     }
 
-    /// Detects that this server has lost its data, because `peer` remembers another data folder for this server's id.
+    /// Checks whether this server has lost its data, and if so marks it for exit. The sign is that `other`, the cluster
+    /// id that `peer` has sent, records a different data folder for this server's id.
     ///
     /// If so, this server exits, unless a majority of the first servers has accepted its folder and an election has
     /// begun. In that case there are two clusters, and only the operator knows which is meant, so both keep running
@@ -112,7 +117,8 @@ impl ServerGate {
         }
     }
 
-    /// Checks that a peer belongs to this cluster, and saves the random ids of data folders that only the peer knew.
+    /// Checks that a connecting peer belongs to this cluster, by comparing its cluster id `other` with this server's.
+    /// Each data folder has a random id, and this saves those that only the peer knew.
     fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;

@@ -22,13 +22,14 @@ const POLL: Duration = Duration::from_millis(200);
 pub(crate) struct Backup {
     /// The backup file to create
     file: PathBuf,
-    /// The folder of a server that runs on this machine
+    /// The data folder of the server to back up, which must be running on this machine
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
 }
 
 impl Backup {
-    /// Creates the backup file. Each step is retried until the timeout `patience` expires.
+    /// Runs the `backup` subcommand, which copies a running server's data into a file. Reaching the server, asking the
+    /// leader for its commit index and copying are each retried for the time `patience`.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");

@@ -18,15 +18,16 @@ use labrpc::tcp::{Host, Role};
 #[derive(Args)]
 #[command(after_help = "The manual: kvraft/cluster/docs/security.md")]
 pub(crate) struct Certs {
-    /// The folder of the certificate authority. A new one also gets a certificate for servers and one for clients
+    /// The folder of the certificate authority. If it has none yet, one is created there, with a server certificate and
+    /// a client certificate
     dir: PathBuf,
-    /// Make a further certificate for a server, in this folder
+    /// Issue an additional server certificate, and write it to this folder
     #[arg(long, value_name = "FOLDER")]
     server: Vec<PathBuf>,
-    /// Make a further certificate for a client, in this folder
+    /// Issue an additional client certificate, and write it to this folder
     #[arg(long, value_name = "FOLDER")]
     client: Vec<PathBuf>,
-    /// How long the certificates are valid
+    /// For how many days the new certificates are valid
     #[arg(long, value_name = "N", default_value_t = 1825, value_parser = value_parser!(u32).range(1..=36_500))]
     days: u32,
 }

@@ -20,18 +20,20 @@ use crate::{say, status};
 
 /// The maximum size of the key and the value of one call together. A larger log entry would delay heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
-/// The minimum time between two lookups of the cluster's members.
+/// How long a client uses its cached list of the cluster's members before it asks the servers again.
 const FRESH: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// Servers of the cluster; for a client one is enough [default: those of `up`]
+    /// The addresses of the cluster's servers. A client needs only one, and finds the others [default: the local
+    /// cluster that `up` starts]
     #[arg(long, global = true, value_name = "A,B,C", value_delimiter = ',', value_parser = discovery::address)]
     pub(crate) cluster: Vec<String>,
-    /// A client gives a call up after this long
+    /// How long a client keeps trying a call before it gives up
     #[arg(long, global = true, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
     pub(crate) timeout: Duration,
-    /// A client adds its calls to this file, for `cargo lab history --model kv`
+    /// Append each client call and its result to this file, so that `cargo lab history --model kv` can check them for
+    /// linearizability
     #[arg(long, global = true, value_name = "FILE")]
     history: Option<PathBuf>,
     /// Use mutual TLS, with the certificates that `certs` has made in this folder
@@ -46,7 +48,7 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
 
 #[derive(Subcommand)]
 pub(crate) enum Request {
-    /// Give a key a value
+    /// Set the value of a key
     #[command(allow_negative_numbers = true)]
     Put {
         key: String,
@@ -56,14 +58,14 @@ pub(crate) enum Request {
     /// Print a key's value; an empty line if it has none
     #[command(allow_negative_numbers = true)]
     Get { key: String },
-    /// Add to the end of a key's value
+    /// Append text to the value of a key
     #[command(allow_negative_numbers = true)]
     Append {
         key: String,
         #[command(flatten)]
         value: Value,
     },
-    /// Print a line for each server
+    /// Print each server's role, term and log position, one line per server
     Status {
         /// Print the status as JSON
         #[arg(long)]
@@ -78,7 +80,8 @@ pub(crate) enum Request {
 
 pub(crate) struct Client {
     shared: Arc<Shared>,
-    /// The clerk, with the client number under which the history file records it. A failed call discards both.
+    /// The clerk that makes this client's calls, and the random client id under which the history file records them.
+    /// After a failed call both are dropped, and the next call gets new ones.
     clerk: Option<(u64, Clerk)>,
 }
 
@@ -120,7 +123,7 @@ impl Client {
         Self { shared: Arc::clone(&self.shared), clerk: None }
     }
 
-    /// Points the client at a new list of servers.
+    /// Replaces the server addresses that this client uses with `given`, and forgets the members that it had found.
     pub(crate) fn move_to(&mut self, given: Vec<String>) {
         *self.shared.known.lock() = ClusterAddresses { given, ..ClusterAddresses::default() };
         self.clerk = None;
@@ -134,7 +137,8 @@ impl Client {
         self.shared.history.is_on()
     }
 
-    /// Returns an RPC endpoint for each member of the cluster. Fails only if no server has ever replied.
+    /// Returns an RPC endpoint for each member of the cluster, and looks the members up again if the cached list is
+    /// old. It can fail only until a lookup has succeeded once.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
         let begun = Instant::now();
@@ -163,8 +167,8 @@ impl Client {
         Ok(known.ends.clone())
     }
 
-    /// Performs a get, put or append, and returns the value if it is a get. An inner `ClerkError` means that a retry
-    /// may succeed.
+    /// Performs a get, put or append, and returns the value if it is a get. The inner error means that the cluster gave
+    /// no result, so a retry may succeed. The outer error is any other failure, such as a value that is too large.
     pub(crate) fn call(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
         let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
         ensure!(

@@ -18,7 +18,8 @@ use crate::cluster_id::{ClusterId, Introduction};
 static CONTACT: OnceLock<Contact> = OnceLock::new();
 
 struct Contact {
-    /// The connection settings that accept a server of any cluster. They include this process's TLS certificate.
+    /// This process's connection settings without the check that a server belongs to the expected cluster. They include
+    /// the process's TLS certificate.
     bare: Host,
     pinned: Host,
     pin: Arc<Pin>,
@@ -30,7 +31,8 @@ struct Pin {
     revision: AtomicU64,
 }
 
-/// Sets the connection settings of this process, such as TLS. Call it before the first RPC.
+/// Sets the connection settings, such as the TLS certificate, that all client RPCs of this process use. Call it before
+/// the first RPC.
 pub(crate) fn open(bare: Host) {
     let pin = Arc::new(Pin::default());
     CONTACT.get_or_init(|| Contact { pinned: bare.clone().with_gate(Arc::clone(&pin) as _), bare, pin });
@@ -45,7 +47,8 @@ pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
     contact().pinned.end(address)
 }
 
-/// Returns connection settings that accept a server of any cluster, not only of the cluster that this process uses.
+/// Returns this process's connection settings without the check that a server belongs to the expected cluster, so that
+/// they can reach any server.
 pub(crate) fn bare_host() -> Host {
     contact().bare.clone()
 }
@@ -54,8 +57,9 @@ pub(crate) fn pinned() -> Option<ClusterId> {
     contact().pin.cluster.lock().clone()
 }
 
-/// Ties this process to `cluster`, so that it talks to no other, and remembers the ids of that cluster's data folders.
-/// Does nothing if the process is already tied to a different cluster.
+/// Makes this process refuse the servers of any cluster other than `cluster`. Repeated calls add newly known ids of its
+/// servers' data folders, by which clusters are told apart. Does nothing if the process is already tied to a different
+/// cluster.
 pub(crate) fn pin(cluster: &ClusterId) {
     let _ = contact().pin.hold(cluster);
 }

@@ -19,26 +19,30 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ClusterId {
-    /// The addresses of the servers with which the cluster began.
+    /// The addresses of the cluster's initial servers, in the order of their ids. They stay the same when the members
+    /// change.
     pub(crate) first: Vec<String>,
-    /// The random token of each known server's data folder, by server id.
+    /// For each known server id, the random number that identifies that server's data folder. A wiped folder gets a new
+    /// number, which reveals the loss of data.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl ClusterId {
-    /// Returns true if this id knows the data folders of a majority of the cluster's initial servers. No log entry can
-    /// exist before that.
+    /// Returns true if a majority of the cluster's initial servers have met, which shows in this cluster id holding the
+    /// random ids of their data folders. No log entry can exist before that.
     pub(crate) fn is_formed(&self) -> bool {
         2 * self.first_tokens().count() > self.first.len()
     }
 
-    /// Returns the initial servers for which the two cluster ids record different data folders.
+    /// Returns the ids of the initial servers for which this cluster id and `other` record different data folders, as
+    /// happens after a folder is wiped or restored.
     pub(crate) fn disputed(&self, other: &Self) -> Vec<u32> {
         let differs = |(id, token): &(&u32, &u32)| other.tokens.get(id).is_some_and(|known| known != *token);
         self.first_tokens().filter(differs).map(|(id, _)| *id).collect()
     }
 
-    /// Explains why the two ids belong to different clusters, or returns `None` if they may belong to the same one.
+    /// Compares this cluster id with `other`. Returns a message for the operator if they belong to different clusters,
+    /// or `None` if they may belong to the same one.
     pub(crate) fn difference(&self, other: &Self) -> Option<String> {
         if self.first != other.first {
             let (own, other) = (self.first.join(","), other.first.join(","));
@@ -51,7 +55,8 @@ impl ClusterId {
         ))
     }
 
-    /// Adds the random ids of data folders that `other`, an id of the same cluster, knows. Returns true if any was new.
+    /// Merges `other`, a peer's id of the same cluster, into this one. It adds the random ids of the servers' data
+    /// folders that this one lacks, and returns true if there were any.
     pub(crate) fn learn(&mut self, other: &Self) -> bool {
         let before = self.tokens.len();
         other.tokens.iter().for_each(|(id, token)| _ = self.tokens.entry(*id).or_insert(*token));

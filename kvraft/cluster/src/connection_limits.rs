@@ -7,8 +7,8 @@ const FRAMING_BYTES: usize = 1024;
 const OPEN_BYTES: usize = 64 << 20;
 const UNREAD_BYTES: usize = 128 << 20;
 
-/// Returns the limits of a server. Clients get at most half of the file descriptors; the rest is for peers, files and
-/// the page of metrics.
+/// Returns a server's limits on connections and request memory, after raising the process's limit on open files.
+/// Clients get at most half of the file descriptors; the rest are for peers, files and the metrics endpoint.
 pub(crate) fn limits() -> tcp::Limits {
     let mut limits = tcp::Limits::default();
     let descriptors = raise_descriptors(2 * limits.clients as u64) as usize;

@@ -15,12 +15,13 @@ use crate::status::Status;
 
 /// How long a status request waits for a server that hangs.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
-/// How long a client that has found the leader still waits for the status of a member listed in `--cluster`. A hung
-/// member delays each command by this time.
+/// How long a client that has found the leader still waits for the status of the other members listed in `--cluster`,
+/// to check that they are of the same cluster. A hung member delays each command by this time.
 const MEMBER_TIME: Duration = Duration::from_millis(300);
 /// The default port of the first server that the `up` subcommand starts.
 pub(crate) const PORT: u16 = 7400;
-/// The number of ports that `up` reserves for servers. As many ports for their metrics follow.
+/// The number of consecutive ports that `up` reserves for servers. The same number of ports after them serve the
+/// metrics.
 pub(crate) const PORTS: u16 = 10;
 
 /// Parses a command-line address, which must have the form `HOST:PORT`.
@@ -33,7 +34,7 @@ pub(crate) fn address(text: &str) -> Result<String, String> {
     }
 }
 
-/// The error that no server at the given addresses has answered or refused in time.
+/// The error for a status query that timed out without a reply or a refusal from any server.
 #[derive(Debug)]
 pub(crate) struct NoReplyError(String);
 
@@ -46,7 +47,8 @@ impl std::fmt::Display for NoReplyError {
 /// The statuses collected from the servers of one cluster. It holds at least one status.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
-    /// The reason for each address whose server refuses this client or belongs to another cluster.
+    /// Maps the address of each server that gave no usable status to the reason: it refused this client, or belongs to
+    /// another cluster.
     refusals: BTreeMap<String, String>,
 }
 
@@ -81,8 +83,9 @@ impl Survey {
         Self::until(addresses, |_| false)
     }
 
-    /// Collects the servers' statuses until one satisfies `is_enough`. The first call also waits for all of
-    /// `addresses`, and ties this process to their cluster. It fails if they belong to different clusters.
+    /// Asks the servers at `addresses`, and the members that they name, for their status, and stops once a status
+    /// satisfies `is_enough`. On a process's first query it also waits for all of `addresses`, fails if they are of
+    /// different clusters, and ties the process to their cluster.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
         let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
@@ -101,8 +104,9 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Builds a `Survey` from those status replies that come from one cluster. That cluster is `pinned` if given, or
-    /// else the one at the `named` addresses.
+    /// Builds a `Survey` from the status `replies` of one cluster, and lists the servers of other clusters as refusals.
+    /// The cluster is `pinned`, if this process is already tied to one, or else the one at the `named` addresses that
+    /// the user gave.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
         let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
         for (address, reply) in replies {
@@ -134,8 +138,8 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Returns why the server at a member's `address` is missing from this survey: it refused this client, or is not
-    /// that member.
+    /// Returns why the member at `address` gave no usable status, if a reason is known: the server there refused this
+    /// client, or is not that member.
     pub(crate) fn refusal(&self, address: &str) -> Option<&str> {
         [tcp::split(address).1, address].iter().find_map(|address| self.refusals.get(*address)).map(String::as_str)
     }
@@ -160,7 +164,8 @@ impl Survey {
         self.answers.iter().filter(|status| status.figures.is_leader).max_by_key(|status| status.figures.term)
     }
 
-    /// Returns the leader's configuration, or else the newest configuration that a server has.
+    /// Returns the cluster's configuration (its members) as the leader reports it. Without a leader, it is the newest
+    /// one that any server has reported.
     pub(crate) fn configuration(&self) -> &Configuration {
         let newest = self.answers.iter().max_by_key(|status| status.members.index);
         &self.leader().or(newest).expect("there is an answer").members.configuration
@@ -184,8 +189,9 @@ impl Survey {
     }
 }
 
-/// Asks the `named` addresses, and then the members that they report, for their status. Also returns whether every
-/// address replied.
+/// Asks the `named` addresses, and then the members that they report, for their status, until one satisfies
+/// `is_enough`. If `compares` is set, it then still waits for the `named` addresses. Returns the replies, and whether
+/// every request has ended.
 fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
     let (reply_tx, reply_rx) = mpsc::channel();
     let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());

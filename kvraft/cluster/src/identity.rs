@@ -21,7 +21,8 @@ const FOLDER: &str = "identity";
 const FILE: &str = "identity";
 /// The format version of a server's data folder. It covers the identity file and the files of raft and kvraft.
 const VERSION: u64 = 1;
-/// How long a write of the identity file waits for an earlier write, which a full disk can block forever.
+/// How long an update of the identity file waits for the previous update to finish. Without a limit it could wait
+/// forever on a full disk.
 const WRITER_TIME: Duration = Duration::from_secs(1);
 
 /// The advice that is printed for a server whose data is lost.
@@ -35,13 +36,14 @@ pub(crate) struct Identity {
     pub(crate) address: String,
     /// The addresses of the servers with which the cluster began.
     pub(crate) first: Vec<String>,
-    /// The random token of each known server's data folder, by server id, including this server's own.
+    /// For each known server id, including this server's own, the random number that identifies that server's data
+    /// folder. A wiped folder gets a new number, which reveals the loss of data.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl Identity {
-    /// Returns the identities of the servers of a new cluster, with server ids counting up from `least`. Each knows all
-    /// `tokens`, the random ids of their data folders.
+    /// Creates the identity of each server of a new cluster, one per address, with server ids counting up from `least`.
+    /// `tokens` are the random ids of the servers' data folders, in the same order, and each identity holds them all.
     pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
         // The tokens of the first numbers identify the cluster, also if no server has those numbers.
         let tokens: BTreeMap<u32, u32> =
@@ -56,7 +58,8 @@ impl Identity {
         Self::parse(&labsim::disk::read_folder(folder.join(FOLDER))?.remove(FILE).unwrap_or_default(), folder)
     }
 
-    /// Reads the files of a server's disk, also while that server runs. Fails if they are the files of another server.
+    /// Reads the Raft and key-value files in this server's data folder, even while the server runs. Fails if they
+    /// belong to another server.
     pub(crate) fn read_data(&self, folder: &Path) -> Result<Files> {
         ensure!(
             self.tokens.get(&self.id) == Some(&labsim::disk::read_folder_id(folder)?),
@@ -81,8 +84,8 @@ impl Identity {
         ClusterId { first: self.first.clone(), tokens: self.tokens.clone() }
     }
 
-    /// Returns the RPC name of server `id`. Calls carry this name, so one for a removed server never reaches a new
-    /// server on the same port.
+    /// Returns the name that identifies server `id` of this cluster in RPCs. Each call names its receiver, so a call
+    /// for a removed server never reaches a new server on the same port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
         // Without a member in common, two servers that join could choose the same number.
@@ -98,22 +101,24 @@ impl Identity {
 
 /// A server's identity, together with the disk that stores it.
 pub(crate) struct StoredIdentity {
-    /// The disk that stores the identity. A thread that changes the identity holds this lock until the change is
+    /// The disk that holds the identity file. Its lock lets one update run at a time, and is held until that update is
     /// synced.
     disk: Mutex<Disk>,
-    /// The identity as it was last synced.
+    /// A copy in memory of the server's identity, as it was last synced to disk.
     identity: Mutex<Identity>,
     revision: AtomicU64,
 }
 
-/// The reason why a server could not save what a peer told it about the cluster's data folders.
+/// The reason why a server could not merge a peer's cluster id into its own identity file.
 pub(crate) enum LearnError {
-    /// The peer's cluster id conflicts with this server's own, which the variant holds.
+    /// The peer belongs to a different cluster, or disagrees about a server's data folder. The value is this server's
+    /// own cluster id.
     Differs(ClusterId),
     DiskIsBusy,
 }
 
-/// Opens the disk in a folder. An error says what the operator should do next.
+/// Opens the `Disk` that is stored in a real folder. If its data is damaged, the error tells the operator how to
+/// replace the server.
 pub(crate) fn open_disk(folder: &Path) -> Result<Disk> {
     Disk::open(folder).map_err(|error| match error {
         OpenError::Damaged { .. } => anyhow!("{error}. {REPLACE}"),
@@ -151,12 +156,14 @@ impl StoredIdentity {
         self.identity.lock().clone()
     }
 
-    /// Returns a number that rises after each change of the identity.
+    /// Returns a counter of the changes to the stored identity, by which a connection notices that it has to compare
+    /// cluster ids again.
     pub(crate) fn revision(&self) -> u64 {
         self.revision.load(Ordering::SeqCst)
     }
 
-    /// Adds the random ids of data folders that a peer knows to this identity. They are on disk when this returns.
+    /// Merges a peer's cluster id `other` into this server's identity file, and returns once that is on disk. It adds
+    /// the random ids of other servers' data folders that were not known yet.
     pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
         let merged = || {
             let mut own = self.get().cluster();
@@ -173,8 +180,9 @@ impl StoredIdentity {
         Ok(())
     }
 
-    /// Reserves the lowest free server id, at least `least`, for a joining server whose data folder has the id `token`.
-    /// Returns `None` if the disk is busy.
+    /// Reserves a server id for a server that wants to join, and saves the reservation. It is the lowest free id that
+    /// is at least `least`. `token` is the random id of the joining server's data folder. Returns `None` if the disk is
+    /// busy.
     pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
         let disk = self.disk.try_lock_for(WRITER_TIME)?;
         let Identity { first, mut tokens, .. } = self.get();

@@ -12,7 +12,8 @@ use crate::client::{BYTES_MAX, Client, seconds};
 use crate::history::Call;
 use crate::say;
 
-/// A multiplier that scatters the keys, so that they do not come in sorted order. It is odd, so no two keys collide.
+/// The multiplier that turns a counter into a benchmark key, so that keys are not used in sorted order. It is odd, so
+/// no two counter values give the same key.
 const SCATTER: u32 = 0x9E37_79B1;
 
 #[derive(Args)]
@@ -20,28 +21,29 @@ pub(crate) struct Load {
     /// How many clients call at once
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = value_parser!(u16).range(1..=2000))]
     clients: u16,
-    /// End after this long
+    /// How many seconds the benchmark runs
     #[arg(long, default_value = "10", value_parser = seconds, conflicts_with = "calls")]
     seconds: Duration,
-    /// End after this many calls instead
+    /// End the benchmark after this many calls, instead of after --seconds
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     calls: Option<u64>,
-    /// How many keys the calls go through, one after the other
+    /// How many distinct keys the benchmark uses; the calls cycle through them
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(1..))]
     keys: u32,
-    /// The prefix of all keys [default: load/, and with --history a new text each time]
+    /// The prefix of all keys that the benchmark uses [default: load/, or with --history a new random prefix for each
+    /// run]
     #[arg(long, value_name = "TEXT")]
     prefix: Option<String>,
-    /// The least length of a value; each one is different
+    /// Pad each written value to at least this many bytes; every value is unique
     #[arg(long, value_name = "BYTES", default_value_t = 100, value_parser = value_parser!(u32).range(..BYTES_MAX as i64))]
     value_bytes: u32,
-    /// The share of gets
+    /// The percentage of calls that are gets
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = value_parser!(u8).range(..=100))]
     gets: u8,
-    /// The share of appends; the other calls are puts
+    /// The percentage of calls that are appends; calls that are neither gets nor appends are puts
     #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = value_parser!(u8).range(..=100))]
     appends: u8,
-    /// Each client waits this long after a call
+    /// How many milliseconds each client pauses between two calls
     #[arg(long, value_name = "MS", default_value_t = 0)]
     pause_ms: u16,
     /// Print the result as JSON

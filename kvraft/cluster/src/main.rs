@@ -54,7 +54,8 @@ use crate::client::{Client, Options, Request};
 /// The exit code after a panic, which `cargo lab` uses too.
 const PANIC: i32 = 13;
 
-/// Runs the Raft and the key-value service of this workspace as processes. Begin with `up`.
+/// Runs this workspace's Raft and key-value service as real processes. To start a cluster on this machine, use the `up`
+/// subcommand.
 #[derive(Parser)]
 #[command(version, after_help = "The manual: kvraft/cluster/README.md")]
 struct Arguments {
@@ -68,13 +69,13 @@ struct Arguments {
 enum Command {
     /// Start a cluster on this machine, and a shell to use it
     Up(up::Up),
-    /// Run one server
+    /// Run one server of a cluster in this process
     Serve(serve::Serve),
     /// Copy the data of a running cluster into a file
     Backup(backup::Backup),
-    /// Make the folders of a new cluster, from a backup or from the folder of one server
+    /// Create the data folders of a new cluster from a backup file, or from the data folder of one surviving server
     Restore(restore::Restore),
-    /// Make certificates for --tls
+    /// Create a certificate authority and the TLS certificates that --tls needs
     Certs(certs::Certs),
     #[command(flatten)]
     Request(Request),

@@ -15,8 +15,8 @@ use crate::status::Status;
 use crate::{access_control, client_connection, feature_detection, say};
 
 const POLL: Duration = Duration::from_millis(100);
-/// How long a membership change may be blocked before the command fails. A new server's catching up does not count as
-/// blocked.
+/// How long `member add` or `member remove` keeps retrying while it is blocked, for example by a missing leader. The
+/// time that a new server takes to catch up does not count.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
@@ -43,7 +43,8 @@ pub(crate) fn server(text: &str) -> Result<u32, String> {
         .map_err(|_| "name a server as `status` does, such as S1".to_owned())
 }
 
-/// A membership change, given as a server id with an address to add that server, or with `None` to remove it.
+/// A request to add or remove one server. The fields are the server's id, and its address to add it or `None` to remove
+/// it.
 struct Change(u32, Option<String>);
 
 impl Member {

@@ -31,7 +31,8 @@ pub(crate) struct Metrics {
 struct ObservedState {
     figures: Figures,
     members: Option<Latest>,
-    /// The last term in which this server was a candidate.
+    /// The latest term in which this server has stood for election. It keeps the metrics from counting one election
+    /// twice.
     campaigned: u64,
     /// The index and the append time of a leader's uncommitted entries, for measuring commit latency.
     appended: VecDeque<(u64, Instant)>,
@@ -61,8 +62,8 @@ impl Metrics {
         metrics
     }
 
-    /// Attaches the metrics to this server's Raft. They report the initial members `first` until Raft publishes a
-    /// configuration.
+    /// Gives the metrics access to this server's Raft, for its term and role. `first` is the cluster's initial
+    /// configuration, which they report until Raft publishes one.
     pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
         self.seen.lock().members.get_or_insert(first);
         self.raft.get_or_init(|| raft);
@@ -135,7 +136,7 @@ impl Metrics {
         }
     }
 
-    /// Renders the metrics in the Prometheus text format.
+    /// Returns the server's current metrics in the Prometheus text format, as served at `/metrics`.
     pub(crate) fn page(&self) -> prometheus::Result<String> {
         let (registry, figures) = (Registry::new(), self.figures());
         let is_waiting = figures.is_disk_full || figures.is_snapshot_waiting;

@@ -17,12 +17,14 @@ use raft_config::{Configuration, Latest, Servers};
 
 use crate::backup_format::Files;
 
-/// The simulated time that is allowed for an election, or for one step of a membership change.
+/// How long the simulated servers run between two checks of a membership change. It is enough for an election, or for
+/// one phase of the change.
 const PAUSE: Duration = Duration::from_secs(2);
-/// How many times to wait for `PAUSE` before giving up on a membership change.
+/// How many times the simulated membership change is checked, `PAUSE` apart, before it counts as failed.
 const PAUSES_MAX: usize = 60;
 
-/// The log position and the configurations that Raft reports after it starts from a server's files.
+/// What a server's stored files contain: the last log entry and the cluster configurations. They are found by starting
+/// Raft on the files in a simulation.
 #[derive(Clone, Default)]
 pub(crate) struct Contents {
     /// The term and the index of the last log entry, or `None` if the Raft implementation does not publish its state.
@@ -41,8 +43,8 @@ struct SimulatedCluster {
     published: Arc<Mutex<Contents>>,
 }
 
-/// Returns the last log entry and the configurations in a server's `files`. `first` lists the cluster's initial
-/// addresses.
+/// Finds the last log entry and the cluster configurations in a server's stored `files`, by starting Raft on them in a
+/// simulation. `first` has the addresses of the cluster's initial servers.
 pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
     run(files, first, |copies| copies.inspect())
 }
@@ -93,7 +95,7 @@ fn run<T: Send + 'static>(
     })
 }
 
-/// Returns the simulated node that is named after this address.
+/// Returns the simulated node that stands in for the real server at `address`, and creates it if necessary.
 fn node(address: &str) -> Node {
     Node::named(address).unwrap_or_else(|| Node::new(address))
 }
@@ -114,8 +116,8 @@ impl SimulatedCluster {
         Self { network: Network::new(), image: disk.image(), first, published }
     }
 
-    /// Returns the last entry and the configurations in the stored files, by starting one server and stopping it before
-    /// any election.
+    /// Starts one simulated Raft server on the stored files, and returns the last log entry and the configurations that
+    /// it publishes. The server is stopped before any election.
     fn inspect(&self) -> Contents {
         let reader = Node::new("reader");
         let _raft = self.start(0, reader);
@@ -124,8 +126,8 @@ impl SimulatedCluster {
         self.published.lock().clone()
     }
 
-    /// Starts a Raft server on node `own` with a copy of the stored files. It has no service, so committed commands are
-    /// dropped.
+    /// Starts Raft as server `id` on the simulated node `own`, from a copy of the stored files. No service runs on it,
+    /// so committed commands are discarded.
     fn start(&self, id: u32, own: Node) -> Arc<Raft> {
         own.disk().restore(&self.image);
         let ends = self.first.iter().map(|address| self.network.end(own, node(address))).collect();

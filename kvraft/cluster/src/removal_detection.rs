@@ -21,8 +21,8 @@ use crate::shutdown::Shutdown;
 use crate::spawn;
 use crate::status::Status;
 
-/// The name of the file that marks a removed server's data folder. It keeps the notice of removal for later starts,
-/// when no member may be left to ask.
+/// The name of the file that marks a data folder whose server was removed from the cluster. With it a restarted server
+/// exits at once, even if no member is left to ask.
 const FILE: &str = "removed";
 /// How often a server whose commit index does not advance asks the members whether it was removed.
 const POLL: Duration = Duration::from_secs(1);
@@ -44,18 +44,20 @@ pub(crate) struct Removal {
     membership: Arc<Mutex<Membership>>,
 }
 
-/// What this server's own log has shown, since the process started, about whether the server is a cluster member.
+/// The evidence in this server's own log that it has been a member of the cluster, gathered since the process started.
+/// A removal counts only if it is newer than that.
 #[derive(Clone, Copy, Default)]
 struct Membership {
-    /// The highest log index of a configuration that includes this server.
+    /// The log index of the latest cluster configuration in which this server is a member.
     index: u64,
-    /// True once this server's addition to the cluster is known to be committed. Before that, it never counts as
-    /// removed.
+    /// True once this server is known to have been a member of the cluster, because its addition was committed. A
+    /// server that still waits to be added must not conclude that it was removed.
     is_certain: bool,
 }
 
 impl Removal {
-    /// Starts to watch the configurations that Raft publishes. Call it before Raft reads its log.
+    /// Starts to track whether server `id` is a member in the configurations that Raft publishes. Call it before Raft
+    /// starts, so that it sees those in the stored log.
     pub(crate) fn listen(id: u32) -> Self {
         let membership = Arc::new(Mutex::new(Membership::default()));
         let noted = Arc::clone(&membership);
@@ -70,7 +72,8 @@ impl Removal {
         Self { id, membership }
     }
 
-    /// Starts a thread that ends the server once it is removed. `status` returns this server's status.
+    /// Starts a thread that waits until this server is removed from the cluster, then marks its data `folder` as
+    /// removed and exits the process. `status` returns this server's current status.
     pub(crate) fn watch(
         self,
         folder: PathBuf,
@@ -111,7 +114,8 @@ impl Removal {
         }
     }
 
-    /// Asks the members once, and returns the committed configuration that has removed this server, if there is one.
+    /// Asks the members for their status, and returns a committed configuration that shows that this server was
+    /// removed, if there is one. `own` is this server's status.
     fn find(&self, own: Status) -> Option<Latest> {
         if !self.membership.lock().is_certain {
             return None;

@@ -24,7 +24,7 @@ use crate::{feature_detection, offline_raft, say};
 pub(crate) struct Restore {
     /// A backup file, or the data folder of a server
     source: PathBuf,
-    /// The folder to make; it gets a folder for each new server
+    /// The folder to create for the restored cluster, with one data folder in it for each new server
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
 }
@@ -70,7 +70,8 @@ impl Restore {
     }
 }
 
-/// Creates a data folder inside `folder` for each of `addresses`, with a copy of `files` and a new identity.
+/// Creates the data folders of a restored cluster inside `folder`, one for each of `addresses`. Each gets a copy of the
+/// backup's `files` and a new identity. Returns those identities.
 fn make_servers(files: Arc<Files>, addresses: &[String], folder: &Path) -> Result<Vec<Identity>> {
     let places: Vec<_> = (0..addresses.len()).map(|place| folder.join(place.to_string())).collect();
     let disks = places.iter().map(Disk::open).collect::<Result<Vec<_>, _>>()?;

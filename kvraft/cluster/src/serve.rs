@@ -38,19 +38,19 @@ pub(crate) struct Serve {
     /// The folder for this server's data
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
-    /// This server's position in --cluster, counted from 0
+    /// This server's id in a new cluster, which is the position of its address in --cluster, counted from 0
     #[arg(long, value_name = "N", conflicts_with = "join")]
     id: Option<u32>,
-    /// This server's own address, if it is to be added to the running --cluster
+    /// Prepare this server to join the running cluster that --cluster names; give this server's own address
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     join: Option<String>,
     /// The address to listen on, if the others reach this server through a proxy or NAT
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     listen: Option<String>,
-    /// Serve a page for Prometheus here, at /metrics
+    /// Serve Prometheus metrics over HTTP on this address, at /metrics
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     metrics: Option<String>,
-    /// Exit when standard input is closed, which happens when the parent process ends in any way
+    /// Exit when standard input is closed, so that the server never outlives the process that started it
     #[arg(long)]
     attached: bool,
     #[command(flatten)]
@@ -128,7 +128,8 @@ impl Serve {
         }
     }
 
-    /// Checks that the command-line flags of a restart agree with the server's stored identity. Flags may be left out.
+    /// Checks on a restart that `--id`, `--join` and `--cluster`, if given, agree with the identity in the data folder.
+    /// Also fails if the folder has lost its data.
     fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
         let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
         let is_same = match &self.join {
@@ -195,8 +196,9 @@ fn service(
         })
 }
 
-/// Asks a member to reserve the lowest free server id, at least `least`, for this joining server. Servers that join at
-/// the same time ask the same member.
+/// Asks a member of the cluster to reserve a server id for this joining server, the lowest free one from `least` on.
+/// `token` is the random id of this server's data folder. Servers that join at the same time ask the same member, and
+/// so get different ids.
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();

@@ -18,7 +18,7 @@ const QUOTE_BYTES_MAX: usize = 64 << 10;
 enum Line {
     #[command(flatten)]
     Request(Request),
-    /// End a server cleanly, as SIGTERM does; a leader hands over first
+    /// Shut a server down gracefully, as SIGTERM does; a leader transfers its leadership first
     Stop {
         #[arg(value_parser = member::server)]
         server: u32,
@@ -28,7 +28,7 @@ enum Line {
         #[arg(value_parser = member::server)]
         server: u32,
     },
-    /// Start a server again, from its data
+    /// Restart a stopped or killed server from its data folder
     Start {
         #[arg(value_parser = member::server)]
         server: u32,

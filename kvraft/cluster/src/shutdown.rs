@@ -18,9 +18,9 @@ use crate::spawn;
 
 /// The longest wait for another server to take the leadership.
 const TRANSFER_TIME: Duration = Duration::from_secs(3);
-/// The longest wait for the replies to open requests.
+/// How long a server that shuts down waits at most for its requests in progress to be answered.
 const DRAIN_TIME: Duration = Duration::from_secs(1);
-/// How long the process waits before it exits, so that its last replies are sent.
+/// How long a server that shuts down pauses just before it exits, so that its last replies reach the network.
 const FLUSH_TIME: Duration = Duration::from_millis(20);
 
 /// A handle that shuts the process down gracefully. Until [`set_running`](Self::set_running) is called, a shutdown
@@ -57,8 +57,8 @@ impl Shutdown {
         Ok(shutdown)
     }
 
-    /// Records that the server is now serving, so that a shutdown is graceful. `raft` is an RPC endpoint of this
-    /// server.
+    /// Turns on graceful shutdown, once the server is serving requests. `raft` is the endpoint through which a shutdown
+    /// asks this server to transfer its leadership, and `metrics` tells how many requests are unanswered.
     pub(crate) fn set_running(&self, raft: ClientEnd, metrics: Arc<Metrics>) {
         self.0.get_or_init(|| RunningServer { raft, metrics });
     }
@@ -74,7 +74,7 @@ impl Shutdown {
         }
     }
 
-    /// Waits for the replies to open requests, and exits.
+    /// Exits the process with code 0, after waiting a limited time for the requests in progress to be answered.
     pub(crate) fn exit(&self) -> ! {
         if let Some(RunningServer { metrics, .. }) = self.0.get() {
             let deadline = Instant::now() + DRAIN_TIME;

@@ -31,7 +31,8 @@ pub(crate) struct Figures {
     pub(crate) is_candidate: bool,
     /// The id of the leader that this server currently hears from, if any.
     pub(crate) follows: Option<u32>,
-    /// The indexes of the server's log, or None if its Raft does not publish them.
+    /// How far the server's log is compacted, applied, committed and filled, or `None` if its Raft does not publish
+    /// that.
     pub(crate) log: Option<Log>,
     /// On a leader, each follower's id with the number of entries that it has not acknowledged.
     pub(crate) lag: Vec<(u32, u64)>,
@@ -43,11 +44,12 @@ pub(crate) struct Figures {
     pub(crate) open_requests: u64,
     /// True while the server's disk is full, so that it cannot persist anything.
     pub(crate) is_disk_full: bool,
-    /// True while a snapshot does not fit on the disk. Entries may still fit.
+    /// True while the server waits for free disk space to write a snapshot. Log entries may still fit.
     pub(crate) is_snapshot_waiting: bool,
 }
 
-/// The snapshot, applied, committed and last index of a server's log.
+/// Four positions in a server's log, as its status reports them: the snapshot's last index, the last applied index, the
+/// commit index and the last index.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Log {
     pub(crate) snapshot: u64,
@@ -115,7 +117,8 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     judge(survey)
 }
 
-/// Returns true if the leader of `term` is deposed, because a later term has a leader or a majority is in later terms.
+/// Returns true if a server that claims to lead `term` is out of date, because a later term has a leader or a majority
+/// of the servers is in later terms.
 fn is_deposed(survey: &Survey, term: u64) -> bool {
     let later = || survey.answers.iter().filter(|status| status.figures.term > term);
     let is_most =
@@ -124,7 +127,8 @@ fn is_deposed(survey: &Survey, term: u64) -> bool {
         || survey.configuration().voters().any(is_most)
 }
 
-/// Fails, with the cause, if the cluster cannot serve this client.
+/// Returns an error that names the cause if the servers' statuses show an unusable cluster: no leader, an unreachable
+/// leader, two leaders in one term, or no working majority.
 fn judge(survey: &Survey) -> Result<()> {
     let configuration = survey.configuration();
     let leaders = survey.answers.iter().filter(|status| status.figures.is_leader);

@@ -16,16 +16,16 @@ const SESSIONS_MAX: usize = 10_000;
 #[derive(Args, Clone, Copy)]
 #[command(next_help_heading = "Tuning")]
 pub(crate) struct Tuning {
-    /// The shortest election timeout; the longest is twice this
+    /// The minimum election timeout; each timeout is drawn between this and twice this
     #[arg(long, value_name = "MS", default_value_t = 500, value_parser = value_parser!(u64).range(2..=600_000))]
     election_ms: u64,
-    /// The time between an idle leader's heartbeats; make it longer than a round trip and a sync
+    /// The time between an idle leader's heartbeats; make it longer than a network round trip plus a disk sync
     #[arg(long, value_name = "MS", default_value_t = 100, value_parser = value_parser!(u64).range(1..=300_000))]
     heartbeat_ms: u64,
-    /// The most batches of entries in flight to one follower
+    /// The most AppendEntries requests with entries that a leader has in flight to one follower
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=32))]
     window: u16,
-    /// Make a snapshot when the log has this size, or a quarter of the last snapshot if that is more
+    /// Take a snapshot when the log reaches this size, or a quarter of the last snapshot's size if that is more
     #[arg(long, value_name = "KIB", default_value_t = 16_384, value_parser = value_parser!(u32).range(1..))]
     snapshot_kib: u32,
 }
@@ -40,7 +40,7 @@ impl Tuning {
         Ok(())
     }
 
-    /// Returns these settings as flags for another process.
+    /// Returns these settings as command-line flags, which `up` passes to each server process that it starts.
     pub(crate) fn flags(self) -> [String; 4] {
         let Self { election_ms, heartbeat_ms, window, snapshot_kib } = self;
         [

@@ -39,7 +39,7 @@ pub(crate) struct Up {
     /// The first of a new cluster's 20 ports: ten for servers, then ten for their metrics [default: 7400]
     #[arg(long, value_parser = value_parser!(u16).range(1..=65_500))]
     port: Option<u16>,
-    /// Read no commands, and run until SIGTERM or SIGINT
+    /// Do not open the interactive shell; keep the cluster running until SIGTERM or SIGINT
     #[arg(long)]
     no_shell: bool,
     #[command(flatten)]
@@ -146,8 +146,8 @@ impl LocalCluster {
         self.servers.keys().eq([&id])
     }
 
-    /// Starts all servers that were not removed. A server that fails to start is reported, and can be replaced in the
-    /// shell.
+    /// Starts a process for each server of the local cluster, except those that were removed from it. If one fails to
+    /// start, its error is printed and the others go on, so that the user can replace it in the shell.
     fn start_all(&mut self) -> Result<()> {
         let Plan { port, servers, .. } = self.plan;
         let mut ports: BTreeMap<u32, u16> = (0..).zip(port..port + servers).collect();
@@ -209,7 +209,8 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// Waits until server `id` replies to a status request. Fails if its process exits first.
+    /// Waits until the newly started process of server `id` replies to a status request, and prints its address. Fails
+    /// if the process exits first.
     fn wait_for(&mut self, id: u32) -> Result<()> {
         let port = self.servers[&id].port;
         loop {
@@ -227,8 +228,8 @@ impl LocalCluster {
         }
     }
 
-    /// Returns the process id of server `id`, or `None` if it is not running. If the server has exited unexpectedly,
-    /// fails once with the reason.
+    /// Returns the process id of server `id`, or `None` if it is not running. The first call after the process has
+    /// exited by itself returns an error with the reason.
     fn check(&mut self, id: u32) -> Result<Option<u32>> {
         let log = self.path(id, "log");
         let server = self

@@ -24,8 +24,8 @@ impl Clerk {
         Self { servers, patience: None }
     }
 
-    /// Sets a timeout for each call of the clerk. The clerk still waits for an RPC that is in flight, which may take
-    /// another 7 seconds on a bad network.
+    /// Makes each call of the clerk give up after the time `patience`. An RPC that is already in flight is still
+    /// awaited, which may take another 7 seconds on a bad network.
     ///
     /// This is optional. No graded test sets a timeout, so your calls may ignore it.
     #[must_use]

@@ -27,7 +27,8 @@ pub enum Reads {
     /// The Get goes through the log, like a write.
     #[default]
     Log,
-    /// The server confirms that it is still the leader, and serves the Get from its store (§8) whenever possible.
+    /// The Get needs no log entry: the server confirms with a majority that it is still the leader, and reads its own
+    /// store (§8). A new leader uses the log until it has committed an entry.
     Index,
 }
 

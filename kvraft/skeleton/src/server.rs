@@ -41,7 +41,7 @@ impl KvServer {
         self.raft.service() // 3A: and the RPCs that a clerk calls.
     }
 
-    /// Returns the Raft peer of this server.
+    /// Returns the `Raft` instance that this key-value server runs on.
     pub fn raft(&self) -> &Arc<Raft> {
         &self.raft
     }

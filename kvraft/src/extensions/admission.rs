@@ -33,7 +33,8 @@ use crate::pending_calls::Callback;
 use crate::replica::{Replica, SubmitError};
 use crate::store::{Answer, Store};
 
-/// The size from which a command counts as *large*. A clerk asks the server for room before it sends such a command.
+/// The size in bytes from which a command counts as *large*. Before a clerk sends a large command, it asks the server
+/// whether it would accept it.
 pub(super) const LARGE_BYTES: usize = 64 << 10;
 
 /// The minimum time between two log messages about dropped commands.
@@ -86,7 +87,8 @@ pub(crate) enum Verdict {
     /// The leader has room for the command now.
     Admitted,
     NotLeader,
-    /// The leader has no room now. A large write keeps its place in the queue as long as its clerk keeps asking.
+    /// The leader has too many uncommitted bytes to accept the command now. A large write waits in the leader's queue,
+    /// and keeps its place as long as its clerk keeps asking.
     Busy,
     /// The command exceeds this server's size limit, so the server will never accept it.
     TooLarge {
@@ -97,7 +99,8 @@ pub(crate) enum Verdict {
 pub(crate) struct Admission {
     replica: Arc<Replica<Store>>,
     limits: Limits,
-    /// The accounting of uncommitted bytes. No other lock is taken while this lock is held.
+    /// Counts the bytes of the leader's uncommitted commands, to keep them within their limit. No other lock is taken
+    /// while this lock is held.
     budget: Mutex<Budget>,
     last_note: Mutex<Option<Instant>>,
 }
@@ -108,7 +111,8 @@ impl Admission {
         Self { replica, limits, budget, last_note: Mutex::new(None) }
     }
 
-    /// Returns true if any limit is set. The labs set none, so their commands go straight to the replica.
+    /// Returns true if the size of a command or the total size of uncommitted commands is limited. The labs set no
+    /// limit, so their commands skip admission control.
     pub(crate) fn has_limits(&self) -> bool {
         self.limits.command_bytes < usize::MAX || self.limits.uncommitted_bytes < usize::MAX
     }
@@ -173,15 +177,15 @@ impl Admission {
         (state.last_applied, is_executed)
     }
 
-    /// Returns true if this server is the leader. Also frees the bytes that commands of earlier terms hold in the
-    /// budget.
+    /// Returns true if this server is the leader. As a side effect, commands of earlier terms stop counting toward the
+    /// limit on uncommitted bytes.
     fn check_leadership(&self) -> bool {
         let (term, is_leader) = self.replica.raft().status();
         self.budget.lock().release_terms_before(term);
         is_leader
     }
 
-    /// Logs why a command was dropped, at most once per `NOTE_INTERVAL`.
+    /// Logs why admission control has rejected a command. It prints at most one such message per `NOTE_INTERVAL`.
     fn note_drop(&self, cause: Cause) {
         let (now, mut last_note) = (Instant::now(), self.last_note.lock());
         if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {

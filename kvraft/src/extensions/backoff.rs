@@ -21,7 +21,8 @@ impl Backoff {
         Self { next_pause: FIRST_PAUSE }
     }
 
-    /// Sleeps for a random time between 50 and 100 % of `next_pause`, then doubles that pause up to `PAUSE_MAX`.
+    /// Sleeps before a retry, for a random time between 50 and 100 % of the current pause. Then doubles the pause for
+    /// the next retry, up to `PAUSE_MAX`.
     pub(crate) fn sleep(&mut self) {
         thread::sleep(rand::between(self.next_pause / 2..self.next_pause));
         self.next_pause = PAUSE_MAX.min(2 * self.next_pause);

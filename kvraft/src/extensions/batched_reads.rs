@@ -13,8 +13,8 @@ use raft::ReadError;
 
 use crate::replica::{Machine, Replica};
 
-/// A read that waits in the queue, as a closure. It runs under the replica's lock, and gets either the state machine or
-/// a `ReadError`.
+/// A read that waits to be served together with other reads. The closure runs under the replica's lock, and gets the
+/// state machine, or a `ReadError` if the read cannot be served.
 type QueuedRead<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Delivery + Send>;
 
 /// A closure that passes the result of a read to the caller's callback. It runs without the replica's lock.
@@ -28,7 +28,8 @@ impl<M> ReadQueue<M> {
         Self(Vec::new())
     }
 
-    /// Runs and removes all queued reads. Returns the closures that deliver their results.
+    /// Runs and removes all queued reads, giving each `machine`, which is the state machine or an error. Returns
+    /// closures that pass the results to the callers.
     fn evaluate(&mut self, machine: Result<&M, ReadError>) -> Vec<Delivery> {
         self.0.drain(..).map(|read| read(machine)).collect()
     }
@@ -61,7 +62,8 @@ impl<M: Machine> Replica<M> {
         thread::spawn("reader", move || replica.run_reader());
     }
 
-    /// Serves one batch of reads after the other. Returns when the service thread has ended and the queue is empty.
+    /// Runs the reader thread, which takes all queued reads at once and serves them with one leadership check. Returns
+    /// when the replica has stopped and the queue is empty.
     fn run_reader(&self) {
         while let Some(mut batch) = self.next_batch() {
             let deliveries = match self.read(|machine| batch.evaluate(Ok(machine))) {
@@ -72,7 +74,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Waits for a read, and takes all queued reads. Returns `None` if no read can be queued any more.
+    /// Waits until a read is queued, and then takes all queued reads. Returns `None` once the replica has stopped and
+    /// the queue is empty.
     fn next_batch(&self) -> Option<ReadQueue<M>> {
         let mut state = self.state.lock();
         self.read_queued.wait_while(&mut state, |state| !state.is_stopped && state.read_queue.0.is_empty());

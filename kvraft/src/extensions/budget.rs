@@ -20,39 +20,47 @@ use super::admission::{CommandSummary, WriteId};
 use crate::message::SessionId;
 use crate::pending_calls::LogPosition;
 
-/// The estimated memory of a command beyond its key and value. It makes even empty commands count against the budget.
+/// The estimated memory that a command takes beyond its key and value. It is added to each command's size, so that even
+/// empty commands count toward the limit on uncommitted bytes.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The maximum length of the queue of large writes. Further clerks keep asking, unqueued, until a slot is free.
+/// The most large writes that can queue for their turn to be sent to the leader. While the queue is full, further
+/// clerks get no place in it and keep asking.
 const QUEUE_MAX: usize = 1024;
 
-/// The result of [`Budget::charge`].
+/// Says whether a command fits within the leader's limit on uncommitted bytes, or is already in the log.
+/// [`Budget::charge`] returns it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Charge {
-    /// The command now counts against the budget. The caller must call [`Budget::record`] or [`Budget::refund`] next.
+    /// The command fits, and now counts toward the limit on uncommitted bytes. The caller must call [`Budget::record`]
+    /// once Raft has appended it, or [`Budget::refund`] if Raft refuses it.
     Accepted,
     /// An earlier attempt of the same write is already in the log, at this position.
     AlreadyInLog(LogPosition),
     NoRoom,
 }
 
-/// A large write that a clerk has announced with the `Admit` RPC, but has not sent yet.
+/// A large write that waits for its turn to be sent to the leader. Its clerk has asked for permission with the `Admit`
+/// RPC, and still holds the data.
 struct QueuedWrite {
     session: SessionId,
     bytes: usize,
     expiry: Instant,
 }
 
-/// A leader's count of the bytes of its unapplied commands. Invariant: `small_bytes + large_bytes` is the cost of
-/// `commands`, plus the cost of the accepted commands that are not yet recorded or refunded.
+/// Limits the total size of the commands that a leader has appended but not applied yet. Invariant: `small_bytes +
+/// large_bytes` is the size of `commands`, plus that of the accepted commands that are not yet recorded or refunded,
+/// each with a fixed overhead.
 pub(super) struct Budget {
     limit_bytes: usize,
     small_bytes: usize,
     large_bytes: usize,
     commands: BTreeMap<LogPosition, CommandSummary>,
-    /// The positions of the writes among `commands`.
+    /// The log position of each write that is appended but not applied yet. With it a retry finds the entry of its
+    /// earlier attempt.
     writes: BTreeMap<WriteId, LogPosition>,
-    /// A lower bound on the terms in `commands`. It saves a scan of all commands each time a command is refused.
+    /// A term that none of the unapplied commands is older than. It saves searching them for commands of past terms
+    /// each time a command is refused.
     oldest_term: u64,
     queue: Vec<QueuedWrite>,
 }
@@ -70,8 +78,8 @@ impl Budget {
         }
     }
 
-    /// Counts a command against the byte limit before it is appended. Counts nothing if the command is already in the
-    /// log or there is no room.
+    /// Counts a command toward the leader's limit on uncommitted bytes, before it is appended to the log. Counts
+    /// nothing if the command is already in the log or the limit is reached.
     pub(super) fn charge(&mut self, command: CommandSummary, last_applied: Index) -> Charge {
         self.release_up_to(last_applied);
         if let Some(position) = self.position_of(command) {
@@ -96,13 +104,14 @@ impl Budget {
         }
     }
 
-    /// Subtracts the bytes of an accepted command from the bytes in use.
+    /// Subtracts a command's size from the leader's count of uncommitted bytes, which undoes `charge`.
     pub(super) fn refund(&mut self, command: CommandSummary) {
         *self.bytes_in_use(command) -= command.bytes + OVERHEAD_BYTES;
     }
 
-    /// Returns true if the budget has room for a command after the writes that are queued ahead of it. A large write
-    /// also joins the queue, or keeps its place there, until `expiry`.
+    /// Returns true if a clerk may send `command` now without finding the limit on uncommitted bytes reached. Large
+    /// writes go in order of arrival: each joins a queue or keeps its place there until `expiry`, and the writes ahead
+    /// of it count toward the limit.
     pub(super) fn take_turn(
         &mut self,
         command: CommandSummary,
@@ -124,7 +133,8 @@ impl Budget {
         self.bytes_in_use(command).saturating_add(bytes_ahead) < self.limit_bytes
     }
 
-    /// Frees the bytes of the commands that this server appended in terms before `term`.
+    /// Stops counting the commands that this server appended in terms before `term` toward the limit on uncommitted
+    /// bytes.
     pub(super) fn release_terms_before(&mut self, term: u64) {
         if term <= self.oldest_term {
             return;
@@ -154,7 +164,8 @@ impl Budget {
         }
     }
 
-    /// Queues a write, or replaces the queued write of the same session. Returns the bytes of the writes ahead of it.
+    /// Adds a large write to the queue of writes that wait to be sent, or updates the one of the same session in place.
+    /// Returns the total size of the writes ahead of it.
     fn enqueue(&mut self, write: QueuedWrite) -> usize {
         let place = self.queue.iter().position(|queued| queued.session == write.session).unwrap_or(self.queue.len());
         if place < self.queue.len() {
@@ -169,7 +180,8 @@ impl Budget {
         self.writes.get(&command.write?).copied()
     }
 
-    /// Returns the counter that `command` is charged to, which is `small_bytes` or `large_bytes`.
+    /// Returns the count of uncommitted bytes that `command` belongs to. Small and large commands are counted
+    /// separately, in `small_bytes` and `large_bytes`.
     fn bytes_in_use(&mut self, command: CommandSummary) -> &mut usize {
         if command.is_large() { &mut self.large_bytes } else { &mut self.small_bytes }
     }

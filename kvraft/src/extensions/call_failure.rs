@@ -7,7 +7,8 @@ use std::fmt;
 
 use crate::interface::{ClerkError, Why};
 
-/// The error of [`Clerk::try_get`](crate::Clerk::try_get) and [`Clerk::try_write`](crate::Clerk::try_write).
+/// Says why a clerk's call failed, and whether its command may still have been executed.
+/// [`Clerk::try_get`](crate::Clerk::try_get) and [`Clerk::try_write`](crate::Clerk::try_write) return it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct CallFailure {
@@ -17,7 +18,8 @@ pub struct CallFailure {
     pub maybe_executed: bool,
 }
 
-/// The cause of a [`CallFailure`].
+/// The reason why a clerk's call failed, such as a timeout or a command that is too large. It is part of a
+/// [`CallFailure`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Cause {

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The number of buffered writes that each new write moves back into the main map, once no snapshot shares it.
+/// How many buffered writes each new write merges into the main map. Writes are buffered while a snapshot shares that
+/// map, and are merged a few at a time afterwards.
 const MERGED_PER_WRITE: usize = 4;
 
 #[derive(Clone, Eq, Debug, Default, Deserialize)]
@@ -40,8 +41,8 @@ impl CowMap {
         own.entry(key).or_default()
     }
 
-    /// Returns a cheap clone that shares the main map. Merges the buffered writes first if possible, so that nothing is
-    /// copied.
+    /// Returns a cheap copy-on-write clone of the map, for a snapshot. If no earlier clone is alive, it first merges
+    /// the buffered writes into the shared data, so that nothing is copied.
     pub(crate) fn share(&mut self) -> Self {
         if let Some(own) = Arc::get_mut(&mut self.shared) {
             own.extend(std::mem::take(&mut self.buffered));

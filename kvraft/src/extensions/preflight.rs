@@ -18,16 +18,19 @@ use crate::message::Refusal;
 /// and another server may have replaced it.
 const BUSY_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The result of one RPC of a clerk.
+/// The result of one RPC of a clerk. The outer error means that the RPC itself failed, and the inner one that the
+/// server replied with a refusal.
 type CallResult<R> = Result<Result<R, Refusal>, CallError>;
 
-/// The clerk's admission-control state for one command, kept across all retries of that command.
+/// Asks servers whether they would accept one command, before the clerk sends it. It remembers their replies across all
+/// retries of that command.
 pub(crate) struct Preflight {
     command: CommandSummary,
-    /// The clerk's deadline for the whole call.
+    /// The time at which the clerk gives up on the command, including all retries, or `None` if it has no timeout.
     deadline: Option<Instant>,
     asks_first: bool,
-    /// The latest reply to the `Admit` RPC, not counting `NotLeader`.
+    /// A server's latest reply to the question whether it would accept the command (the `Admit` RPC). `NotLeader`
+    /// replies are not stored.
     last_verdict: Option<Verdict>,
 }
 
@@ -36,7 +39,8 @@ impl Preflight {
         Self { command, deadline, asks_first: command.is_large(), last_verdict: None }
     }
 
-    /// Runs `send` as soon as `server` has room for the command, and returns the result of `send`.
+    /// Sends the command by calling `send`, and returns the result. If the command is large or was dropped before, it
+    /// first asks `server`, and waits a limited time until the server would accept it.
     ///
     /// If the server does not admit the command, the result is what a server would reply: a [`Refusal`] if another try
     /// may succeed, and [`CallError::Refused`] if the command is too large.
@@ -80,12 +84,14 @@ impl Preflight {
         verdict
     }
 
-    /// Returns the cause to report for a call that timed out: `Overloaded` if the leader last replied `Busy`.
+    /// Returns the reason to give the caller when the clerk's timeout has expired. It is `Overloaded` if the leader
+    /// last said that it has too many uncommitted commands, and otherwise `OutOfPatience`.
     pub(crate) fn cause_of_timeout(&self) -> Cause {
         if self.last_verdict == Some(Verdict::Busy) { Cause::Overloaded } else { Cause::OutOfPatience }
     }
 
-    /// Returns the `TooLarge` cause to report for a call of `method` that ended with [`CallError::Refused`].
+    /// Turns a [`CallError::Refused`] from the RPC `method` into the cause `TooLarge`, with the command's size and, if
+    /// known, the server's limit.
     ///
     /// # Panics
     ///

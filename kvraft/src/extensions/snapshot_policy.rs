@@ -10,10 +10,10 @@ const ENTRY_OVERHEAD_BYTES: usize = 8;
 pub(crate) struct SnapshotPolicy {
     /// The size of the log, in bytes, at which a snapshot is due. With `None` the service makes no snapshots.
     max_raft_state: Option<usize>,
-    /// The log size at which a snapshot is due, in percent of the last snapshot's size. It applies only if it is larger
-    /// than `max_raft_state`.
+    /// Lets the log grow to this percentage of the last snapshot's size before the service takes the next snapshot. It
+    /// applies only if that size is larger than `max_raft_state`.
     log_percent: usize,
-    /// The size of the entries that were applied since the last snapshot began.
+    /// The bytes of the log entries that were applied since the service began its last snapshot.
     log_bytes: usize,
     /// The size of the last snapshot.
     snapshot_bytes: usize,
@@ -30,7 +30,8 @@ impl SnapshotPolicy {
         self.log_bytes += command_bytes + ENTRY_OVERHEAD_BYTES;
     }
 
-    /// Records the size of a snapshot that Raft has delivered, and resets the count of log bytes.
+    /// Records that the service has restored a snapshot of `snapshot_bytes` bytes from Raft. The count of log bytes
+    /// toward the next snapshot starts again at 0.
     pub(crate) fn count_installed_snapshot(&mut self, snapshot_bytes: usize) {
         (self.log_bytes, self.snapshot_bytes) = (0, snapshot_bytes);
     }

@@ -35,7 +35,7 @@ fn named(name: String) -> CertificateParams {
 }
 
 impl Authority {
-    /// Creates an authority with a new key.
+    /// Creates a certificate authority with a newly generated signing key.
     ///
     /// # Errors
     ///

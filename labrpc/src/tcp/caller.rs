@@ -20,13 +20,13 @@ use crate::end::{ClientEnd, OnReply, RemoteCaller, Transport};
 use crate::error::CallError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a server may take to answer the greeting.
+/// How long a server may take to complete the handshake of a new connection.
 const GREETING_TIME: Duration = Duration::from_secs(2);
 /// The time that a call to an unreachable server takes, so that a caller that retries at once does not spin.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(10);
 /// The caller pings the server after this much silence.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// The caller gives the connection up after this many silent ping intervals in a row.
+/// The caller closes the connection once the server has sent nothing for this many ping intervals in a row.
 const SILENCES_MAX: u32 = 4;
 const CALLS_MAX: usize = 4096;
 
@@ -45,8 +45,8 @@ struct State {
     outbox: Option<Arc<Outbox>>,
     open: BTreeMap<u64, OnReply>,
     calls: u64,
-    /// The version number of this process's handshake data (its introduction) that was last queued for the server. The
-    /// server gets this version, or a later one, before the next request.
+    /// The `Gate::revision` of the handshake data that the server was last sent. If the data changes, the caller queues
+    /// it again, so the server gets this revision or a later one before the next request.
     revision: u64,
     trouble: Option<Trouble>,
     /// True if all clones of the `ClientEnd` were dropped. The connection then closes after its last call.
@@ -216,7 +216,8 @@ impl Shared {
         self.read_replies(&mut frames, outbox)
     }
 
-    /// Checks the server's first frame, which accepts or refuses this caller.
+    /// Checks the server's answer to the handshake. Fails if the server refuses this caller, or if this process's
+    /// `Gate` rejects the server.
     fn check_greeting(&self, first: &Frame<'_>) -> Result<(), Trouble> {
         let approve = || self.host.approve(first.body).map_err(|why| Trouble::refused(why.as_bytes()));
         match first.kind {

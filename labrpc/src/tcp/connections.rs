@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(super) struct Connections {
     entries: Mutex<Vec<Entry>>,
-    /// A logical clock that advances with each new connection. It is precise enough to find the longest-idle
-    /// connection.
+    /// A counter that advances with each new connection. Each request stamps its connection with the current value,
+    /// which is precise enough to find the connection that has been idle longest.
     clock: AtomicU64,
 }
 

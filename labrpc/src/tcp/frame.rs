@@ -22,7 +22,8 @@ use crate::connection_error::refusal;
 pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
 /// The first byte that a caller sends if it uses TLS.
 pub(super) const TLS_HANDSHAKE: u8 = 0x16;
-/// The largest size of a frame's name, and of the body of a `Hello` frame.
+/// The size limit in bytes for a frame's `name` field, such as a request's method name. It also limits the body of a
+/// handshake (`Hello`) frame.
 const NAME_BYTES_MAX: usize = 64 << 10;
 /// The largest size of a frame's name and body together.
 pub(super) const BYTES_MAX: usize = 1 << 30;
@@ -31,14 +32,16 @@ pub(super) const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// The handshake frame. Its name is the server that the caller wants, and its body identifies the sender.
+    /// The frame that opens a connection. Its `name` field says which server the caller wants, and its body identifies
+    /// the sender.
     Hello,
     /// A request. The frame's name is the method, and its body holds the arguments.
     Request,
     Reply,
-    /// The server has not executed the request, and the body says why. Call number 0 refuses the whole connection.
+    /// The server has refused to execute a request, and the frame's body says why. With the call number 0 it refuses
+    /// the whole connection, and the reason is in the frame's `name` field.
     Refused,
-    /// The server will not reply to this call.
+    /// The server has dropped the request without a reply, so the caller treats the call as lost.
     Abandoned,
     /// A ping, or the reply to a ping.
     Ping,
@@ -70,7 +73,7 @@ impl Frame<'_> {
     }
 }
 
-/// Returns the first bytes that one side sends: the version line, and then `frames`.
+/// Encodes the start of a connection's byte stream: the line with the protocol version, and then `frames`.
 pub(super) fn opening(frames: &[Frame<'_>]) -> Vec<u8> {
     let mut bytes = GREETING.to_vec();
     frames.iter().for_each(|frame| frame.write(&mut bytes));
@@ -102,7 +105,8 @@ impl<R: Read> Frames<R> {
         self.stream.get_mut()
     }
 
-    /// Reads and checks the version line that opens the stream. Only a version mismatch gives an error with a message.
+    /// Reads the line with the protocol version that opens the stream, and checks it. The error has a message only if
+    /// the other side speaks another version of labrpc.
     pub(super) fn greeting(&mut self) -> io::Result<()> {
         match &self.bytes()? {
             GREETING => Ok(()),
@@ -137,7 +141,7 @@ impl<R: Read> Frames<R> {
         Ok(Head { kind, call, body_bytes })
     }
 
-    /// Returns the name of the frame whose header was read last.
+    /// Returns the `name` field of the frame whose header was read last. For a request, that is the method's name.
     pub(super) fn name(&self) -> &str {
         &self.name
     }

@@ -11,9 +11,9 @@ pub trait Gate: Send + Sync {
     /// Returns the bytes that this process sends when a connection opens: at least one byte, and at most 64 KiB.
     fn introduction(&self) -> Vec<u8>;
 
-    /// Returns a version number that changes after this process's handshake data (`introduction`) has changed. Each
-    /// `ClientEnd` then resends that data before its next call, and the server [admits](Self::admit) it anew. This
-    /// method runs for every call, and must not block.
+    /// Returns the version number of this process's handshake data (`introduction`), which must change after that data
+    /// has changed. Each `ClientEnd` then resends the data before its next call, and the server [admits](Self::admit)
+    /// it anew. This method runs for every call, and must not block.
     fn revision(&self) -> u64 {
         0
     }
@@ -67,7 +67,8 @@ pub struct Pass {
 }
 
 impl Pass {
-    /// Admits a caller as a client, so the server's [`Limits`](super::Limits) apply to it.
+    /// Creates a pass that admits a caller as a client, so the server's [`Limits`](super::Limits) apply to it. `check`
+    /// decides, by a method's name, whether the caller may call that method.
     ///
     /// `check` gets the method's name before each request is read. Its error ends the connection, and both sides
     /// report it.
@@ -75,8 +76,8 @@ impl Pass {
         Self { is_peer: false, check: Box::new(check) }
     }
 
-    /// Admits a caller as a peer, which is another server. Clients cannot use up the peers' connections, threads and
-    /// memory.
+    /// Creates a pass that admits a caller as a peer, which is another server. Clients cannot use up the peers'
+    /// connections, threads and memory. `check` decides, by a method's name, whether the caller may call that method.
     pub fn peer(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: true, check: Box::new(check) }
     }

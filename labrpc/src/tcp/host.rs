@@ -1,4 +1,4 @@
-//! The settings that all connections of one process share: admission control, TLS and error logging.
+//! Defines `Host`, the settings that all connections of one process share: admission control, TLS and error logging.
 
 use std::fmt;
 use std::sync::Arc;

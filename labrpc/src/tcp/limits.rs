@@ -28,8 +28,8 @@ pub struct Limits {
     /// The maximum total size of the replies that clients have not read yet. A large reply that does not fit closes its
     /// connection.
     pub unread_bytes: usize,
-    /// The time limit for a connection's handshake. A client has four times as long to send a request that counts
-    /// against `open_bytes`, and to resume reading its replies.
+    /// The time limit for a connection's handshake. If memory is limited (`open_bytes`, `unread_bytes`), a client also
+    /// has four times this long to finish sending a large request, and to resume reading its replies.
     pub greeting_time: Duration,
 }
 
@@ -50,7 +50,7 @@ impl Default for Limits {
 #[derive(Default)]
 pub(super) struct Budget(AtomicUsize);
 
-/// Bytes that were taken from a budget. They return to the budget when the share is dropped.
+/// A reservation of bytes in a server's memory budget. Dropping it frees the bytes.
 pub(super) struct Share {
     budget: Arc<Budget>,
     bytes: usize,

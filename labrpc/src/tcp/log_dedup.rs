@@ -19,8 +19,8 @@ const PERIOD: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(super) struct Reports {
     gate: Option<Arc<dyn Gate>>,
-    /// The log lines about servers that this process calls. Lines about unknown callers are kept elsewhere, so they
-    /// cannot displace these.
+    /// The recently logged lines about servers that this process cannot call, and about limits that were reached. Lines
+    /// about refused callers are remembered separately, so a flood of them cannot displace these.
     of_servers: Mutex<Lines>,
     of_callers: Mutex<Lines>,
 }
@@ -38,7 +38,7 @@ impl Reports {
         self.report(&self.of_servers, &format!("cannot call {address}: {why}"), Duration::MAX);
     }
 
-    /// Forgets the failures to call this server, so that the next failure is logged again.
+    /// Notes that a call to the server at `address` has succeeded, so that the next failure to call it is logged again.
     pub(super) fn has_called(&self, address: &str) {
         let beginning = printable(&format!("cannot call {address}: "));
         self.of_servers.lock().0.retain(|line, _| !line.starts_with(&beginning));

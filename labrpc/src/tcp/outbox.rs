@@ -15,17 +15,18 @@ use super::stream::Output;
 
 /// The outbox is full when this many bytes are waiting.
 const WAITING_BYTES_MAX: usize = 64 << 20;
-/// The memory that is counted for a frame in addition to its name and body.
+/// The bytes that each queued frame is charged against the server's memory limit, on top of its name and body.
 const FRAME_OVERHEAD_BYTES: usize = 40;
-/// The size of the chunks in which a batch is written. The writer reports progress for each full chunk.
+/// Queued frames are written to the socket in chunks of this size. Each full chunk counts as a sign that the other side
+/// is still alive.
 const STEP_BYTES: usize = 256 << 10;
 
 pub(super) struct Outbox {
     /// The frames that wait to be written, or None once the outbox is closed.
     waiting: Mutex<Option<Batch>>,
     changed: Condvar,
-    /// The memory budget that all clients' outboxes share, and its limit in bytes. Small batches do not count against
-    /// it.
+    /// The shared count of the reply bytes that wait for all clients, and its limit in bytes. None if this queue is
+    /// exempt. Frames count only once this queue holds more than `SMALL_BYTES`.
     budget: Option<(Arc<Budget>, usize)>,
 }
 
@@ -82,7 +83,8 @@ impl Outbox {
         let _ = output.stream.shutdown(Shutdown::Both); // It may have ended already.
     }
 
-    /// Waits for queued frames, and swaps them into `empty`. Returns false if the outbox is closed.
+    /// Waits until frames are queued, and moves them all into the empty batch `empty`. Returns false if the outbox is
+    /// closed. From the time `yields_from` on, it first yields the CPU, so that more frames can join the batch.
     fn take(&self, empty: &mut Batch, yields_from: &mut Instant) -> bool {
         let mut waiting = self.waiting.lock();
         self.changed.wait_while(&mut waiting, |waiting| waiting.as_ref().is_some_and(|batch| batch.bytes.is_empty()));
@@ -91,8 +93,8 @@ impl Outbox {
     }
 }
 
-/// Yields the writer thread once, so that other threads can queue more frames for the same write. On a busy machine a
-/// yield costs a whole time slice. So a slow yield moves `from` ahead, and no yield happens before that time.
+/// Yields the CPU once before a write, so that other threads can queue more frames for it. Does nothing before the time
+/// `from`. On a busy machine a yield costs a whole time slice, so after a slow yield `from` is set 100 ms ahead.
 fn yield_to_sender(from: &mut Instant) {
     const SLICE: Duration = Duration::from_millis(2);
     const PAUSE: Duration = Duration::from_millis(100);

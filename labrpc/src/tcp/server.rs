@@ -14,7 +14,8 @@ use super::session;
 use super::thread_pool::Pool;
 use crate::service::Service;
 
-/// The listener stops accepting while this many closed connections still hold their file descriptors.
+/// The server stops accepting connections while this many closed ones still hold their file descriptors, because their
+/// threads have not ended yet.
 const CLOSING_MAX: usize = 16;
 const CLOSING_POLL: Duration = Duration::from_millis(1);
 /// The listener's pause after it has failed to accept a connection, mostly for lack of file descriptors.

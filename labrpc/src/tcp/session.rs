@@ -22,10 +22,11 @@ use crate::service::ReplySink;
 
 /// A connection is closed after this much silence. A live caller pings much more often.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// How long a request waits for room in the memory budget of unanswered requests.
+/// How long a request may wait for memory when the server's limit on unanswered requests (`Limits::open_bytes`) is
+/// reached. After that it is dropped.
 const ROOM_TIME: Duration = Duration::from_secs(1);
 const ROOM_POLL: Duration = Duration::from_millis(5);
-/// The memory that is counted for an unanswered request, in addition to its arguments.
+/// The bytes that each unanswered request is charged against the server's memory limit, on top of its arguments.
 const REQUEST_OVERHEAD_BYTES: usize = 512;
 
 struct Session {
@@ -75,8 +76,8 @@ impl Session {
         outbox.close();
     }
 
-    /// Logs a connection's error, unless the caller has merely disconnected. Returns the reason if the caller is
-    /// refused.
+    /// Logs why a connection has failed, unless the caller has merely disconnected. Returns the reason if the caller is
+    /// refused. `awaited` names what the server was waiting for, for the log line of a timeout.
     fn report(&mut self, error: io::Error, awaited: &str) -> Option<String> {
         let reports = &self.server.host.reports;
         if error.kind() == ErrorKind::TimedOut && self.frames.get_mut().socket.has_deadline() {
@@ -196,8 +197,9 @@ impl Session {
     }
 }
 
-/// Reserves memory for a request, or returns None if none is free in time. While it waits, nothing is read from the
-/// caller, which slows the caller down.
+/// Reserves memory for a request of `bytes` bytes, and waits for up to a second while unanswered requests already hold
+/// `most` bytes. Returns None if the time runs out. Nothing is read from the caller during the wait, which slows the
+/// caller down.
 fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
     let mut deadline = None;
     loop {

@@ -30,7 +30,8 @@ struct State {
 }
 
 impl Pool {
-    /// Runs a job, or drops it if there is no thread for it.
+    /// Runs `job` on an idle thread, or on a new one. Drops the job if the pool is at its size limit, or if the OS
+    /// refuses another thread.
     pub(super) fn run(self: &Arc<Self>, job: Job) {
         let mut state = self.state.lock();
         if state.jobs == state.threads {

@@ -167,7 +167,8 @@ fn process(session: &mut Connection) -> io::Result<()> {
     session.process_new_packets().map(drop).map_err(|error| explain(&error, own, other))
 }
 
-/// Describes a TLS error in the same words on both sides. The text has no timestamp, so repeats are logged only once.
+/// Converts a rustls error to a plain message that is the same on both sides of the connection. `own` and `other` name
+/// the two sides: "caller" or "server". The text has no timestamp, so repeats are logged only once.
 fn explain(error: &Error, own: &str, other: &str) -> io::Error {
     use {AlertDescription as Alert, CertificateError as Fault};
     const OUT_OF_DATE: &str = "has expired, or is not valid yet";

@@ -6,8 +6,9 @@ use labsim::{Config, simulate, thread};
 
 use super::{Pair, ms};
 
-/// Makes 100 calls over a faulty network, allowing only the faults listed in `kept`. Returns each call's duration in
-/// milliseconds (None if it is lost), how often the handler ran, and the faults that happened.
+/// Makes 100 calls over a faulty network, allowing only the faults listed in `kept`. With `is_back_rough`, the link for
+/// the replies is faulty too. Returns each call's duration in milliseconds (None if it is lost), how often the handler
+/// ran, and the faults that happened.
 fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
     let decider = Decider::new(kept);
     let theirs = decider.clone();

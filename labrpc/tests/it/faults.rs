@@ -8,7 +8,8 @@ use super::{Pair, ms};
 
 type Change = fn(&mut Link);
 
-/// The name of each field of `Link`, in declaration order, with a function that turns its fault on.
+/// The faults that a `Link` can have, one for each of its fields in declaration order. A row has the field's name, and
+/// a function that turns the fault on.
 const PROPERTIES: &[(&str, Change)] = &[
     ("up", |link| link.up = false),
     ("loss", |link| link.loss = 0.5),

@@ -10,7 +10,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Count, Pair, ms, scenario};
 
-/// A shared number, which reveals whether a call passes its data by reference instead of copying it.
+/// A number in shared memory that the tests pass in calls. A change that shows on the other node would reveal that the
+/// call has not copied it.
 #[derive(Clone, Default, Debug)]
 struct Cell(Arc<AtomicU64>);
 
@@ -111,8 +112,8 @@ fn serve_in_a_ring(witness: &Count) -> (labrpc::Network, Vec<Node>) {
     (network, nodes)
 }
 
-/// Runs `body` on a ring of three servers under many seeds, and asserts that no service leaks. Returns how many runs
-/// failed.
+/// Asserts, under many seeds, that all RPC services are dropped when a run ends. Each run starts three servers that
+/// call each other, and then runs `body`. Returns how many of the runs failed.
 #[track_caller]
 fn leaves_nothing(body: fn(&labrpc::Network, &[Node], &ClientEnd)) -> u64 {
     let mut failures = 0;

@@ -294,7 +294,8 @@ fn a_held_reply_waits_for_its_release() {
     });
 }
 
-/// A reply that was sent still arrives if its sender then crashes or the link is cut.
+/// A reply that a link is holding back still arrives on its release, even if the server has crashed and the link was
+/// cut meanwhile.
 #[test]
 fn a_held_reply_survives_a_cut_and_the_crash_of_its_sender() {
     scenario(|pair| {

@@ -96,7 +96,8 @@ fn arguments_of_another_type_are_named() {
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("server"), "greet"));
 }
 
-/// Arguments with an extra field fail the run, and the message names the method and the leftover bytes.
+/// If a call's arguments have one field more than the handler expects, the run fails. The failure message names the
+/// method, and says how many bytes are left over.
 #[test]
 fn arguments_with_a_field_more_are_named() {
     let failure = fails(|end| {

@@ -285,8 +285,8 @@ fn events_after_a_message_are_caused_by_its_delivery() {
     assert_eq!(find("knows").causes, [first("deliver", "reply").number]);
 }
 
-/// The periodic checks of a waiting call are not recorded as timer events, because the network makes them, not the
-/// caller.
+/// A waiting call wakes up every 100 ms to look for a crash or a cut link. These wake-ups must not appear as `timer`
+/// events in the run's event log, because the network makes them, not the caller.
 #[test]
 fn the_checks_of_a_waiting_call_are_no_timers() {
     let record = record_of(|pair| {

@@ -49,8 +49,8 @@ impl Gate for Team {
     }
 }
 
-/// Starts a server, and returns its address. Its two methods reply with the number of calls that it has executed
-/// before.
+/// Starts a server with the methods `inner` and `outer`, and returns its address. Each method replies with the number
+/// of calls that the server has executed before.
 fn serve(host: Host) -> String {
     let server = tcp::Server::bind("127.0.0.1:0").expect("a port is free").named("one").on(host);
     let (address, calls) = (server.address().to_string(), Arc::new(AtomicU64::new(0)));

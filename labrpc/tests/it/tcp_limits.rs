@@ -15,7 +15,8 @@ struct Bench {
     address: String,
     client: ClientEnd,
     peer: ClientEnd,
-    /// The responders of the calls of the method `keep`, which stay open until the test answers them.
+    /// Receives the reply handle of each call of the test method `keep`. Such a call stays unanswered until the test
+    /// uses its handle.
     kept: mpsc::Receiver<Responder<()>>,
 }
 

@@ -15,7 +15,8 @@ fn shout(pair: &Pair) -> Result<String, CallError> {
     pair.end.call("shout", &"hey".to_owned())
 }
 
-/// Returns the network's counts of calls and of bytes, and the server's count of requests.
+/// Returns three traffic counters: the calls on the network, the bytes on the network, and the requests that the server
+/// has handled.
 fn counts(pair: &Pair) -> (u64, u64, u64) {
     let traffic = pair.network.traffic();
     (traffic.calls(), traffic.bytes(), pair.network.requests_to(pair.server))
@@ -95,7 +96,7 @@ fn a_message_counts_when_it_arrives() {
     });
 }
 
-/// A request counts even if it is never answered.
+/// A server's count of requests goes up when the handler starts, so it includes a request that is never answered.
 #[test]
 fn a_request_counts_when_its_handler_begins() {
     scenario(|pair| {

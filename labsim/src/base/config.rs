@@ -24,7 +24,8 @@ pub struct Config {
     pub seed: u64,
     /// The scheduler, which chooses the next thread to run. With `None`, the seed picks a scheduler.
     pub scheduler: Option<Scheduler>,
-    /// A shorthand for setting `scheduler` to this [rate](Scheduler::Rate).
+    /// A shorthand for `scheduler`: it selects the scheduler that picks threads at random, and preempts them at this
+    /// [rate](Scheduler::Rate).
     pub preemption: Option<Preemption>,
     /// The total time for which the scheduler may delay runnable threads in one run, as a busy machine does. A program
     /// whose timeouts have this much slack is not affected.
@@ -54,8 +55,8 @@ pub struct Config {
     /// The run is abandoned if the process's memory grows by this many bytes. It is checked a few times a second, on
     /// Linux only.
     pub memory_limit: u64,
-    /// The wait after which a thread counts as stuck, which fails the run. It applies to a lock, and to a condition
-    /// variable whose condition came true without a notification.
+    /// The run fails if a thread is stuck for this long. A thread is stuck while it waits for a lock, or for a
+    /// condition variable whose condition has come true without a notification.
     pub stuck_after: Duration,
     /// The run fails if a thread waits this long without a timeout. `None`, the default, lets idle threads wait for
     /// ever.

@@ -13,15 +13,17 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
-    /// The test runs one of its scenarios (a scripted sequence of actions), or one round of a scenario.
+    /// The test plays one of its scenarios (a scripted sequence of faults and calls), or one repetition of a scenario.
+    /// A replay that minimizes a failure may skip it.
     Scenario,
-    /// The test uses more servers, clients or threads than the minimum.
+    /// The test uses more servers, clients or threads than the minimum. A replay that minimizes a failure may use
+    /// fewer.
     Size,
     /// The test causes a fault, such as a crash or a cut link.
     Fault,
-    /// A client makes a call.
+    /// A client of the test makes a call. A replay that minimizes a failure may skip the call.
     Operation,
-    /// The test lets time pass.
+    /// The test waits for a while. A replay that minimizes a failure may leave the wait out.
     Pause,
     /// A message is lost.
     Loss,
@@ -33,7 +35,7 @@ pub enum Kind {
     SlowSync,
     /// A new thread starts later than its node's minimum delay.
     LateStart,
-    /// A wait ends spuriously.
+    /// A waiting thread wakes up although nobody has notified it (a spurious wake-up).
     WakeUp,
     /// A runnable thread loses the processor.
     Preemption,
@@ -116,10 +118,12 @@ pub struct Decision {
 pub struct Kept {
     /// The kinds of random events, such as message losses, that the replay keeps entirely.
     pub kinds: BTreeSet<Kind>,
-    /// The single events that the replay keeps although their kind is not in `kinds`.
+    /// The individual random events, such as one lost message, that the replay keeps in addition to the whole kinds in
+    /// `kinds`.
     pub names: BTreeSet<Name>,
-    /// A salt for the numbers that nodes draw from [`rand`](crate::rand), and so for their timeouts. 0 changes nothing.
-    /// Minimizing a failure cannot remove a timeout, so it tries several salts instead.
+    /// A salt that changes the numbers which nodes draw from [`rand`](crate::rand), and so their random timeouts. 0
+    /// gives the seed's ordinary numbers. The search for a smaller failing run cannot remove a timeout as it removes a
+    /// fault, so it tries several salts instead.
     pub variant: u64,
 }
 
@@ -138,13 +142,13 @@ impl Kept {
 /// The random events, such as faults and preemptions, that have happened in a run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Taken {
-    /// How many random events of each kind have happened.
+    /// How many faults, preemptions and other random events of each kind have happened in the run.
     pub counts: BTreeMap<Kind, usize>,
-    /// The identifiers of the random events in the order of time, at most [`LISTED_MAX`](Self::LISTED_MAX) of each
-    /// kind.
+    /// The ids of the run's faults, preemptions and other random events, oldest first. At most
+    /// [`LISTED_MAX`](Self::LISTED_MAX) of each kind are listed.
     pub names: Vec<Name>,
-    /// True if a node has drawn a random number, so that a replay with another [random salt](Kept::variant) would
-    /// differ.
+    /// True if some node has drawn a random number in this run, for example for a timeout. Only then is it worth
+    /// replaying the run with [other random numbers](Kept::variant).
     pub has_variants: bool,
     /// The time and description of each event that the replay keeps by name (`Kept::names`). Empty unless the run
     /// records events.
@@ -152,7 +156,8 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// The most events of one kind that `names` lists.
+    /// The most random events of one kind, such as lost messages, whose ids are listed for a run. Further ones are only
+    /// counted.
     pub const LISTED_MAX: usize = 100_000;
 
     /// Counts the run's random events whose kind satisfies `is_counted`.
@@ -174,12 +179,12 @@ impl fmt::Display for Taken {
     }
 }
 
-/// A random delay of a message, a disk sync or a thread's start, as it was drawn. A minimized replay may cut it to
-/// `least`.
+/// A random delay of a message, a disk sync or a thread's start, with its id and its lower bound. A replay that
+/// minimizes a failure may shorten the delay to that bound.
 #[derive(Clone, Copy)]
 pub(crate) struct Drawn {
     pub(crate) name: Name,
     pub(crate) delay: Duration,
-    /// The shortest delay that could have been drawn.
+    /// The lower bound of the range from which the delay was drawn.
     pub(crate) least: Duration,
 }

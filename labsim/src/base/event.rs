@@ -20,7 +20,7 @@ pub struct Event {
     pub at: Duration,
     /// The node of the thread that emitted the event.
     pub node: Option<NodeId>,
-    /// The thread, as an index into [`Record::threads`].
+    /// The thread that emitted the event, as an index into [`Record::threads`].
     pub thread: u32,
     /// The kind of event, such as `write`.
     pub kind: &'static str,
@@ -58,7 +58,7 @@ impl Event {
     }
 }
 
-/// The value of a field. Serialized without a tag.
+/// The value of one named field of a recorded event. It is serialized as the plain value, without the variant's name.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Value {
@@ -87,11 +87,12 @@ pub enum Value {
 /// The importance of an event, which decides what is dropped first when a run's event log is full.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Class {
-    /// Events of this class are dropped first, beginning with the oldest.
+    /// The least important events. When the run's event log is full, they are dropped first, beginning with the oldest.
     Detail,
-    /// Events of this class are dropped when no `Detail` is left, beginning with the oldest.
+    /// Events of ordinary importance. When the run's event log is full and has no `Detail` event left, they are
+    /// dropped, beginning with the oldest.
     Normal,
-    /// Events of this class are never dropped.
+    /// The most important events, which are kept even when the run's event log is full.
     Milestone,
 }
 

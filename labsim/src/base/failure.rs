@@ -48,7 +48,8 @@ pub struct Failure {
     /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
     /// them.
     pub stacks: Vec<ThreadStack>,
-    /// The payload that [`fail`](crate::fail) was given.
+    /// The value that a test or a checker has passed to [`fail`](crate::fail) along with its message, if that is how
+    /// the run failed.
     pub payload: Option<Box<dyn Any + Send>>,
     /// Remarks that may explain the failure, such as scheduling delays, earlier panics, statics that were reset, and
     /// uses of std that a simulation does not control.
@@ -145,7 +146,8 @@ impl fmt::Display for FailureKind {
 }
 
 impl Failure {
-    /// Creates a failure of the thread `thread`, without a place or a stack.
+    /// Creates a `Failure` that happened in the thread named `thread` at the time `at`. It has no source location or
+    /// stack trace yet.
     #[track_caller]
     pub(crate) fn new(kind: FailureKind, message: impl Into<String>, at: Duration, thread: impl Into<String>) -> Self {
         Self {

@@ -62,8 +62,9 @@ impl Load {
         Self { process: Some(process), ..Self::default() }
     }
 
-    /// Returns how much of `passed`, the time since the last call, the threads could use for work. Time in which a
-    /// thread waited for a processor is subtracted. The first call has no earlier sample, and returns zero.
+    /// Returns how much of `passed`, the real time since the last call, counts against a time limit on the sampled
+    /// threads' work. The time that a thread spent waiting for a processor is subtracted. The first call has no earlier
+    /// sample, and returns zero.
     pub fn work(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let kept_waiting = self.threads.values().map(|usage| usage.kept_waiting(passed)).max();
@@ -120,7 +121,8 @@ impl Usage {
         if self.is_asleep { passed.saturating_sub(self.ran) } else { Duration::ZERO }
     }
 
-    /// Returns this sample with the changes since the sample `earlier` filled in: `ran`, `was_kept` and `was_swapped`.
+    /// Compares this sample of a thread's CPU usage with the `earlier` one, and returns it with the differences filled
+    /// in (`ran`, `was_kept` and `was_swapped`).
     fn since(self, earlier: &Self) -> Self {
         Self {
             ran: self.cpu.saturating_sub(earlier.cpu),

@@ -1,4 +1,4 @@
-//! The type of a note: a line that a thread has printed with `note!`.
+//! Defines `Note`: a log line that a thread has written with `note!`.
 
 use std::fmt;
 use std::time::Duration;

@@ -38,10 +38,10 @@ pub struct Outcome<T> {
     /// may hold the lock on std's panic hook, so setting another hook would hang. Start as few further runs in this
     /// process as you can.
     pub abandoned: bool,
-    /// True if the run has left the process unusable. Report the failure without allocating or locking a standard
-    /// stream, and call [`exit`](crate::exit). Otherwise the process ends by itself after five seconds. The cause is an
-    /// abandoned thread that will end or exhaust the process, or holds one of those locks, or unsafe code that may have
-    /// written anywhere.
+    /// True if the run has left the process unusable, so the caller must report the failure and call
+    /// [`exit`](crate::exit). It must not allocate or lock stdout or stderr meanwhile. If it does not exit, the process
+    /// ends by itself after five seconds. The cause is unsafe code that may have written anywhere, or an abandoned
+    /// thread that will end or exhaust the process, or holds the lock of the allocator or of a standard stream.
     pub fatal: bool,
     /// The most recent lines that the run's threads have logged with [`note!`](crate::note!).
     pub notes: Vec<Note>,
@@ -52,8 +52,9 @@ pub struct Outcome<T> {
 }
 
 impl<T: Send + 'static> Outcome<T> {
-    /// Passes `body` to the executor `run`, and returns the run's outcome with `body`'s return value in it. If `body`
-    /// panics, `report` receives the panic's payload.
+    /// Runs the test closure `body` by means of `run`, which starts a simulation or a run on OS threads. Returns that
+    /// run's outcome, with `body`'s return value as its result. If `body` panics, `report` is called with the panic's
+    /// payload.
     pub(crate) fn of(
         body: Box<dyn FnOnce() -> T + Send>,
         report: impl FnOnce(&(dyn Any + Send)) + Send + 'static,

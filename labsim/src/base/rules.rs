@@ -1,4 +1,5 @@
-//! The rules that say which legal but suspicious behaviour a simulation accepts.
+//! Defines `Rules`: the switches that say which legal but suspicious behaviour, such as sleeping with a lock held, a
+//! simulation tolerates.
 //!
 //! Only simulations apply the rules. A run on OS threads ignores them.
 
@@ -27,7 +28,8 @@ pub struct Rules {
     /// so poisoning, can be wrong only for a second thread that catches or resumes a panic in that time. An unwinding
     /// thread is preempted only when its turn has lasted long.
     pub caught_panics: bool,
-    /// If true, an uncaught panic in a thread that nobody joins does not fail the run. This needs `caught_panics` too.
+    /// If true, a thread's panic does not fail the run even if nobody catches it or joins that thread. It has an effect
+    /// only if `caught_panics` is true too.
     pub unjoined_panics: bool,
     /// If true, one in eight waits of `park` and of `std_like`'s `Condvar` wakes up spuriously, as std allows.
     pub spurious_wake_ups: bool,
@@ -50,11 +52,11 @@ pub struct Rules {
 pub enum LeftBehind {
     /// The remaining threads stop at once.
     Stop,
-    /// The remaining threads run on for at most a second and 10,000 steps. They may wait for work for ever, but not for
-    /// each other's locks.
+    /// After the main thread has returned, the other threads run on for at most a second and 10,000 steps. A thread
+    /// that then still waits for work is no failure, but threads that wait for each other's locks are.
     Drain,
-    /// The remaining threads run to their end, as in loom and shuttle. A thread that cannot end is reported as a
-    /// deadlock.
+    /// After the main thread has returned, the other threads run to their end, as in the crates loom and shuttle. A
+    /// thread that cannot end is reported as a deadlock.
     Finish,
 }
 
@@ -85,7 +87,8 @@ impl Rules {
     };
 }
 
-/// The default is `STRICT`, except that threads that pass messages are never reported as a busy loop.
+/// The default rules are those of `Rules::STRICT`, with one exception: threads that pass messages are never reported as
+/// a busy loop.
 impl Default for Rules {
     fn default() -> Self {
         Self { messages_are_work: true, ..Self::STRICT }

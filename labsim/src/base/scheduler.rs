@@ -20,21 +20,22 @@ pub enum Scheduler {
     /// Gives each operation its own random priority, and runs the highest (POS: Yuan et al., 2018). So a thread may
     /// stand still for long at any point, while the others take turns.
     Operations,
-    /// Prefers threads that have more steps left, which makes all interleavings about equally likely (URW: Zhao et al.,
-    /// 2025). There is no earlier run in which to count the steps, so each thread draws a guess.
+    /// Picks the next thread at random, weighted by how many steps each has left, which makes all interleavings about
+    /// equally likely (URW: Zhao et al., 2025). The true numbers of steps are not known in advance, so each thread gets
+    /// a random guess.
     Walk,
-    /// Makes all interleavings of one kind of operation about equally likely (SURW: Zhao et al., 2025). The kind is
-    /// drawn at random: locks, atomics, or all others. At such an operation it prefers threads with more steps left, as
-    /// `Walk` does.
+    /// Like the `Walk` scheduler, makes all interleavings about equally likely, but only those of one kind of operation
+    /// (SURW: Zhao et al., 2025). The kind is drawn at random: locks, atomics, or all others. At such an operation it
+    /// prefers threads that have more steps left.
     SelectiveWalk,
-    /// Stalls threads at random, so that they race with timers. `Delays(n)` stalls at one scheduling point in n, and
-    /// otherwise runs the operation with the highest random priority, as `Operations` does. Seeds draw this scheduler
-    /// only if there is a [`delay_limit`](crate::Config::delay_limit).
+    /// Delays runnable threads at random, so that timers can fire before they run. `Delays(n)` does so at one
+    /// scheduling point in n. Otherwise it schedules like `Operations`, which runs the operation with the highest
+    /// random priority. A seed picks this scheduler only if [`delay_limit`](crate::Config::delay_limit) is set.
     Delays(u32),
 }
 
 impl Scheduler {
-    /// The schedulers that every seed chooses from. Some are listed twice, and are drawn twice as often.
+    /// The list from which a run's seed picks its scheduler. An entry that is repeated is picked that much more often.
     pub const USUAL: &[Self] = &[
         Self::Rate(Preemption::OneIn(1)),
         Self::Rate(Preemption::OneIn(3)),
@@ -50,11 +51,12 @@ impl Scheduler {
         Self::SelectiveWalk,
     ];
 
-    /// The further schedulers that a seed chooses from if threads may be delayed.
+    /// The schedulers that delay runnable threads. A run's seed picks from these as well as from `USUAL`, if
+    /// `Config::delay_limit` is not zero.
     pub const DELAYING: &[Self] = &[Self::Delays(2), Self::Delays(4), Self::Delays(16), Self::Delays(500)];
 
-    /// Returns the scheduler that `seed` uses. With n schedulers in the list, each block of n consecutive seeds uses
-    /// each once, in shuffled order.
+    /// Picks the scheduler for `seed` from `USUAL`, and with `delays` also from `DELAYING`. If there are n entries,
+    /// each block of n consecutive seeds uses each entry once, in shuffled order.
     pub(crate) fn of_seed(seed: u64, delays: bool) -> Self {
         let entries = || Self::USUAL.iter().chain(if delays { Self::DELAYING } else { &[] });
         let count = entries().count() as u64;

@@ -14,21 +14,22 @@ use parking_lot::Mutex;
 /// The harm that a program does to a simulation by using an item of std in place of labsim's.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Effect {
-    /// The program gets a wrong value.
+    /// The use of std gives the program a wrong value in a simulation. For example, all simulated threads share std's
+    /// thread-locals.
     WrongValue,
-    /// The call acts on the real machine instead of the simulation, and gives a wrong value. `interpose!` prevents that
-    /// by intercepting it.
+    /// The use of std bypasses the simulation and acts on the real machine, as std's sleep and clock do, so it gives a
+    /// wrong value. The `interpose!` macro prevents that by intercepting such calls.
     Escapes,
-    /// The simulation may miss a bug, because it cannot preempt a thread at this call. Such a call never causes a
-    /// failure.
+    /// The use of std, such as its `Mutex`, may hide a bug, because the simulator cannot preempt a thread there. It
+    /// never causes a failure.
     HidesBugs,
 }
 
 /// The harm that a source line's use of std does, and a message that says what to write instead.
 type Advice = (Effect, &'static str);
 
-/// The patterns that find uses of std in a source line. A row matches if the line has its substring, followed by one of
-/// its words. The first matching row gives the advice.
+/// The patterns that find uses of std in a student's source line, each with the advice to print. A row is (path, names,
+/// advice), and matches a line that has the path followed by one of the names. The first matching row wins.
 const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("std::thread", &["sleep"], SLEEP),
     ("std::thread", &["current"], CURRENT),

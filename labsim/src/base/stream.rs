@@ -114,8 +114,8 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
-/// Draws one duration from `range` by hashing the other four arguments. For a single draw, that is cheaper than a
-/// `Stream`, which makes 32 numbers at a time.
+/// Draws one reproducible random duration from `range`, by hashing the same four values that key a `Stream`. For a
+/// single draw that is cheaper than a `Stream`, which makes 32 numbers at a time.
 #[inline]
 pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
     let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));

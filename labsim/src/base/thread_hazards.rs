@@ -62,11 +62,11 @@ impl fmt::Display for WaitingThread {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum WaitReason {
-    /// A lock that another thread holds.
+    /// The thread waits for a lock that another thread holds.
     Lock,
-    /// The notification of a `Condvar`.
+    /// The thread waits for the notification of a `Condvar`.
     Notification,
-    /// A message, on one channel or on several.
+    /// The thread waits to receive a message, on one channel or on several.
     Receive,
     /// The thread waits to send: for room in a channel, or for a receiver of its message.
     Send,

@@ -33,22 +33,23 @@ pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
         .unwrap_or_else(|| "a panic without a message".to_owned())
 }
 
-/// Returns the failure message for a panic that bypassed labsim's panic hook. That happens with `resume_unwind`, or if
-/// another hook was installed.
+/// Builds the failure message for a panic that labsim's panic hook has not seen, as after `resume_unwind` or if another
+/// hook was installed. The message names `spawned`, the place where the thread was spawned.
 pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     let message = message(payload);
     format!("panicked: {message}; it went past the panic hook, in a thread that was spawned at {spawned}")
 }
 
-/// True if the thread was already unwinding when this panic began.
+/// Returns true if the panic that is beginning is a second one, raised while the thread unwinds from a first. The panic
+/// hook calls this, and the call marks the thread as panicking.
 pub(crate) fn is_nested() -> bool {
     // The count is raised before the hook runs, so a first panic shows as
     // panicking too. Only a second one finds the marker set.
     NESTED.with(|first| first.replace(true))
 }
 
-/// Clears the flag that marks this thread as already panicking, which `is_nested` reads. A thread that runs on has
-/// caught its panics.
+/// Marks the calling thread as no longer panicking, so that its next panic does not count as a panic within a panic
+/// (`is_nested`). A thread that runs on has caught its earlier panics.
 #[inline]
 pub(crate) fn forget_nesting() {
     if cfg!(not(unix)) {

@@ -18,8 +18,8 @@ pub(super) struct Alarm {
     /// When the tick is due, on the clock of the node. None if the timer is stopped, or its tick was received.
     due: Mutex<Option<Instant>>,
     nudge: Sender<()>,
-    /// The channel that wakes a waiting thread after a reset. A `Select` waits on it, since nobody sends the tick
-    /// itself.
+    /// The channel that a thread waits on while it waits for this timer. A message on it is no tick: it only tells the
+    /// thread to check the timer again, for example after a reset.
     pub(super) nudges: Receiver<()>,
 }
 
@@ -36,8 +36,8 @@ impl Alarm {
         before.is_some()
     }
 
-    /// Wakes one waiting thread, so that it checks the timer again. One is enough, since each thread wakes the next
-    /// when it stops waiting.
+    /// Wakes one of the threads that wait for this timer, so that it reads the expiry time again. One is enough, since
+    /// each thread wakes the next when it stops waiting.
     pub(super) fn nudge(&self) {
         let _ = self.nudge.try_send(());
     }
@@ -52,7 +52,7 @@ impl Alarm {
         self.time_left().is_zero()
     }
 
-    /// Takes the tick, if it is due.
+    /// If the timer has expired, stops it and returns the time at which it expired. Otherwise returns None.
     pub(super) fn take(&self) -> Option<Instant> {
         let now = Instant::now(); // Read before the lock is taken: a paused thread stops there.
         self.due.lock().take_if(|due| *due <= now)

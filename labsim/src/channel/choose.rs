@@ -32,14 +32,16 @@ impl Side {
 /// A channel operation that a `select` has reserved for a thread, which must then finish it.
 #[derive(Debug)]
 pub(super) enum Claim {
-    /// Nothing is reserved. The operation will fail, since the other end is gone or the thread is being killed.
+    /// The `select` has chosen an operation that will fail, so nothing is reserved. Either the channel's other end is
+    /// gone, or the thread is being killed.
     Closed,
-    /// A message is set aside for the receiver. The number is the ticket with which the receiver collects it.
+    /// The `select` has chosen a receive, and has set a message aside for it. The number is the id under which the
+    /// thread collects that message.
     Taken(u64),
-    /// A slot in the channel's queue is reserved for the sender's message.
+    /// The `select` has chosen a send, and has reserved space in the channel's queue for its message.
     Room,
-    /// In a channel of capacity 0, the thread is paired with a thread at the other end. The number identifies their
-    /// handover.
+    /// The `select` has chosen a channel of capacity 0, and has paired this thread with one at the other end. The
+    /// number identifies the pair while the message passes between them.
     Meeting(u64),
 }
 
@@ -51,27 +53,30 @@ pub(super) trait Selectable {
 
     fn is_ready(&self, core: &Core, side: Side) -> bool;
 
-    /// Reserves this channel's ready send or receive (`side`) for the calling thread, whose `select` began at the time
-    /// `since`.
+    /// Reserves a send or a receive (`side`) that is ready on this channel, so that no other thread can take it from
+    /// the calling thread's `select`. `since` is when that `select` began; a periodic timer needs it to schedule its
+    /// next tick.
     fn claim(&self, core: &Core, side: Side, since: u64) -> Claim;
 
     /// Releases a reserved operation that will not be finished.
     fn unclaim(&self, core: &Core, side: Side, claim: Claim);
 
-    /// Returns the direct handover of a message (capacity 0) that the other side has reserved for the thread `waiter`,
-    /// if any.
+    /// Checks whether a thread at the other end has picked the blocked thread `waiter` as its partner, and returns the
+    /// operation that `waiter` must then finish. This happens only on a channel of capacity 0.
     fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
 
-    /// Passes a wake-up on to another thread, because the woken thread `waiter` is unwound before it can use it.
+    /// Wakes another thread in place of `waiter`, which this channel has woken but which is being killed. Otherwise the
+    /// wake-up would be lost.
     fn pass_on(&self, core: &Core, side: Side, waiter: Waiter);
 
     /// Returns the list of the threads that wait to send, or to receive, as `side` says.
     fn list(&self, side: Side) -> &WaitList;
 
-    /// Returns the list of the threads that wait until the channel is ready, without reserving an operation.
+    /// Returns the list of the threads that wait in `Select::ready` for this channel. They only want to learn that it
+    /// is ready, and do not send or receive yet.
     fn onlookers(&self) -> &WaitList;
 
-    /// Returns the virtual time of the next tick, if the channel is a running timer.
+    /// If this channel is a running timer, returns the virtual time at which it fires next.
     fn due(&self) -> Option<u64>;
 }
 
@@ -171,7 +176,8 @@ pub(super) fn await_ready(
     }
 }
 
-/// Returns the index of an operation that satisfies `fits`: the first if `is_biased`, and else a random one.
+/// Picks one of a `select`'s `operations` for which `fits` returns true, and returns its index. It takes the first if
+/// `is_biased`, and else a random one.
 fn pick(
     core: &Core,
     operations: &[Operation<'_>],
@@ -183,8 +189,8 @@ fn pick(
     fitting().nth(if count > 1 && !is_biased { core.pick(count) } else { 0 })
 }
 
-/// Returns when a blocked `select` must wake, for a timer or its timeout. As on Linux, timers within 50 us of each
-/// other fire together.
+/// Returns the time at which a blocked `select` must wake up: when the first of its timer channels fires, or at its
+/// deadline `until`. As on Linux, timers within 50 us of each other fire together.
 fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
     const SLACK_NANOS: u64 = 50_000;
     let timers = || operations.iter().filter_map(|operation| operation.target.due());

@@ -1,4 +1,4 @@
-//! The macro `select!`.
+//! Defines the macros `select!` and `select_biased!`, which wait for several channel operations at once.
 //!
 //! It reads one arm after the other into a list, and then expands the list three times: to name the
 //! ends, to add them, and to finish the operation that was selected. Macro hygiene keeps the names

@@ -161,10 +161,11 @@ enum SenderKind<T> {
 enum ReceiverKind<T> {
     Simulated(Arc<Channel<T>>),
     Real(crossbeam_channel::Receiver<T>, Option<Arc<Gate>>),
-    /// A crossbeam timer, with a function that converts its ticks to `T`. `T` is always `Instant`, but generic code
-    /// cannot know that.
+    /// The receiver of a crossbeam timer channel on OS threads. The function converts each tick to the message type
+    /// `T`, which is always `Instant`, although generic code cannot know that.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
-    /// The receiver of a [`Timer`] on OS threads, with a function that converts its ticks to `T`, which is `Instant`.
+    /// The receiver of a resettable [`Timer`] on OS threads. The function converts each tick to the message type `T`,
+    /// which is always `Instant`.
     Alarm(Arc<Alarm>, fn(Instant) -> T),
 }
 

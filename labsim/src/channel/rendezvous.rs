@@ -23,14 +23,15 @@ use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
-/// A handover in progress in a channel of capacity 0. It exists until the receiver takes the message.
+/// The passing of one message from a sender to a receiver, on a channel of capacity 0. It exists until the receiver
+/// takes the message.
 pub(super) struct Meeting<T> {
     ticket: u64,
-    /// The blocked thread that was picked to complete this handover, and whether it sends or receives. With `None`, any
-    /// receiver may take the message.
+    /// The blocked thread that was picked as the partner for this message, and whether it sends or receives. None means
+    /// that the sender offers its message to any receiver.
     called: Option<(Side, Waiter)>,
-    /// The message to hand over. It is `None` at first if the sender is in a `select`, which builds the message only
-    /// after it has chosen this channel.
+    /// The message that passes from the sender to the receiver. It is `None` at first if the sender is in a `select`,
+    /// which builds the message only after it has chosen this channel.
     message: Option<T>,
     /// The sender or the receiver, whichever is blocked until the other one acts.
     waiting: Option<Waiter>,
@@ -46,8 +47,8 @@ impl<T> Queue<T> {
         Some(self.meetings.remove(at))
     }
 
-    /// Finds the message handover that the blocked thread `waiter` was picked to complete. Returns the handover's id,
-    /// and whether the sender has supplied the message yet.
+    /// Checks whether a thread at the channel's other end has picked the blocked thread `waiter` as its partner. If so,
+    /// returns the id of their `Meeting`, and whether the sender has supplied the message yet.
     fn calling(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
         let meeting = self.meetings.iter().find(|meeting| meeting.called == Some((side, waiter)))?;
         Some((meeting.ticket, meeting.message.is_some()))
@@ -60,7 +61,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// Sends on a channel of capacity 0, and waits for a receiver as long as `timeout` says.
+    /// Sends `message` on a channel of capacity 0. Blocks until a receiver takes it, or until `timeout` runs out.
     pub(super) fn send_rendezvous(
         &self,
         core: &Core,
@@ -117,15 +118,15 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Returns the message handover that a thread at the other end has reserved for the blocked thread `waiter`, if
-    /// any.
+    /// Checks whether a thread at the other end of this channel of capacity 0 has picked the blocked thread `waiter` as
+    /// its partner. If so, returns the operation that `waiter` must now finish.
     pub(super) fn called_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
         let (ticket, is_made) = self.queue.lock().calling(side, waiter)?;
         Some(if is_made { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
     }
 
-    /// Cancels the handover that was reserved for `waiter`, a thread that is being unwound. Its partner must find
-    /// another thread.
+    /// Releases the thread that has picked `waiter` as its partner on this channel of capacity 0, because `waiter` is
+    /// being killed. That thread must then find another partner.
     pub(super) fn pass_on_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) {
         let called = self.queue.lock().calling(side, waiter);
         if let Some((ticket, _)) = called {
@@ -133,8 +134,8 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Reserves the message that a blocked sender offers under the id `ticket` for the calling receiver, and wakes that
-    /// sender.
+    /// Accepts the message of a blocked sender on a channel of capacity 0: sets it aside for the calling receiver, and
+    /// wakes the sender. `ticket` identifies the sender's offer.
     fn take_offer(&self, core: &Core, ticket: u64) -> Claim {
         let mut queue = self.queue.lock();
         let meeting = queue.remove_meeting(ticket).expect("the meeting was found a moment ago");
@@ -151,15 +152,17 @@ impl<T> Channel<T> {
         ticket
     }
 
-    /// Blocks the sender until a receiver takes the message that it offers under the id `ticket`. Returns None on
-    /// success. Gives the message back if the time is up, the chosen receiver was killed, or every receiver is gone.
+    /// Blocks a sender on a channel of capacity 0 until a receiver has taken its message, which `ticket` identifies.
+    /// Returns None on success. Returns the message if the deadline `until` passes, the chosen receiver was killed, or
+    /// every receiver is gone.
     fn hand_over(&self, core: &Core, ticket: u64, until: Option<u64>, place: CallSite) -> Option<T> {
         self.wait_for_the_other(core, ticket, Side::Send, until, place);
         self.queue.lock().remove_meeting(ticket).and_then(|meeting| meeting.message)
     }
 
-    /// Hands `message` to the receiver that a `select` has reserved, and waits until it is taken. Returns the message
-    /// as the error if that receiver was killed.
+    /// Finishes a send that a `select` has chosen on a channel of capacity 0: gives `message` to the paired receiver,
+    /// and waits until it is taken. `ticket` identifies the pair. Returns the message as the error if that receiver was
+    /// killed.
     pub(super) fn fill_meeting(&self, core: &Core, ticket: u64, message: T, place: CallSite) -> Result<(), T> {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return Err(message) };
@@ -170,8 +173,8 @@ impl<T> Channel<T> {
         self.hand_over(core, ticket, None, place).map_or(Ok(()), Err)
     }
 
-    /// Waits until the sender that a `select` has reserved supplies its message, and takes it. Returns `None` if the
-    /// sender was killed.
+    /// Finishes a receive on a channel of capacity 0 whose paired sender is in a `select`: waits until that sender has
+    /// built its message, and takes it. `ticket` identifies the pair. Returns `None` if the sender was killed.
     pub(super) fn collect_meeting(&self, core: &Core, ticket: u64, place: CallSite) -> Option<T> {
         loop {
             let mut queue = self.queue.lock();
@@ -196,8 +199,9 @@ impl<T> Channel<T> {
         unwound.cancel();
     }
 
-    /// Withdraws an unwinding thread from a message handover, and wakes the thread at the other end. That thread then
-    /// finds the handover cancelled or, if it is the sender, may find its message still untaken.
+    /// Takes a thread that is being unwound out of a send or receive (`side`) on a channel of capacity 0, and wakes its
+    /// partner. `ticket` identifies the pair. The partner finds the operation cancelled or, if it is the sender, may
+    /// find its message still untaken.
     pub(super) fn leave(&self, core: &Core, ticket: u64, side: Side) {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return };
@@ -213,7 +217,8 @@ impl<T> Channel<T> {
         drop(gone);
     }
 
-    /// Wakes the senders that still offer a message, after the last receiver has gone.
+    /// Wakes the senders that are blocked on this channel of capacity 0, so that they notice that the last receiver is
+    /// gone.
     pub(super) fn wake_offering(&self, core: &Core) {
         let offering: Vec<Waiter> = self.queue.lock().meetings.iter().filter_map(|meeting| meeting.waiting).collect();
         offering.into_iter().for_each(|sender| _ = core.wake(sender));

@@ -57,9 +57,11 @@ pub struct Select<'a> {
     /// The operations on simulated channels. `SendWrapper` never panics here, since a simulation runs on one OS thread.
     simulated: Vec<SendWrapper<Operation<'a>>>,
     machine: crossbeam_channel::Select<'a>,
-    /// The `Timer`s that this `Select` waits for on OS threads, each with the index of its operation.
+    /// The resettable timers (`Timer`) that this `Select` waits for when it runs on OS threads. Each comes with the
+    /// index that `recv` returned for it.
     alarms: Vec<(usize, &'a Alarm)>,
-    /// The index of each operation, with the address of its `Sender` or `Receiver`.
+    /// For each added send or receive, its index and the address of its `Sender` or `Receiver`. The address is used to
+    /// check that the caller finishes the operation with the same channel end.
     ends: Vec<(usize, usize)>,
     added: usize,
     is_biased: bool,
@@ -213,8 +215,9 @@ impl<'a> Select<'a> {
         Some(SelectedOperation { index, state: Some(state) })
     }
 
-    /// Returns this `Select`'s operations on simulated channels. First lets the scheduler preempt the thread, and
-    /// checks that all channels belong to this simulation, and that no lock is held if it may wait.
+    /// Begins a `select` in a simulation, and returns its sends and receives. It lets the scheduler preempt the thread,
+    /// and checks that all channels belong to this simulation. If the `select` may wait, it also checks that the thread
+    /// holds no lock.
     fn operations(&self, core: &Core, timeout: Timeout, place: CallSite) -> Vec<Operation<'a>> {
         core.point(place);
         assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
@@ -241,8 +244,9 @@ impl<'a> Select<'a> {
         alarm.take().map_or(Waited::Nudged, |moment| Waited::Ready((index, State::Tick(alarm, moment))))
     }
 
-    /// Waits on OS threads until an operation is ready, by calling `wait` repeatedly. Returns None after `timeout`. In
-    /// a destructor of a killed thread every operation fails, so it returns `Err` with the first operation's index.
+    /// The wait loop of a `Select` on OS threads. It calls `wait` with short time limits until an operation is ready,
+    /// and returns None after `timeout`. In a destructor of a killed thread every operation fails, so it returns `Err`
+    /// with the first operation's index.
     fn on_machine<R>(
         &mut self,
         timeout: Timeout,
@@ -279,7 +283,8 @@ impl<'a> Select<'a> {
 /// The result of one wait on crossbeam's `Select`.
 enum Waited<R> {
     Ready(R),
-    /// The thread was woken to check a timer that may have been reset, and that timer has no tick now.
+    /// The wait was interrupted so that the thread rechecks a `Timer`, for example after a reset. That timer has not
+    /// expired, so the thread waits again.
     Nudged,
     TimedOut,
 }
@@ -294,18 +299,19 @@ enum Waited<R> {
 #[must_use = "an operation that was selected must be finished"]
 pub struct SelectedOperation<'a> {
     index: usize,
-    /// The reserved operation, or None once it is finished.
+    /// The send or receive that the `Select` has chosen, or None once the caller has finished it.
     state: Option<State<'a>>,
 }
 
 enum State<'a> {
-    /// An operation on a simulated channel: the address of its `Sender` or `Receiver`, the operation, and what it has
-    /// reserved.
+    /// The chosen operation is on a simulated channel. The fields are the address of its `Sender` or `Receiver`, the
+    /// send or receive itself, and what is reserved for it, such as a message.
     Simulated(usize, Operation<'a>, Claim),
     Outside(crossbeam_channel::SelectedOperation<'a>, real::Finishing),
-    /// A timer on OS threads has fired. Its tick is already taken from the timer, and is stored here.
+    /// The chosen operation is a receive from a `Timer` on OS threads. The `Instant` is the tick, which was already
+    /// taken from the timer.
     Tick(&'a Alarm, Instant),
-    /// The thread is being killed, so the operation fails without waiting.
+    /// The selecting thread is being killed, so the chosen send or receive fails at once.
     Dead,
 }
 

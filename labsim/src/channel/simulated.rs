@@ -32,14 +32,16 @@ pub(super) struct Channel<T> {
     pub(super) queue: Mutex<Queue<T>>,
     pub(super) receivers_waiting: WaitList,
     pub(super) senders_waiting: WaitList,
-    /// The threads that wait until the channel is ready, without reserving an operation. Every change wakes them all.
+    /// The threads that wait in `Select::ready` for this channel, without sending or receiving yet. Every change of the
+    /// channel wakes them all.
     pub(super) onlookers: WaitList,
 }
 
 /// When a channel drops the messages that were not received.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unread {
-    /// Unread messages are dropped with the last receiver, as in all channels of std and in crossbeam's unbounded one.
+    /// Unread messages are dropped as soon as the last receiver is dropped, as in all channels of std and in
+    /// crossbeam's unbounded one.
     GoWithReceivers,
     /// Unread messages are dropped when all receivers and senders are gone, as in crossbeam's bounded channel.
     GoWithLastEnd,
@@ -54,7 +56,7 @@ pub(super) struct Queue<T> {
     pub(super) rooms_claimed: usize,
     /// The schedule of the ticks, if the channel is a timer.
     clock: Option<Clock<T>>,
-    /// The handovers in progress, if the channel has capacity 0.
+    /// The messages that are passing from a sender to a receiver just now. Only a channel of capacity 0 has any.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
     /// True if the channel was created by `never`.
@@ -89,8 +91,9 @@ impl<T> Queue<T> {
         self.clock.as_ref()?.due
     }
 
-    /// Takes the oldest message or, from a timer, the tick that is due. A periodic timer's next tick comes one period
-    /// after this tick, or after `since` (the start of the receiver's wait) if that is later.
+    /// Takes the oldest message from the queue or, if the channel is a timer that has expired, its tick. A periodic
+    /// timer then fires again one period after this tick, or after `since` (the start of the receiver's wait) if that
+    /// is later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
         let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
@@ -130,8 +133,8 @@ impl<T> Channel<T> {
         })
     }
 
-    /// Wakes one blocked sender or receiver (`side`), because a free slot or a message has appeared. Also wakes all
-    /// threads that only watch for readiness.
+    /// Wakes one blocked sender or receiver (`side`), because the channel has gained free space or a message. Also
+    /// wakes all threads that wait in `Select::ready`.
     #[inline]
     fn became_ready(&self, core: &Core, side: Side) {
         self.list(side).wake_one(core);
@@ -229,7 +232,8 @@ impl<T> Channel<T> {
         core.stop_here(place);
     }
 
-    /// Puts a message in, waiting for room as long as `timeout` says.
+    /// Sends `message` on this simulated channel. If the channel is full, waits for free space until `timeout` runs
+    /// out.
     pub(super) fn send(
         &self,
         core: &Core,
@@ -260,7 +264,8 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Takes the oldest message out, waiting for one until `until` at most.
+    /// Receives the oldest message of this simulated channel. If there is none, waits until the deadline `until`, or
+    /// for ever if that is None.
     pub(super) fn receive(&self, core: &Core, until: Option<u64>, place: CallSite) -> Result<T, RecvTimeoutError> {
         if self.is_rendezvous() {
             let operation = Operation { target: self, side: Side::Receive };
@@ -295,7 +300,8 @@ impl<T> Channel<T> {
         self.capacity == Some(0)
     }
 
-    /// Finishes a send for which a `select` has reserved a slot or a receiver.
+    /// Finishes a send that a `select` has chosen. `claim` is what the `select` has reserved for it: space in the
+    /// queue, or a waiting receiver.
     pub(super) fn finish_send(
         &self,
         core: &Core,
@@ -412,8 +418,8 @@ impl<T> Selectable for Channel<T> {
         }
     }
 
-    /// Returns the threads that wait to send or to receive (`side`). With capacity 0, a sender is listed only while it
-    /// is in a `select`.
+    /// Returns the list of the threads that are blocked on this channel to send, or to receive, as `side` says. On a
+    /// channel of capacity 0, a blocked sender is in the list only if it is in a `select`.
     fn list(&self, side: Side) -> &WaitList {
         match side {
             Side::Send => &self.senders_waiting,

@@ -15,10 +15,12 @@ use crate::sync::Timeout;
 use crate::{dispatch, real};
 
 pub(super) struct Gate {
-    /// A sender that never sends. Dropping it disconnects `closed`, which makes all sends fail.
+    /// Signals that the channel's receiver is still there, and carries no messages. It is dropped with the receiver,
+    /// which disconnects `closed` and so makes all sends fail.
     open: Mutex<Option<Sender<()>>>,
     closed: Receiver<()>,
-    /// Each sender holds this lock for reading while it sends.
+    /// Each sender holds this lock for reading while it sends. Dropping the receiver takes it for writing, to wait for
+    /// those sends before it discards the unread messages.
     sending: RwLock<()>,
 }
 
@@ -28,7 +30,8 @@ impl Gate {
         Self { open: Mutex::new(Some(open)), closed, sending: RwLock::new(()) }
     }
 
-    /// Sends `message`, and waits for room for `timeout` at most. Fails once the receiver has been dropped.
+    /// Sends `message` on `tx`, and waits for at most `timeout` if the channel is full. Fails once the receiver has
+    /// been dropped.
     #[track_caller]
     pub(super) fn send<T>(&self, tx: &Sender<T>, message: T, timeout: Timeout) -> Result<(), SendTimeoutError<T>> {
         let waits_in_world = mode_outside() == Mode::Real && timeout != Timeout::Zero;

@@ -26,8 +26,8 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// Replays the test body with only the faults and preemptions in `kept`. Returns the outcome, and those that
-    /// happened.
+    /// Replays the test body with only the faults and preemptions in `kept`, after `change` has adjusted the
+    /// configuration. Returns the outcome, and the faults and preemptions that have happened.
     pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
         let decider = Decider::new(kept.clone());
         let (theirs, body) = (decider.clone(), Arc::clone(&self.body));
@@ -62,7 +62,8 @@ impl Program {
     }
 }
 
-/// True if the run has ended reproducibly: all its threads were unwound, and it hit no limit of CPU time or memory.
+/// True if a replay can reproduce how this run has ended. It cannot if a thread could not be unwound, or if the run hit
+/// the limit of CPU time or memory, which depends on the machine.
 pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
@@ -78,7 +79,8 @@ fn signature(failure: &Failure) -> Signature {
 struct Trials<'a> {
     program: &'a Program,
     wanted: Signature,
-    /// The CPU time that is left for replays, or None if no further replay may be made.
+    /// The CPU time that is left for minimizing the failed run. None once it is used up, or once a replay had to be
+    /// abandoned; no further replay is made then.
     cpu_left: Option<Duration>,
 }
 

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::permissions;
 use super::retry::Step;
 
-/// A blob is written and synced in chunks of this size, because a file system may make the journal's sync wait for all
-/// unwritten data.
+/// A large file ("blob") is written and synced in chunks of this size. That keeps the disk's other syncs quick, because
+/// a file system may make a sync wait for all unwritten data.
 const STEP_BYTES: usize = 4 << 20;
 const PREFIX: &str = "blob-";
 
@@ -34,7 +34,8 @@ pub(super) struct Blob {
 }
 
 impl Blob {
-    /// Returns a handle to a blob that the journal refers to. Dropping the handle does not delete the file.
+    /// Returns a handle to the large file ("blob") with this id in `folder`. The file counts as in use by the disk's
+    /// journal, so dropping the handle does not delete it.
     pub(super) fn named(folder: &Path, id: BlobId) -> Self {
         Self { id, path: folder.join(format!("{PREFIX}{:016x}", id.number)), is_named: AtomicBool::new(true) }
     }

@@ -23,11 +23,11 @@ use crate::{note, watch};
 const LOCK: &str = "lock";
 /// The journal is compacted when it is this many bytes longer than twice the size of the files that it holds.
 const SLACK_BYTES: usize = 16 << 20;
-/// The smallest staged contents that get their own file (a blob). Smaller ones stay in memory, and go through the
-/// journal.
+/// The size from which `Disk::stage` writes contents to a separate file (a "blob"). Smaller contents stay in memory,
+/// and are written to the disk's journal at the next sync.
 const BLOB_BYTES_MIN: usize = 256 << 10;
 
-/// The contents of a file.
+/// The contents of one file of the disk: bytes in memory, or a reference to a large file ("blob") in the disk's folder.
 #[derive(Clone, Debug)]
 pub(super) enum Content {
     Bytes(Vec<u8>),
@@ -43,8 +43,8 @@ pub(super) struct Directory {
     /// The journal's writer, and the blobs that the journal refers to. This lock is held during a sync, and is taken
     /// before `files`.
     journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
-    /// True during a sync. It stays true if the sync panics, so that later syncs fail too: the panic has lost other
-    /// threads' writes.
+    /// True while a sync is writing. If that sync panics, the flag stays true and makes all later syncs fail, because
+    /// the failed sync has lost other threads' writes too.
     is_unfinished: AtomicBool,
     /// The lock file. The operating system releases the lock when this process ends, in whatever way.
     _lock: File,
@@ -53,8 +53,8 @@ pub(super) struct Directory {
 #[derive(Default)]
 struct Files {
     contents: BTreeMap<String, Content>,
-    /// For each file written since the last sync, how many of its leading bytes are unchanged. The journal has those
-    /// already.
+    /// For each file that was written since the last sync, the length of its unchanged prefix. The next sync has to
+    /// write only the bytes after it.
     kept: BTreeMap<String, usize>,
     written: u64,
 }
@@ -205,8 +205,8 @@ impl Files {
         self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
     }
 
-    /// Encodes the changes since the last sync for the journal, and marks them as taken. With `is_for_new`, encodes all
-    /// files in full, to start a new journal.
+    /// Encodes the file changes since the last sync as the contents of a journal record, and clears the list of changed
+    /// files. With `is_for_new`, it encodes all files in full instead, to start a compacted journal.
     fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
         let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
         for (name, content) in &self.contents {
@@ -283,8 +283,9 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Recovers the disk's files from its journal, and verifies the large files that are stored beside it. If all is
-/// intact, saves a copy of a torn last record, and cuts that record off.
+/// Rebuilds the disk's files from its journal when the disk is opened, and verifies the large files beside the journal.
+/// If a crash has left a half-written last record and all else is intact, it copies that record to a separate file and
+/// cuts it off.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;

@@ -16,7 +16,7 @@ pub enum OpenError {
     },
     /// Another process has the folder open, or another `Disk` of this process has.
     InUse {
-        /// The lock file.
+        /// The path of the lock file, which the disk's current user holds.
         file: PathBuf,
         /// The id of the process that holds the lock, if the lock file has it.
         process: Option<u32>,

@@ -35,7 +35,8 @@ const MARK: u8 = 0xA5;
 /// The smallest unit that a disk writes at once.
 const SECTOR_BYTES: usize = 512;
 
-/// What a sync has done to one file.
+/// The change to one file that a journal record stores: new bytes after an unchanged prefix, or a reference to a large
+/// file ("blob") that has the new contents.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Edit<'a> {
     Write { kept: usize, bytes: &'a [u8] },
@@ -95,7 +96,8 @@ pub(super) fn push(changes: &mut Vec<u8>, name: &str, edit: Edit<'_>) {
 }
 
 impl End {
-    /// Encodes `changes` as the journal's next record, and advances this end position past it.
+    /// Returns the bytes of the journal's next record, which holds `changes`. Also moves `self`, the position of the
+    /// journal's end, past that record.
     pub(super) fn record(&mut self, changes: &[u8]) -> Vec<u8> {
         let mut frame = vec![MARK];
         frame.extend(self.number.to_le_bytes());
@@ -119,7 +121,8 @@ impl End {
         hasher.finalize()
     }
 
-    /// Parses the frame (a record's header or trailer) at the start of `bytes`. Returns None if it is not valid.
+    /// Parses the header or trailer of a journal record (both have the same "frame" format) at the start of `bytes`.
+    /// Returns None if its markers or its checksum are wrong.
     fn frame(&self, bytes: &[u8]) -> Option<Frame> {
         let [MARK, fields @ .., MARK] = bytes.get(..FRAME_BYTES)? else { return None };
         let mut fields = Fields(fields);
@@ -152,8 +155,8 @@ impl End {
         is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
     }
 
-    /// True if the `length` bytes after the last complete record (the start of `rest`) were only partly written. That
-    /// is so if the write has ended early, or if one of their sectors is all zeros.
+    /// True if the journal's next `length` bytes, with which `rest` begins, look only partly written. That is so if the
+    /// data ends early, or if one of its sectors is all zeros.
     fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
         if is_zero(rest.get(length - 1..).unwrap_or_default()) {
             return true;

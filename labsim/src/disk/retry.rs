@@ -11,15 +11,18 @@ use crate::{note, watch};
 /// The shortest pause between two tries of a disk operation.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// The most bytes per second that retries may write in vain, while a new file does not fit on the disk.
+/// Limits how fast a large write is retried on a full disk, in bytes per second. The pause between two tries is the
+/// file's size divided by this rate.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
 /// A kind of disk operation that may have to wait for free space or for a file descriptor.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
-    /// A write to the journal, or during its recovery. All syncs are blocked while it waits.
+    /// The operation is a write to the disk's journal, for a sync or during recovery. While it waits for space, all
+    /// syncs are blocked.
     Sync,
-    /// The write of a compacted journal of this many bytes. All syncs are blocked while it waits.
+    /// The operation is the write of a compacted journal of this many bytes. While it waits for space, all syncs are
+    /// blocked.
     Compaction(usize),
     /// The write of a blob (a large file beside the journal) of this many bytes.
     Stage(usize),
@@ -65,7 +68,8 @@ impl Step {
         }
     }
 
-    /// Returns the pause before the next try. It grows with the file, because each try fills the disk for a moment.
+    /// Returns how long to wait before this operation is retried on a full disk. A larger file waits longer, because
+    /// each failed try fills the disk for a moment.
     fn pause(self) -> Duration {
         match self {
             Self::Compaction(bytes) | Self::Stage(bytes) => {

@@ -57,7 +57,7 @@ impl Writer {
         self.end.salt
     }
 
-    /// Returns the length of the journal without its trailing zeros.
+    /// Returns how many bytes of the journal file are in use, without the zeros that are preallocated at its end.
     pub(super) fn bytes(&self) -> usize {
         self.end.at
     }

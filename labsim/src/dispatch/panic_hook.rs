@@ -13,7 +13,8 @@ use crate::base::stack;
 use crate::base::unwinding::{is_nested, message};
 use crate::{dispatch, real, sim};
 
-/// Installs the hook, once for the process.
+/// Installs labsim's panic hook, which turns a panic in a run into that run's failure. Only the first call in a process
+/// has an effect.
 pub(crate) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

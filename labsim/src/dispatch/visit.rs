@@ -9,8 +9,8 @@ use crate::base::ids::{Down, Life};
 use crate::base::unwinding::OnDrop;
 use crate::sim::Core;
 
-/// Runs `call`, which accesses a node's memory directly, and returns an error if the node has crashed in the middle of
-/// a change. A test's thread uses this to query a server without a message.
+/// Runs `call`, which reads or changes a node's state directly from outside the node, as a test does to query a server
+/// without a message. Returns `Err(Crashed)` if `call` reaches state that a crash of the node has left half changed.
 ///
 /// ```
 /// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
@@ -47,8 +47,9 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     })
 }
 
-/// Runs `call` on behalf of the node incarnation `host`, so the threads that it spawns belong to that node. A crash of
-/// the node gives an error, as in [`visit`].
+/// Runs `call` on the calling thread as if that thread belonged to `host`, one incarnation of a node. So the threads
+/// that it spawns belong to that node. As in [`visit`], it returns an error if the node has crashed in the middle of a
+/// change.
 pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_host(Some(host));
     let _restore = OnDrop(|| {
@@ -57,8 +58,9 @@ pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, C
     visit(call)
 }
 
-/// Returns the node incarnation that the calling thread acts for: the one it is visiting with `Node::visit`, or else
-/// its own.
+/// Returns the node incarnation to which the calling thread counts as belonging. Inside `Node::visit` that is the node
+/// whose code it calls, and the result is `Err(Down)` if that node has crashed since. Otherwise it is the thread's own
+/// node, if any.
 pub(crate) fn acting_life() -> Result<Option<Life>, Down> {
     match super::in_simulation(Core::host).unwrap_or_else(|| HOST.get()) {
         Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
@@ -71,7 +73,8 @@ fn set_host(host: Option<Life>) -> Option<Life> {
     super::in_simulation(|core| core.set_host(host)).unwrap_or_else(|| HOST.replace(host))
 }
 
-/// The error that says that a [visited](visit) node has crashed, perhaps in the middle of changing its data.
+/// The error of a [direct call](visit) into a node's code: the node has crashed, perhaps in the middle of changing its
+/// data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Crashed;
 
@@ -84,7 +87,8 @@ impl fmt::Display for Crashed {
 impl std::error::Error for Crashed {}
 
 thread_local! {
-    /// True while this OS thread is inside `visit`. A simulated thread keeps this flag in its scheduler slot.
+    /// True while this OS thread calls a node's code directly, inside `visit`. For a simulated thread the scheduler
+    /// stores this flag instead.
     static VISITS: Cell<bool> = const { Cell::new(false) };
     /// The node incarnation that this OS thread acts for, while it is inside `Node::visit`.
     static HOST: Cell<Option<Life>> = const { Cell::new(None) };

@@ -24,10 +24,11 @@ use crate::world::World;
 
 thread_local! {
     static CURRENT: RefCell<Option<RealThread>> = const { RefCell::new(None) };
-    /// How many lock observers (callbacks that run at an unlock) are running on this thread. A pause of the node waits
-    /// until none is.
+    /// How many lock observers (callbacks that run when a lock is released) this thread is inside. While it is not
+    /// zero, the thread ignores a pause of its node.
     static OBSERVING: Cell<u32> = const { Cell::new(0) };
-    /// The number of channel operations that a `select` has chosen for this thread, and that it has yet to finish.
+    /// How many channel operations a `select` has chosen for this thread that it has not finished yet. While it is not
+    /// zero, the thread is neither killed nor paused.
     static FINISHING: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -40,7 +41,8 @@ pub(crate) struct RealThread {
     pub(super) parker: Parker,
 }
 
-/// The thread bookkeeping that all threads of one real-time run share.
+/// The state that all threads of one real-time run share: the means to kill or pause each node's threads, and the
+/// number of live threads.
 pub(super) struct Shared {
     /// The controls that cancel or pause threads, by node incarnation. The key None is for threads without a node. The
     /// whole map is None once the run is over.
@@ -53,12 +55,14 @@ type Ends = (Sender<()>, Receiver<()>);
 
 /// The channels that cancel or pause the threads of one incarnation of a node.
 pub(super) struct ThreadControl {
-    /// The sender that is dropped to cancel the threads.
+    /// Dropping this sender kills the node's threads, because that disconnects `cancelled`. Nothing is ever sent on it.
     alive: Mutex<Option<Sender<()>>>,
-    /// The receiver that is disconnected when the threads are cancelled.
+    /// Threads check this receiver to learn that they are killed: it is disconnected when their node crashes or the run
+    /// ends.
     cancelled: Receiver<()>,
     is_gate_shut: AtomicBool,
-    /// While the node is paused, a channel that is disconnected when the node is resumed.
+    /// The channel on which a paused node's threads wait, or None if the node is not paused. Resuming the node drops
+    /// it, which wakes them.
     gate: Mutex<Option<Ends>>,
 }
 
@@ -87,7 +91,7 @@ impl ThreadControl {
         drop(opened); // Lets the threads that wait here go on.
     }
 
-    /// Waits until the node is resumed, or the thread is cancelled.
+    /// Blocks the calling thread while its node is paused. Also returns if the node crashes or the run ends.
     fn pass_gate(&self) {
         loop {
             let Some(opened) = self.gate.lock().as_ref().map(|(_, opened)| opened.clone()) else { return };
@@ -165,7 +169,8 @@ pub(crate) fn stay<R>(result: R) -> R {
     result
 }
 
-/// Runs a lock's observer callback, and defers any pause of the node until it has returned.
+/// Runs `observer`, the callback that is called when an observed lock is released. If the thread's node is paused
+/// meanwhile, the thread does not stop before the callback has returned.
 pub(crate) fn observe(observer: impl FnOnce()) {
     OBSERVING.set(OBSERVING.get() + 1);
     let _restore = OnDrop(|| OBSERVING.set(OBSERVING.get() - 1));
@@ -182,8 +187,8 @@ pub(crate) fn machine_time(duration: Duration) -> Duration {
     with(RealThread::own_clock).flatten().map_or(duration, |clock| clock.world_time(duration))
 }
 
-/// A guard that keeps its thread from being killed while a selected channel operation is half done. The thread at the
-/// other end spins until the operation is finished.
+/// A guard that keeps its thread from being killed between a `select`'s choice of a channel operation and its
+/// completion. Otherwise the thread at the channel's other end, which spins until then, would never go on.
 pub(crate) struct Finishing(());
 
 impl Finishing {
@@ -199,9 +204,9 @@ impl Drop for Finishing {
     }
 }
 
-/// Ends the calling thread, which was cancelled, by unwinding it. It returns instead if the thread is already
-/// unwinding, so that a destructor stops waiting. It also returns if the thread must finish a selected channel
-/// operation first.
+/// Ends the calling thread by unwinding it, because its node has crashed or its run is over. It returns instead if the
+/// thread is already unwinding, so that a destructor stops waiting. It also returns if the thread must first finish a
+/// channel operation that a `select` has chosen.
 pub(crate) fn die() {
     // It unwinds already, or has an operation to finish (see [`Finishing`]).
     if !std::thread::panicking() && FINISHING.get() == 0 {
@@ -209,8 +214,8 @@ pub(crate) fn die() {
     }
 }
 
-/// Returns a channel that is disconnected when the calling thread is cancelled, so that a `select` can wait for that
-/// too.
+/// Returns a receiver that is disconnected when the calling thread's node crashes or its run ends. A blocking call adds
+/// it to its `select`, so that a crash interrupts the wait.
 pub(crate) fn cancellation() -> Receiver<()> {
     with(|thread| thread.control.cancelled.clone()).expect("the caller runs in a real world")
 }

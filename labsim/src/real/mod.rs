@@ -64,7 +64,8 @@ pub(crate) fn spawn(
     (Ended { gone: ended_rx }, parker, started.ok().map(|started| started.thread().id()))
 }
 
-/// Waits out a thread's start delay. Every thread's body calls this first.
+/// Sleeps for `delay`, the time by which a new thread's start is put off, and then checks whether its node is paused or
+/// has crashed. Each thread of a real-time run calls this first.
 pub(crate) fn begin(delay: Duration) {
     if !delay.is_zero() {
         sleep(delay);

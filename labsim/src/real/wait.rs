@@ -70,14 +70,14 @@ impl Waiters {
         all.into_iter().map(Self::wake).count()
     }
 
-    /// Wakes a thread that was already removed from the queue. If its wait has just timed out, it misses the signal,
-    /// but sees from its removal that it was notified.
+    /// Signals a waiting thread that the caller has already removed from the condition variable's queue. If the
+    /// thread's wait has just timed out, it misses the signal, but learns from its removal that it was notified.
     fn wake(waiter: Sender<()>) {
         let _ = waiter.try_send(());
     }
 
-    /// Releases the lock, waits for a notification, and locks again. Returns whether the wait timed out. Ends the
-    /// thread if it was killed.
+    /// Waits on the condition variable: releases the lock `data`, blocks until a notification or `timeout`, and takes
+    /// the lock again. Returns whether the wait timed out. Ends the thread if its node has crashed or its run is over.
     pub(crate) fn wait<T: ?Sized>(&self, data: &mut parking_lot::MutexGuard<'_, T>, timeout: Option<Duration>) -> bool {
         let (woken_tx, woken_rx) = crossbeam_channel::bounded(1);
         let cancelled = cancellation();

@@ -17,7 +17,8 @@ use crate::base::decision::{Kept, Name, Taken};
 #[doc(hidden)]
 pub use crate::compat::*;
 
-/// One replay that the search for the smallest failing run wants tried: the events to keep, and limits on its length.
+/// One replay that the search for the smallest failing run asks for. It says which faults and preemptions to keep, and
+/// how long the replay may run.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Trial {
     /// The faults, preemptions and other events that this replay keeps.
@@ -29,7 +30,7 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Creates a trial without limits, which runs to its end.
+    /// Creates a replay that keeps the faults and preemptions in `kept`, and has no limit on its time or steps.
     pub fn whole(kept: Kept) -> Self {
         Self { kept, time_limit: Duration::MAX, step_limit: u64::MAX }
     }
@@ -42,9 +43,10 @@ pub enum Verdict {
     Same,
     /// The trial passes.
     Passed,
-    /// The trial fails in another way, or was stopped.
+    /// The replay fails in another way than the original run, or was stopped at its limit of time or steps.
     Other,
-    /// The replay had to be ended by force. That takes seconds, so it costs the search half of its budget of steps.
+    /// The replay could not finish, and had to be ended by force. That takes seconds, so the search counts it as half
+    /// of all the simulation steps that it may spend.
     Lost,
 }
 
@@ -53,22 +55,22 @@ pub enum Verdict {
 pub struct TrialResult {
     /// How the trial has ended.
     pub verdict: Verdict,
-    /// The faults, preemptions and other events that happened in the replay. They are read only if the verdict is
-    /// `Same`.
+    /// The faults, preemptions and other events that happened in the replay. The search reads them only if the replay
+    /// has reproduced the failure (`Verdict::Same`).
     pub taken: Taken,
     /// The virtual time that the trial took.
     pub elapsed: Duration,
     /// The number of steps that the trial took.
     pub steps: u64,
-    /// The replay's costs besides its simulation steps, expressed in steps, to be charged to the search's budget. The
-    /// value must be the same on every machine.
+    /// The extra work that this replay has cost, converted to a number of simulation steps. The search adds it to
+    /// `steps` when it counts how much effort it has spent. The value must be the same on every machine.
     pub overhead: u64,
 }
 
 /// Runs the replays ("trials") that the search for the smallest failing run asks for, all of one program and one seed.
 pub trait Runner {
-    /// Runs these trials, and returns their results in order. `None` ends the search with the smallest failing run so
-    /// far.
+    /// Runs the replays `trials`, and returns their results in the same order. Returning `None` stops the search, which
+    /// then yields the smallest failing run that it has found so far.
     fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>>;
 
     /// Returns how many trials the runner can run in parallel. The result of the search does not depend on this number.
@@ -76,7 +78,8 @@ pub trait Runner {
         1
     }
 
-    /// Receives the progress after each trial: the steps spent, and the result of the smallest failing run so far.
+    /// Is called after each replay, so that the runner can show progress. It gets the simulation steps that the search
+    /// has spent, and the result of the smallest failing run so far.
     fn progress(&mut self, _spent: u64, _best: &TrialResult) {}
 }
 
@@ -85,10 +88,12 @@ pub trait Runner {
 pub struct ShrinkResult {
     /// The faults, preemptions and other events of the smallest failing run that was found.
     pub kept: Kept,
-    /// One fault, preemption or other kept event without which the run passes.
+    /// The id of one fault or preemption (or other kept event) that the failure needs: if it alone is removed, the run
+    /// passes. None if no such event was found.
     pub neighbour: Option<Name>,
     /// How many runs were tried.
     pub trials: u64,
-    /// True if the failure needs every kept event. False if the search ended before that was known.
+    /// True if no single remaining fault or preemption can be removed without losing the failure. False if the search
+    /// ended before that was known.
     pub is_minimal: bool,
 }

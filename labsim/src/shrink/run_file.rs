@@ -44,15 +44,17 @@ pub struct RunFile {
     pub seed: u64,
     /// How the run failed, in one line.
     pub breaks: String,
-    /// The hash of the saved run's history. The fields `neighbour` and `difference` are valid only for a replay with
-    /// the same hash.
+    /// The `Outcome::hash` of the run when it was saved, which shows whether a replay is still exactly that run. The
+    /// fields `neighbour` and `difference` are valid only for a replay with the same hash.
     pub hash: u64,
-    /// One fault, preemption or other kept event without which the run passes.
+    /// The id of one fault or preemption (or other kept event) that the failure needs: if it alone is removed, the run
+    /// passes. The file has it as `passes without:`.
     pub neighbour: Option<Name>,
-    /// The first thing that changes in the run if the event `neighbour` is left out, in words. It may be empty.
+    /// A description of how the run first differs if the one fault in `neighbour` is removed, which makes it pass. It
+    /// may be empty.
     pub difference: String,
-    /// The faults, preemptions and other events that a replay keeps. Single events are saved only if `story` lists them
-    /// too.
+    /// The faults, preemptions and other events that a replay of this run keeps. An individual event is written to the
+    /// file only if it is also in `story`, which supplies its line.
     pub kept: Kept,
     /// The steps to the failure: each kept fault or other event, with its time and description.
     pub story: Vec<Decision>,
@@ -107,14 +109,15 @@ impl RunFile {
             .inspect_err(|_| _ = fs::remove_file(&new))
     }
 
-    /// Finds, among a replay's events `now`, the one without which the saved run passes. Returns None unless the
-    /// replay's `hash` equals the saved one.
+    /// Returns the fault or preemption whose removal makes the saved run pass (`neighbour`), looked up among a replay's
+    /// events `now`. Returns None if the replay's `hash` differs from the saved one, since it is then another run.
     pub fn neighbour_of<'a>(&self, hash: u64, now: &'a [Decision]) -> Option<&'a Decision> {
         now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// Describes the first saved event that is missing or has changed among a replay's events `now`. Returns None if
-    /// all match. Also returns None if the user has deleted an event from the file, which changes the run on purpose.
+    /// Checks whether a replay still matches the saved run, and describes the first saved event that is missing or
+    /// changed among the replay's events `now`. Returns None if all match. Also returns None if the user has deleted an
+    /// event from the file, which changes the run on purpose.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));

@@ -18,26 +18,30 @@ use crate::base::decision::{Kept, Kind, Name, Taken};
 /// The kinds of removable events that the test's own code causes, in the order in which the search tries to remove
 /// them.
 const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
-/// The kinds of removable events that the simulator causes. Their ids are unstable: after most changes to a run, they
-/// mean other events.
+/// The kinds of random events that the simulator itself causes, such as preemptions and lost messages. They are hard to
+/// remove one by one, because after most changes to a run the same id names another event.
 const NOISE: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
-/// How much longer than the smallest failing run so far a trial may last. It is about the time of one election.
+/// A replay may last this much longer, in virtual time, than the smallest failing run so far. It is about the time of
+/// one election.
 const TIME_SLACK: Duration = Duration::from_millis(500);
-/// The extra steps that a replay may take, on top of 1.25 times the steps of the smallest failing run so far.
+/// The margin in a replay's step limit. The limit is 1.25 times the steps of the smallest failing run so far, plus this
+/// number.
 const STEP_SLACK: u64 = 20_000;
-/// The fixed cost of a trial, in steps, which is charged to the search's budget besides its own steps.
+/// The fixed cost of starting one replay, expressed in simulation steps. The search adds it to the replay's own steps
+/// when it counts how much effort it has spent.
 const TRIAL_STEPS: u64 = 300;
-/// The number of slices into which the search cuts the events of one kind, to try keeping only one slice
-/// (`keep_one_part`).
+/// The search cuts a run's events of one kind, such as client calls, into at most this many slices. It then tries
+/// whether one slice alone reproduces the failure (`keep_one_part`).
 const PARTS: usize = 16;
-/// The most events of one simulator-made kind, such as preemptions, that a minimized run lists one by one. With more,
-/// it keeps the whole kind, since nobody could read the list.
+/// The most preemptions, lost messages or other simulator events of one kind that a minimized run lists individually.
+/// If there are more, it just says that all of that kind are kept, since nobody could read the list.
 const STORY_MAX: usize = 200;
 
 /// Minimizes a failed run: searches for the fewest events in `kept` (faults, preemptions) with which it still fails.
-/// `first` is the result of the run that keeps all of them.
+/// `first` is the result of the run that keeps all of them. `runner` runs the replays, and `budget` limits their total
+/// simulation steps.
 ///
 /// Trials begin until `budget` steps are spent. One more trial is always made, to find a decision without which the run
 /// passes.
@@ -63,17 +67,18 @@ pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runn
     ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
-/// The state of the search for the smallest failing run. Its methods return `None` when the current stage has spent its
-/// share of the budget.
+/// The state of the search for the smallest failing run. The search has stages, each with a limit on the simulation
+/// steps of its replays. A method returns `None` when that limit is reached.
 struct Search<'a> {
     runner: &'a mut dyn Runner,
-    /// The faults and other events that the smallest failing run so far keeps. That run's result is `best`.
+    /// The faults, preemptions and other events of the smallest failing run found so far. The field `best` has that
+    /// run's result.
     kept: Kept,
     best: TrialResult,
     /// The virtual time at which the original run failed.
     horizon: Duration,
     budget: u64,
-    /// The number of steps that may be spent by the end of the current stage.
+    /// The current stage of the search ends when all replays so far have together cost this many simulation steps.
     limit: u64,
     spent: u64,
     trials: u64,
@@ -88,8 +93,9 @@ impl Search<'_> {
         stage(self)
     }
 
-    /// Runs the search's coarse first stage, which removes whole kinds of events and large parts of the test. A needed
-    /// kind of simulator event, such as preemptions, stays whole.
+    /// The first, coarse stage of minimizing a failed run. It tries to remove large parts of the test, and whole kinds
+    /// of simulator events, such as all preemptions. If the failure needs such a kind, all events of that kind stay for
+    /// now.
     fn take_large_steps(&mut self) -> Option<()> {
         // Clients that call as fast as they can would make more calls in a calmer run.
         if self.names(Kind::Operation).len() > STORY_MAX {
@@ -126,8 +132,9 @@ impl Search<'_> {
         }
     }
 
-    /// Cuts the events of `kind` into slices, and tries to reproduce the failure with one slice alone, starting with
-    /// the last. Most failures need only one scenario of the test, or the calls of one moment. Such runs are cheap too.
+    /// Tries to reproduce the failure with only one slice of the run's events of `kind`, starting with the last slice.
+    /// Most failures need only one scenario of the test, or the calls of one moment, and such runs are cheap too. Each
+    /// slice is tried with up to `variants` sets of random timeouts.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
         let (names, none) = (self.names(kind), self.without(&[kind]));
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
@@ -136,8 +143,9 @@ impl Search<'_> {
         Some(())
     }
 
-    /// Tries to remove the events of each of `kinds` from the failing run: all at once, then halves, quarters, and
-    /// single ones. The kinds take turns, so that a kind which the failure needs does not use up the budget.
+    /// Removes unneeded events of `kinds` from the failing run, by trying ever smaller groups: all at once, halves,
+    /// quarters, and single events. It alternates between the kinds, so that one which the failure needs does not use
+    /// up all replays. Each removal is tried with up to `variants` sets of random timeouts.
     fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         let mut parts = 1;
         loop {
@@ -151,8 +159,9 @@ impl Search<'_> {
         }
     }
 
-    /// Cuts the events of `kind` into `parts` slices by time, and removes each slice that the failure does not need.
-    /// Returns whether it removed any.
+    /// Cuts the failing run's events of `kind` into `parts` slices by time, and removes each slice that the failure
+    /// does not need. Each removal is tried with up to `variants` sets of random timeouts. Returns whether any slice
+    /// was removed.
     fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
         let (mut from, mut has_calmed) = (0, false);
@@ -172,7 +181,7 @@ impl Search<'_> {
         self.best.taken.names.iter().copied().filter(|name| name.kind() == kind && seen.insert(*name)).collect()
     }
 
-    /// Returns the events that the smallest failing run so far keeps, minus all events of `kinds`.
+    /// Returns a candidate for the next replay: the smallest failing run so far, without any event of `kinds`.
     fn without(&self, kinds: &[Kind]) -> Kept {
         let mut kept = self.kept.clone();
         kept.kinds.retain(|kind| !kinds.contains(kind));
@@ -180,8 +189,9 @@ impl Search<'_> {
         kept
     }
 
-    /// Switches from keeping every event of `kind` to keeping just those that happened in the best run so far, listed
-    /// by id. The run stays the same. Does nothing if there are too many.
+    /// Replaces "keep every event of `kind`" by a list of the ones that happened in the smallest failing run so far.
+    /// The run stays the same, but later replays get no new events of that kind. Does nothing if the list would be too
+    /// long.
     fn close(&mut self, kind: Kind) {
         let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
         if self.best.taken.count(|other| other == kind) <= most {
@@ -189,8 +199,9 @@ impl Search<'_> {
         }
     }
 
-    /// Replays `candidates` until one reproduces the failure, makes that one the new smallest run, and returns its
-    /// index. Each candidate is tried with up to `variants` sets of random timeouts.
+    /// Replays the `candidates` (sets of faults and preemptions to keep) until one reproduces the failure, and makes it
+    /// the new smallest run. Each is tried with up to `variants` sets of random timeouts. Returns `Some` of its index,
+    /// `Some(None)` if none fails so, and `None` if the search has to stop.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
         let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
@@ -225,8 +236,8 @@ impl Search<'_> {
         }
     }
 
-    /// Finds one event, such as a fault, without which the failing run passes. It tries the last faults and preemptions
-    /// first, which are the likeliest causes: an early one may only decide who leads.
+    /// Finds one event, such as a fault, whose removal makes the failing run pass. It tries the latest faults and
+    /// preemptions first, which are the likeliest causes: an early one may only decide which server becomes leader.
     fn neighbour(&mut self) -> Option<Name> {
         let mut names: Vec<Name> =
             self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();

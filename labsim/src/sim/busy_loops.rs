@@ -14,8 +14,8 @@ use crate::base::ids::CallSite;
 
 /// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
-/// The most source lines on which a run may spend its steps and still count as a busy loop. Together they must account
-/// for `SHARE` percent of the samples.
+/// A run counts as a busy loop if it spends nearly all its steps on at most this many source lines. "Nearly all" is
+/// `SHARE` percent of the samples that the scheduler takes.
 const PLACES: usize = 8;
 /// The percentage of the samples that must fall on the `PLACES` most frequent source lines in a busy loop.
 const SHARE: u32 = 95;
@@ -30,8 +30,8 @@ impl Core {
         }
     }
 
-    /// Notes that a thread has received a message or a notification. That restarts the busy-loop detection if
-    /// `Rules::messages_are_work` is on.
+    /// Tells the busy-loop detection that a thread has received a message or a notification. If
+    /// `Rules::messages_are_work` is on, that counts as progress, and the detection starts over.
     #[inline]
     pub(crate) fn did_work(&self) {
         if self.config.rules.messages_are_work {
@@ -39,15 +39,16 @@ impl Core {
         }
     }
 
-    /// True if more than `busy_limit` steps have passed without an idle moment, so that sampling for a busy loop
-    /// begins.
+    /// True if threads have run for more than `Config::busy_limit` steps without a moment in which all were idle. The
+    /// scheduler then starts to sample their source lines, to look for a busy loop.
     #[inline]
     pub(super) fn seems_busy(&self) -> bool {
         self.steps.get() - self.busy_from.get() > self.config.busy_limit
     }
 
-    /// Samples a thread's source line for the busy-loop detection: `place`, or else where the thread last stopped.
-    /// Returns true if the samples now show a busy loop, which fails the run.
+    /// Takes one sample for the busy-loop detection: notes the source line of the thread with the index `slot`. The
+    /// line is `place`, or else where the thread last stopped. Returns true if the samples now show a busy loop, in
+    /// which case it has failed the run.
     #[cold]
     pub(super) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
         let (serial, last_place) = {

@@ -15,18 +15,19 @@ use crate::base::ids::{CallSite, Life};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
-    /// The cause is the thread's last event. The new event then becomes its last event.
+    /// The new event is caused by the thread's previous event, and becomes the cause of the thread's next one.
     Last,
-    /// The new event is a side note. The thread's last event causes it, and also remains the cause of the thread's next
-    /// event.
+    /// The new event is caused by the thread's previous event, but causes nothing itself. The thread's next event skips
+    /// it, and names that same previous event as its cause.
     Aside,
-    /// The causes are the events with these numbers. The new event then becomes the thread's last event.
+    /// The new event is caused by the recorded events with these numbers, and becomes the cause of the thread's next
+    /// one.
     These(&'a [u64]),
 }
 
 impl Core {
-    /// Records an event of the running thread, and returns its number. Returns 0 if the table of threads is borrowed,
-    /// as it may be during a panic.
+    /// Adds an event of the running thread to the run's event log, and returns its number. Records nothing and returns
+    /// 0 if the scheduler's state is borrowed, as it may be during a panic.
     pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
         let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
@@ -52,7 +53,7 @@ impl Core {
         number
     }
 
-    /// The running thread's last event; 0 if there is none.
+    /// Returns the number of the running thread's latest recorded event, or 0 if there is none.
     pub(crate) fn last_event(&self) -> u64 {
         self.schedule.borrow().slots.get(self.current.get() as usize).map_or(0, |thread| thread.cause)
     }
@@ -110,7 +111,8 @@ impl Core {
         self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now.get() as f64 / 1000.0))]);
     }
 
-    /// Records a `timer` event, because the running thread's wait has timed out.
+    /// Adds a `timer` event to the run's event log, because the running thread's wait has timed out. The wait began at
+    /// the virtual time `since`, at the source location `place`.
     #[cold]
     pub(super) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
         if why != WaitKind::World && self.life().is_some() && !self.is_quiet() {
@@ -172,8 +174,8 @@ impl Schedule {
         }
     }
 
-    /// Updates the cause of the threads that the thread `from` has notified while it held a lock. `from` has just
-    /// released a lock, so they see its changes only now, and its latest event becomes their cause.
+    /// Corrects the event log's causes when the thread with the index `from` releases a lock. The threads that it has
+    /// notified under the lock see its changes only now, so its latest event becomes the cause of their next events.
     #[cold]
     pub(super) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
@@ -192,8 +194,8 @@ impl Schedule {
         }
     }
 
-    /// Makes a crash the cause of all further events of the threads that it kills. `from` is the thread that has
-    /// crashed the node incarnation `life`, and its last event is that crash.
+    /// Makes a node's crash the recorded cause of what its killed threads still do in their destructors. `life` is the
+    /// crashed incarnation. `from` is the index of the thread that has crashed it, whose latest event is that crash.
     pub(super) fn pass_cause_to_dying(&mut self, from: u32, life: Life) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
         self.slots.iter_mut().filter(|slot| slot.life == Some(life)).for_each(|slot| slot.cause = cause);

@@ -1,4 +1,4 @@
-//! Holds the state of a simulation, reads its clock, and records its first failure.
+//! Defines `Core`, the state of one simulation, with the methods that read its clock and record its first failure.
 //!
 //! Fields that every step uses are in cells. The others are borrowed for a few lines at a time, and
 //! never while other code runs.
@@ -35,7 +35,8 @@ use crate::world::recorder::Recorder;
 /// The simulation id that marks a lock, channel or other object as used outside of any simulation.
 pub(crate) const OUTSIDE: u32 = 1;
 
-/// The panics that have ended threads. They are kept when the run's rules let a `join` catch a panic.
+/// The panics that have ended threads without failing the run yet. They are stored if the run's rules let a `join`
+/// catch a panic (`Rules::caught_panics`).
 #[derive(Default)]
 pub(super) struct Panics {
     /// The panics of the threads that nobody has joined yet, by the thread's serial number.
@@ -43,11 +44,12 @@ pub(super) struct Panics {
     pub(super) last_joined: Option<Failure>,
 }
 
-/// How often the busy-loop detection has seen each thread at each source line. The key is the thread's serial number,
-/// slot, file and line. The value is the count and the call site.
+/// The samples of the busy-loop detection: how often each thread was seen at each source line. The key is (thread's
+/// unique number, its index in the scheduler, file, line), and the value is (count, call site).
 pub(super) type Samples = BTreeMap<(u32, u32, &'static str, u32), (u32, CallSite)>;
 
-/// The whole state of one simulation: its clock, its threads, its scheduler and its limits.
+/// The whole state of one simulation: its virtual clock, its threads, its scheduler and its limits. Simulated locks,
+/// channels and timers all act through it.
 pub(crate) struct Core {
     /// The id of this simulation, unique in the process. It detects a lock or channel that is shared with another
     /// simulation, and does not affect the run.
@@ -58,7 +60,8 @@ pub(crate) struct Core {
     /// `config.time_limit` in nanoseconds.
     pub(super) time_limit: u64,
     pub(super) scheduler: Scheduler,
-    /// The fraction of scheduling points at which the scheduler may switch threads, in units of 2^-32.
+    /// The probability that the scheduler considers a thread switch at an operation such as taking a lock, scaled so
+    /// that 2^32 means always.
     pub(super) share_of_points: u64,
     /// True if a thread may also be preempted just after it has taken a lock.
     pub(super) preempts_holders: Cell<bool>,
@@ -75,7 +78,8 @@ pub(crate) struct Core {
     pub(super) countdown: Cell<u32>,
     /// The virtual time at which the running thread was last resumed.
     pub(super) turn_began: Cell<u64>,
-    /// A virtual time before which no timer is due.
+    /// A lower bound on the virtual time at which the next timer expires. Until then, the scheduler need not look at
+    /// the timers.
     pub(super) next_due: Cell<u64>,
     /// The random generator for the scheduling choices of the running thread.
     pub(super) draws: Cell<Draws>,
@@ -101,27 +105,27 @@ pub(crate) struct Core {
     pub(super) schedule: RefCell<Schedule>,
     pub(super) order: RefCell<LockOrder>,
     // For the detection of busy loops and of waits without end.
-    /// The step count at the last moment at which all threads were idle.
+    /// The run's step count when all threads were last idle. The busy-loop detection counts from here.
     pub(super) busy_from: Cell<u64>,
     pub(super) busy_samples: Cell<u32>,
     pub(super) busy: RefCell<Samples>,
-    /// The virtual time of the next check for threads that are stuck in a wait.
+    /// The virtual time at which the scheduler next looks for threads that have been stuck in a wait for too long.
     pub(super) next_check: Cell<u64>,
-    /// True while the threads' stacks are collected for a failure report. A resumed thread then only stores its stack
-    /// in `shown_stack`, and suspends again.
+    /// True while the threads' stack traces are collected for a failure report. A thread that is resumed then runs none
+    /// of its own code: it stores its stack trace in `shown_stack`, and suspends again.
     pub(super) showing_stack: Cell<bool>,
     pub(super) shown_stack: RefCell<Vec<usize>>,
     pub(super) stacks: RefCell<Vec<RawStack>>,
     // The rest.
-    /// The virtual time and the step count at which the remaining threads are stopped. It is set when the main thread
-    /// returns.
+    /// How long the other threads may run on after the main thread has returned, as a virtual time and a step count.
+    /// None until the main thread returns.
     pub(super) drains_until: Cell<Option<(u64, u64)>>,
     pub(super) panics: RefCell<Panics>,
-    /// True if any thread was in the middle of unwinding when the running thread was last resumed. That may be the
-    /// running thread itself.
+    /// True if some simulated thread, perhaps the running one, was unwinding when the running thread was resumed. All
+    /// share one OS thread, so `std::thread::panicking` cannot tell which.
     pub(super) some_thread_unwinds: Cell<bool>,
-    /// This run's private copies of the atomics that lie in statics. It maps an address to a version and the value's
-    /// bits.
+    /// This run's own values of the atomics that are declared `static`, so that runs do not affect each other through
+    /// them. It maps an atomic's address to a version number and the value's bits.
     pub(crate) statics: RefCell<BTreeMap<usize, (u64, u64)>>,
     /// The creation site of each bounded channel that holds messages but has no receiver left, by the channel's serial
     /// number.
@@ -215,7 +219,8 @@ impl Core {
         if self.world.own_clocks.load(Ordering::Relaxed) { self.own_clock().reading(now) } else { now }
     }
 
-    /// Returns the simulation's true time at which the running thread's clock will show `reading`.
+    /// Converts `reading`, a time on the clock of the running thread's node, to the simulation's true time. The two
+    /// differ if the node's clock drifts or has jumped.
     #[inline]
     pub(super) fn when(&self, reading: u64) -> u64 {
         if self.world.own_clocks.load(Ordering::Relaxed) { self.own_clock().when(reading) } else { reading }
@@ -232,7 +237,7 @@ impl Core {
         self.clock_now().checked_add(u64::try_from(timeout.as_nanos()).ok()?)
     }
 
-    /// Folds `value` into the run's hash.
+    /// Mixes `value` into the hash of the run's history, which shows whether two runs of a seed were the same.
     #[inline]
     pub(crate) fn mix(&self, value: u64) {
         let mixed = (self.hash.get() ^ value).wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -269,8 +274,9 @@ impl Core {
         bits
     }
 
-    /// Returns the virtual time, for code that reads the system clock. Time advances by one step, so that a polling
-    /// loop ends. It never switches threads, because the caller may be at a point where it cannot be unwound.
+    /// Returns the virtual time to a program that reads std's clock. Each call costs one step of virtual time, so that
+    /// a loop which polls the clock ends. It never switches threads, because the caller may be at a point where it
+    /// cannot be unwound.
     pub(crate) fn read_clock(&self) -> u64 {
         self.take_step();
         self.now.get()
@@ -304,8 +310,8 @@ impl Core {
         self.fail_with_fields(failure, Vec::new);
     }
 
-    /// Fails the run with `failure`. If the run records events, its `fail` event also gets the extra fields from
-    /// `further`.
+    /// Fails the run with `failure`. If the run keeps an event log, the `fail` event in it also gets the fields that
+    /// `further` returns.
     pub(super) fn fail_with_fields(&self, failure: Failure, further: impl FnOnce() -> Vec<Field>) {
         let failure = self.first_cause(failure);
         self.record_failure(&failure, further);

@@ -119,8 +119,8 @@ impl Core {
         self.schedule.borrow().holders(serial).first().copied()
     }
 
-    /// Unwinds the killed thread in `slot` now, while the running thread is itself being unwound. Does nothing if that
-    /// thread is alive, or is the running thread.
+    /// Unwinds the killed thread with the index `slot` ahead of its turn, because the running thread, itself being
+    /// unwound, needs it to end. Does nothing if that thread was not killed, or is the running thread.
     fn unwind_out_of_turn(&self, slot: u32) {
         let is_dead = self.schedule.borrow().slots[slot as usize].status == Status::Dying;
         if self.dying.get() && is_dead && slot != self.current.get() {
@@ -128,8 +128,9 @@ impl Core {
         }
     }
 
-    /// Frees the lock `serial` for a thread that cannot block, such as an unwinding one, by unwinding the killed
-    /// threads that hold it. Returns only if the lock may be free now.
+    /// Handles a thread that needs the lock with the id `serial` but cannot block, as in a destructor during unwinding.
+    /// If killed threads hold the lock, it unwinds them, which frees it. Otherwise it ends the run, and does not
+    /// return.
     #[cold]
     pub(crate) fn lock_while_unwinding(&self, serial: u32, place: CallSite) {
         let holders = self.schedule.borrow().holders(serial);
@@ -142,9 +143,9 @@ impl Core {
         }
     }
 
-    /// Unwinds the killed thread `serial` now, for a running thread that needs it to finish but cannot block. The
-    /// running thread is joining it, or needs an initialiser that it runs. Like
-    /// [`lock_while_unwinding`](Self::lock_while_unwinding), it returns only on success.
+    /// Handles a thread that must wait for the thread with the id `serial` but cannot block, as in a destructor during
+    /// unwinding. The wait is a join, or a wait for a one-time initialiser. If the awaited thread was killed, this
+    /// unwinds it now. Otherwise it does not return, like [`lock_while_unwinding`](Self::lock_while_unwinding).
     #[cold]
     pub(crate) fn await_while_unwinding(&self, serial: u32, why: WaitKind, place: CallSite) {
         let slot = self.schedule.borrow().slot_of(serial);
@@ -155,7 +156,8 @@ impl Core {
         }
     }
 
-    /// Unwinds the scoped threads of a killed thread, before their scope ends. Returns only if all of them have ended.
+    /// Unwinds the threads that a killed thread has spawned in a `thread::scope`, before the data that they borrow is
+    /// dropped. If one of them cannot be ended, it abandons the run and does not return.
     pub(crate) fn unwind_children(&self, children: &[ThreadKey], place: CallSite) {
         for child in children.iter().rev().filter(|child| !self.is_finished(**child)) {
             self.unwind_out_of_turn(child.slot);
@@ -175,30 +177,33 @@ impl Core {
         self.dying.get() || self.observing.get() || std::thread::panicking() && !self.config.rules.caught_panics
     }
 
-    /// Sets whether the running thread is inside `node::visit`, and returns the previous value.
+    /// Sets whether the running thread is calling a node's code directly from outside the node (`node::visit`). Returns
+    /// the previous value.
     pub(crate) fn set_visiting(&self, visits: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].visits, visits)
     }
 
-    /// Returns the node incarnation that the running thread acts for, while it is inside `Node::visit`.
+    /// Returns the node incarnation whose code the running thread is calling directly, inside `Node::visit`. Returns
+    /// None outside of such a call.
     pub(crate) fn host(&self) -> Option<Life> {
         self.schedule.try_borrow().ok()?.slots.get(self.current.get() as usize)?.host
     }
 
-    /// Sets the node incarnation that the running thread acts for in `Node::visit`, and returns the previous one.
+    /// Sets the node incarnation whose code the running thread is calling directly (`Node::visit`), so that the threads
+    /// it spawns belong to that node. Returns the previous value.
     pub(crate) fn set_host(&self, host: Option<Life>) -> Option<Life> {
         std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
     }
 
-    /// True if the running thread is calling a node's code directly (`node::visit`), and may be unwound to abort that
-    /// call.
+    /// True if the running thread is in a direct call into a node's code (`node::visit`) that may be aborted now by
+    /// unwinding. It may not while the thread already unwinds, or runs an observer callback.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.schedule.borrow().slots[self.current.get() as usize].visits
     }
 
-    /// True if an unlock may call the lock's observer now. It may not while the thread unwinds, or inside another
-    /// observer.
+    /// True if releasing a lock may now call its observer, the callback that inspects the protected data. That is not
+    /// allowed while the thread unwinds, or inside another observer.
     #[inline]
     pub(crate) fn may_observe(&self) -> bool {
         !self.must_not_switch() && !self.is_unwinding()
@@ -211,8 +216,8 @@ impl Core {
         observer()
     }
 
-    /// Stops or suspends the running thread if a lock's observer callback has failed the run, or has crashed or paused
-    /// a node. This is called once the lock is released.
+    /// Applies what a lock's observer callback has done, once the lock is released. If the callback has failed the run,
+    /// or has crashed or paused a node, the running thread stops or is suspended here.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {
             return;
@@ -239,8 +244,8 @@ impl Core {
         }
     }
 
-    /// True if the running thread's call must have no effect, because it comes from a destructor of a killed thread. A
-    /// killed thread that has caught its unwinding is unwound again.
+    /// True if the running thread was killed, so the labsim call that one of its destructors makes at `place` must have
+    /// no effect. If the thread has instead caught its unwinding with `catch_unwind`, this unwinds it again.
     #[inline]
     pub(crate) fn is_muted(&self, place: CallSite) -> bool {
         if self.dying.get() {
@@ -250,7 +255,8 @@ impl Core {
         self.dying.get()
     }
 
-    /// Unwinds a dying thread again, if `catch_unwind` has stopped the first unwinding.
+    /// Unwinds a killed thread again if it has caught its unwinding with `catch_unwind` and runs on. Abandons the run
+    /// if the thread keeps doing that.
     #[cold]
     pub(super) fn throw_if_revived(&self, place: CallSite) {
         if self.dying.get() && !std::thread::panicking() {
@@ -262,22 +268,22 @@ impl Core {
         }
     }
 
-    /// Starts to unwind the running thread, which was killed. Does nothing if a panic is already under way, because the
-    /// thread can then simply return from its body.
+    /// Ends the running thread, which was killed, by unwinding its stack. Does nothing if the OS thread is already
+    /// panicking, because the thread can then simply return from its body.
     pub(super) fn throw_unless_panicking(&self) {
         if !std::thread::panicking() {
             self.throw();
         }
     }
 
-    /// Unwinds the running thread, which is dying.
+    /// Ends the running thread, which was killed, by unwinding its stack with the `Dying` payload.
     #[inline(always)]
     pub(super) fn throw(&self) -> ! {
         resume_unwind(Box::new(Dying))
     }
 
-    /// Rejects a wait by a thread that cannot block. In an observer callback it panics, and in a destructor it abandons
-    /// the run.
+    /// Ends the run because the running thread tries to block where no other thread can run. In an observer callback it
+    /// panics, and in a destructor during unwinding it abandons the run. `why` says what the thread would wait for.
     #[cold]
     pub(super) fn refuse_to_wait(&self, why: WaitKind, place: CallSite) -> ! {
         self.throw_if_revived(place);

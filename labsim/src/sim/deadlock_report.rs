@@ -39,8 +39,8 @@ impl Core {
         self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
 
-    /// Fails the run if threads wait for each other in a cycle. Only the kinds of wait that `counts` accepts are
-    /// included.
+    /// Fails the run with a deadlock report under `headline`, if threads wait for each other in a cycle. It considers
+    /// only the kinds of wait, such as for a lock, for which `counts` returns true.
     pub(super) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
@@ -62,7 +62,8 @@ impl Core {
         }
     }
 
-    /// Fails the run, and adds to the failure the source locations at which `threads` wait.
+    /// Fails the run for a problem that involves several `threads`, such as a deadlock. The failure also stores the
+    /// source locations at which they wait.
     #[track_caller]
     pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
         let waits = threads.iter().map(|slot| self.schedule.borrow().slots[*slot as usize].place).collect();
@@ -122,7 +123,8 @@ impl Core {
         involved
     }
 
-    /// Returns the thread that the one in `slot` waits for, such as the holder of a lock.
+    /// Returns the index of the thread that the thread with the index `slot` waits for: the holder of its lock, the
+    /// thread that it joins, or the one that runs its initialiser.
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.schedule.borrow().slots[slot as usize].why;
         match why {
@@ -136,7 +138,8 @@ impl Core {
         }
     }
 
-    /// Formats a report of `headline`, a line for each of `threads`, and a hint if an unread message may block them.
+    /// Formats a deadlock report: `headline`, and then a line for each of `threads` that says what it waits for. It
+    /// adds a hint if one of them may wait for a reply to a message that nobody can receive any more.
     pub(super) fn describe(&self, headline: &str, threads: &[u32]) -> String {
         let mut text = headline.to_owned();
         for slot in threads.iter().take(THREADS_SHOWN) {

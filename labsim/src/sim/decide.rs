@@ -17,8 +17,9 @@ impl Core {
         self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
     }
 
-    /// Returns false if shrinking has left out a random event of the running thread, such as a preemption. The event is
-    /// at the thread's last preemption point, or just `after` it. `text` describes it, and follows the thread's name.
+    /// Returns true if a random event of the running thread, such as a preemption, is to happen, and false if shrinking
+    /// has left it out. The event is identified by the thread's latest preemption point, and `after` tells apart a
+    /// second event just after that point. `text` describes the event, in words that follow the thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.draws.get();

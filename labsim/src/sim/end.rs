@@ -33,7 +33,8 @@ impl Core {
         }
     }
 
-    /// Stops the run, and returns true, if the threads that outlive the main thread have used up their time or steps.
+    /// Stops the run, and returns true, if the main thread has returned and the other threads have used up the extra
+    /// time or steps that they get to finish.
     #[inline]
     pub(super) fn is_drained(&self) -> bool {
         let is_over = |(nanos, steps)| self.now.get() >= nanos || self.steps.get() >= steps;
@@ -78,7 +79,7 @@ impl Core {
         }
     }
 
-    /// Ends the run: every thread that is left is unwound.
+    /// Cleans up at the end of a run: kills each remaining thread and unwinds its stack, so that its destructors run.
     fn tear_down(&self) {
         {
             let mut schedule = self.schedule.borrow_mut();
@@ -114,7 +115,8 @@ impl Core {
         park_for_ever()
     }
 
-    /// Fails and ends the run because the running thread did something that no simulation can control.
+    /// Fails and ends the run because the running thread used something outside of the simulator's control. `what`
+    /// describes the act for the failure message. The OS thread then parks for ever.
     #[cold]
     pub(crate) fn leave_world(&self, what: &str) -> ! {
         self.fail_outside(format!("thread `{}` {what}", self.current_name()));
@@ -122,8 +124,8 @@ impl Core {
         park_for_ever()
     }
 
-    /// Fails the run and sends its outcome because the running thread called `process::exit`. The thread must wait on
-    /// the returned channel for permission to exit, and for the exit code.
+    /// Handles a simulated thread's call of `process::exit`: fails the run and sends its outcome. Returns a channel on
+    /// which the thread must wait until it may really exit. That channel may also bring another exit code.
     #[cold]
     pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
         self.fail_outside(format!("thread `{}` ended the program by process::exit({status})", self.current_name()));

@@ -13,17 +13,21 @@ use super::signals;
 use super::watchdog::is_traced;
 use crate::base::failure::Failure;
 
-/// How long the process may go on after a fatal run. See [`Outcome::fatal`](crate::Outcome::fatal).
+/// How long the process may live on after a run that it cannot survive, such as one that called `process::exit`. Then
+/// the watchdog ends the process. See [`Outcome::fatal`](crate::Outcome::fatal).
 const END_WITHIN: Duration = Duration::from_secs(5);
 
-/// The report of the first run that the process cannot survive, and the time left until the watchdog ends the process.
-/// The report is printed if the code that started the run does not report the failure in that time.
+/// The pending exit after the first run that the process cannot survive: that run's failure message, and the time left
+/// until the watchdog ends the process. The watchdog prints the message if the code that started the run has not ended
+/// the process by then.
 static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 
-/// Releases the simulated thread that waits inside `process::exit`. `Some(code)` replaces its exit code.
+/// The channel that lets a simulated thread go on with its call of `process::exit`, where it waits until its run's
+/// failure is reported. Sending `Some(code)` replaces its exit code, and `None` keeps it.
 static LEAVING: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
 
-/// Ends the process with `code`, even if a simulated thread is about to end it.
+/// Ends the process with the exit code `code`. Unlike `std::process::exit`, it also works after a simulated thread has
+/// called `process::exit`.
 ///
 /// Only one thread can end a process: once a simulated one has called
 /// `process::exit` (see [`Outcome::fatal`](crate::Outcome::fatal)), std blocks all
@@ -37,20 +41,23 @@ pub fn exit(code: i32) -> ! {
     std::process::exit(code)
 }
 
-/// Registers that a simulated thread is about to end the process. Returns the channel that tells it when it may.
+/// Registers that a simulated thread has called `process::exit`. Returns the channel on which that thread waits for
+/// permission to end the process.
 pub(super) fn leave() -> Receiver<Option<i32>> {
     let (may_go_tx, may_go_rx) = mpsc::channel();
     *LEAVING.lock() = Some(may_go_tx);
     may_go_rx
 }
 
-/// Starts the countdown to the process's exit, after a run that the process cannot survive. Only the first call counts.
+/// Starts a countdown at whose end the watchdog ends the process and prints `failure`. It is called after a run that
+/// the process cannot survive. Later calls do not restart the countdown.
 pub(super) fn note_fatal(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
-/// Subtracts `time` from the countdown to the process's exit, if `note_fatal` has started it. Ends the process at zero.
+/// Advances by `time` the countdown that `note_fatal` starts after a run that the process cannot survive. Ends the
+/// process when no time is left. Does nothing if there was no such run.
 pub(super) fn pass(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };

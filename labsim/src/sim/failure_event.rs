@@ -21,7 +21,8 @@ impl Core {
         }
     }
 
-    /// Returns the event fields that describe a thread, and the locks that it held at the time `nanos`.
+    /// Describes one thread for the run's `fail` event. Returns the event fields with its name, its node, the time
+    /// `nanos`, and the locks that it held then.
     pub(super) fn recorded_thread(&self, name: &str, life: Option<Life>, nanos: u64, held: &[Held]) -> Vec<Field> {
         let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
         vec![

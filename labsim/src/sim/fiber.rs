@@ -25,12 +25,13 @@ thread_local! {
     /// The handle that suspends this OS thread's running fiber. `None` if no fiber runs, and during a switch.
     static CURRENT: Cell<Option<NonNull<Yielder<(), ()>>>> = const { Cell::new(None) };
 
-    /// The lowest stack address of the fiber that runs on this OS thread, or 0 if none runs.
+    /// The lowest stack address of the fiber that runs on this OS thread, or 0 if none runs. The signal handler uses it
+    /// to recognise a stack overflow.
     static LIMIT: Cell<usize> = const { Cell::new(0) };
 }
 
-/// An upper bound on the size of a stack's guard page. The page begins at the stack's lowest address, and the stack
-/// above it never faults.
+/// An upper bound on the size of the guard page at the lowest address of a fiber's stack. The rest of the stack never
+/// faults, so a fault within this many bytes of that address is a stack overflow.
 const GUARD_BYTES_MAX: usize = 64 * 1024;
 
 /// True if `address` is in the guard page of the fiber that runs on this OS
@@ -40,16 +41,16 @@ pub(super) fn is_in_guard(address: usize) -> bool {
     limit != 0 && (limit..limit + GUARD_BYTES_MAX).contains(&address)
 }
 
-/// True if this OS thread is on its way from one stack to another, where no stack
-/// can be walked. May be called in a signal handler.
+/// Returns true if this OS thread is in the middle of a switch between fibers, when no stack trace can be taken. May be
+/// called in a signal handler.
 pub(super) fn is_switching() -> bool {
     LIMIT.get() != 0 && CURRENT.get().is_none()
 }
 
 /// The stack of one simulated thread, and where on it the thread stopped.
 pub(super) struct Fiber {
-    /// The coroutine that runs the thread. An unfinished one is leaked, because a drop would unwind it: at the end of
-    /// the process, or after a failure of the scheduler, it cannot run any more.
+    /// The coroutine that runs the simulated thread. It is leaked if it is unfinished, because dropping it would unwind
+    /// its stack, and its code can no longer run at the end of the process or after a failure of the scheduler.
     coroutine: ManuallyDrop<Coroutine<(), (), (), DefaultStack>>,
     limit: usize,
 }

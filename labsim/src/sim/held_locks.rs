@@ -43,26 +43,29 @@ impl Core {
             .map(|held| held.place)
     }
 
-    /// Returns where the running thread took the most recent of the locks that it holds.
+    /// Returns the source location at which the running thread took the newest of the locks that it holds, or `None` if
+    /// it holds none.
     #[inline]
     pub(crate) fn last_taken(&self) -> Option<CallSite> {
         self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
     }
 
-    /// Returns where the running thread's current critical section began or, if it is in none, its previous one.
+    /// Returns the source location at which the running thread took the newest lock that it holds. If it holds none,
+    /// returns where it took the lock that it released last, or else where it was spawned.
     pub(crate) fn last_section(&self) -> Option<CallSite> {
         let schedule = self.schedule.borrow();
         let thread = schedule.slots.get(self.current.get() as usize)?;
         Some(thread.held.last().map_or(thread.last_section, |held| held.place))
     }
 
-    /// True if a thread of `node` holds a lock.
+    /// Returns true if any thread of `node` holds any lock at this moment.
     pub(crate) fn is_lock_held_on(&self, node: NodeId) -> bool {
         let holds = |thread: &Slot| thread.life.is_some_and(|life| life.node == node) && !thread.held.is_empty();
         self.schedule.borrow().slots.iter().any(holds)
     }
 
-    /// Sets whether the running thread may wait while it holds a lock, and returns the previous setting.
+    /// Sets whether the running thread is exempt from the rule against waiting while it holds a lock, as it is inside
+    /// `brief_wait`. Returns the previous setting.
     pub(crate) fn set_waits_briefly(&self, waits_briefly: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
         std::mem::replace(&mut schedule.slots[self.current.get() as usize].waits_briefly, waits_briefly)

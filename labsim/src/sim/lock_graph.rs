@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, VecDeque};
 use super::slot::Held;
 use crate::base::ids::Life;
 
-/// How often the graph remembers that one given lock was taken while another was held. A thread's repeats count once,
-/// and a forgotten acquisition is remembered again when it next occurs.
+/// The most acquisitions that the lock-order graph stores for one pair of locks (one held, the other taken). A thread's
+/// identical repeats are stored once. The oldest acquisition is dropped to make room, and is stored again when it next
+/// occurs.
 const ACQUISITIONS_MAX: usize = 8;
 
 /// How many pairs of locks are remembered. The limit is needed because a program may create locks without end.
@@ -22,17 +23,20 @@ pub(super) struct Acquisition {
     pub(super) thread: u32,
     pub(super) name: Cow<'static, str>,
     pub(super) life: Option<Life>,
-    /// How many threads had been spawned when the lock was taken.
+    /// How many threads had been spawned when the lock was taken. A thread that was spawned later cannot deadlock with
+    /// this acquisition.
     pub(super) threads_made: u32,
     pub(super) nanos: u64,
     pub(super) held: Held,
     pub(super) taken: Held,
-    /// All locks that the thread held, except the one that it has just taken.
+    /// All locks that the thread held, except the one that it has just taken. Two acquisitions that both happen under a
+    /// common exclusive lock cannot deadlock.
     pub(super) all_held: Vec<Held>,
 }
 
 impl Acquisition {
-    /// Returns true if both acquisitions are by the same thread, of the same lock, with the same locks held.
+    /// Returns true if the two acquisitions are duplicates: the same thread takes the same lock, while it holds the
+    /// same other locks.
     fn repeats(&self, other: &Self) -> bool {
         let marks = |held: &Held| (held.serial, held.is_shared);
         self.thread == other.thread
@@ -47,14 +51,16 @@ impl Acquisition {
         self.thread != other.thread && both_exist && !self.all_held.iter().any(is_guard)
     }
 
-    /// Returns true if the lock held in this acquisition would block `other` from the lock that it takes.
+    /// Returns true if the thread of `other` would have to wait for the thread of `self`: `other` takes the lock that
+    /// `self` holds, and they are not both readers.
     fn blocks(&self, other: &Self) -> bool {
         self.held.excludes(&other.taken)
     }
 }
 
 impl Held {
-    /// Returns true if both are the same lock and at least one of them holds it exclusively.
+    /// Returns true if two threads cannot hold `self` and `other` at the same time: they are the same lock, and at
+    /// least one of the two holds is exclusive.
     fn excludes(&self, other: &Held) -> bool {
         self.serial == other.serial && !(self.is_shared && other.is_shared)
     }
@@ -64,7 +70,8 @@ impl Held {
 #[derive(Default)]
 pub(super) struct LockOrder {
     acquisitions: BTreeMap<(u32, u32), VecDeque<Acquisition>>,
-    /// The pairs of a held and a taken lock, oldest first.
+    /// The keys of `acquisitions`, each the serial numbers of a held lock and a taken lock. They are in the order of
+    /// insertion, so that the oldest can be dropped when the graph is full.
     pairs: VecDeque<(u32, u32)>,
 }
 
@@ -98,7 +105,8 @@ impl LockOrder {
         self.acquisitions.get(&pair).into_iter().flatten()
     }
 
-    /// Finds a lock-order cycle through `first`: with one other thread, or with two others and a third lock.
+    /// Searches for a possible deadlock that involves the acquisition `first`, and returns its acquisitions. It finds
+    /// two threads that take two locks in opposite orders, and three threads that take three locks in a circle.
     fn find_cycle(&self, first: Acquisition) -> Option<Vec<Acquisition>> {
         let (a, b) = (first.held.serial, first.taken.serial);
         let closes = |last: &&Acquisition| last.may_overlap(&first) && first.blocks(last);

@@ -51,7 +51,8 @@ impl Core {
         }
     }
 
-    /// Returns one `Acquisition` for each other lock that the running thread held when it took its latest lock.
+    /// Returns the new edges for the lock-order graph after the running thread has taken a lock: one `Acquisition` for
+    /// each other lock that the thread holds.
     fn acquisitions(&self) -> Vec<Acquisition> {
         let schedule = self.schedule.borrow();
         let thread = &schedule.slots[self.current.get() as usize];

@@ -78,7 +78,8 @@ pub(crate) fn simulate<T: Send + 'static>(
     Outcome::of(body, report, |body| run(config, body, place))
 }
 
-/// Runs one simulation of `body`, which must report its own panic, and adds source locations and hints to a failure.
+/// Runs `body` in a new simulation and returns the outcome. If the run fails, adds source locations and hints to the
+/// failure. `body` has to catch its own panic and tell the simulation about it.
 fn run(config: Config, body: Box<dyn FnOnce() + Send>, place: CallSite) -> Outcome<()> {
     nested::run_inside(place, |outer| {
         let is_nested = !outer.is_empty();

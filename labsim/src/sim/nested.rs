@@ -14,7 +14,8 @@ use crate::base::mode::{Mode, mode, set_mode};
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::OnDrop;
 
-/// Calls `run` with the ids of the simulations that enclose the calling thread. They wait until it returns.
+/// Starts a simulation by calling `run`, and handles the case that the caller is itself a simulated thread. `run` gets
+/// the ids of the enclosing simulations, if there are any, and these stand still until it returns.
 pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<()>) -> Outcome<()> {
     if mode() != Mode::Simulated {
         return run(Vec::new());
@@ -31,7 +32,8 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
 }
 
 impl Core {
-    /// Calls `wait`, which blocks until another run lets it go on. Meanwhile this OS thread counts as not simulated.
+    /// Calls `wait`, which blocks this OS thread on another simulation, such as a nested one. Meanwhile the watchdog
+    /// does not take this run for stalled, and labsim treats the OS thread as an ordinary one.
     pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
         let set_waiting = |waits| {
             self.pulse.waits_for_another.store(waits, Ordering::Relaxed);

@@ -32,14 +32,16 @@ impl Owner {
         self.run_id() == core.id
     }
 
-    /// Binds the object to the simulation `core`, which uses it at `place`, and returns its serial number there.
+    /// Marks a lock or other synchronization object as belonging to the simulation `core`, and returns the object's
+    /// serial number in that run. `place` is the call site to name in the panic if the object belongs elsewhere.
     #[inline]
     pub(crate) fn in_simulation(&self, core: &Core, place: CallSite) -> u32 {
         self.enter(core, place, || {})
     }
 
-    /// Binds the object to the simulation `core`, and returns its serial number there. If the object is a static that
-    /// this run has not used yet, calls `reset` first to clear its state.
+    /// Marks a lock or other synchronization object as belonging to the simulation `core`, and returns the object's
+    /// serial number in that run. If the object is a static that this run has not used yet, calls `reset` to clear what
+    /// earlier runs left in it.
     #[inline]
     pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
         if !self.is_in(core) && self.move_in(core, place) {
@@ -62,7 +64,8 @@ impl Owner {
         (self.bound.load(Ordering::Relaxed) >> 32) as u32
     }
 
-    /// Binds the object to the simulation `core`. Returns true if it is a static, which may pass from run to run.
+    /// Assigns a synchronization object to the simulation `core` at its first use there. Returns true if it is a static
+    /// that this run may take over from earlier runs, so that its state has to be reset.
     #[cold]
     fn move_in(&self, core: &Core, place: CallSite) -> bool {
         let is_lent = statics::address_of(self).is_some() && core.lease_statics();
@@ -91,8 +94,8 @@ impl Owner {
 }
 
 impl Core {
-    /// Waits until this run is the only one that may use static locks and channels, and returns true. Returns false at
-    /// once if an enclosing run has that right.
+    /// Gets this run the exclusive right to use locks and channels in statics, and waits while a parallel run has it.
+    /// Returns true once it has the right. Returns false at once if this run is nested in the run that has it.
     pub(crate) fn lease_statics(&self) -> bool {
         let is_outer = statics_lease::holder().is_some_and(|run| self.outer.contains(&run));
         if !is_outer {

@@ -11,8 +11,8 @@ use crate::base::ids::CallSite;
 use crate::base::unwinding::{self, Dying};
 
 impl Core {
-    /// Handles a new panic of the running thread. Fails the run, or only records the panic if the rules allow catching
-    /// it.
+    /// Handles a panic of the running thread at the moment it begins. Fails the run, unless `Rules::caught_panics` lets
+    /// programs catch panics: then the panic is only stored for later.
     pub(crate) fn panicked(&self, failure: Failure) {
         if self.config.rules.caught_panics
             && !self.must_not_switch()
@@ -26,7 +26,8 @@ impl Core {
         }
     }
 
-    /// Handles a panic that has ended the running thread's closure. `spawned` is where the thread was spawned.
+    /// Handles a panic that nothing caught, and that has therefore ended the running thread. Fails the run, unless the
+    /// rules let the panic be passed to a `join` or ignored. `spawned` is the call site that spawned the thread.
     #[cold]
     pub(crate) fn body_panicked(&self, payload: &(dyn Any + Send), spawned: CallSite) {
         if payload.is::<Dying>() || self.dying.get() || self.world.has_failed() {
@@ -50,8 +51,9 @@ impl Core {
         }
     }
 
-    /// Runs `wait`, and meanwhile keeps aside a panic that a thread scope has caught and will rethrow. If the run ends
-    /// during the wait, the panic counts as one that no thread has joined.
+    /// Runs `wait`, in which a thread scope waits for its threads before it rethrows a panic that it has caught.
+    /// Meanwhile that panic is listed as one that no thread has joined, so that it is still reported if the run ends
+    /// during the wait.
     pub(crate) fn holding_panic<R>(&self, wait: impl FnOnce() -> R) -> R {
         let (slot, serial) = (self.current.get() as usize, self.current_serial());
         let own = self.schedule.borrow_mut().slots[slot]
@@ -74,7 +76,8 @@ impl Core {
         }
     }
 
-    /// Notes that the program has received the result of the thread `key`, so its panic no longer counts as unjoined.
+    /// Notes that the program has joined the thread `key`. If that thread panicked, the program now has the panic, and
+    /// the run no longer fails for a panic that no thread joined.
     pub(crate) fn hand_over_panic(&self, key: ThreadKey) {
         let mut panics = self.panics.borrow_mut();
         if let Some(failure) = panics.unjoined.remove(&key.serial) {
@@ -82,7 +85,8 @@ impl Core {
         }
     }
 
-    /// Fails the run if the running thread has panicked and, being detached, can never be joined.
+    /// Fails the run if the running thread has ended in a panic. It is called when the thread's handle is gone, so that
+    /// no `join` can ever receive the panic.
     pub(crate) fn report_detached_panic(&self) {
         let own = self.panics.borrow_mut().unjoined.remove(&self.current_serial());
         own.into_iter().for_each(|failure| self.fail_with(failure));
@@ -94,7 +98,8 @@ impl Core {
         }
     }
 
-    /// Returns the failure to report: the earliest unjoined panic, as the root cause, or else `failure`.
+    /// Chooses which failure a run reports. If threads have panicked and were never joined, returns the earliest of
+    /// those panics, as the likely root cause. Otherwise returns `failure`.
     pub(super) fn first_cause(&self, failure: Failure) -> Failure {
         let failure = self.take_unjoined_panic().unwrap_or(failure);
         if self.config.rules.caught_panics && !self.world.has_failed() {

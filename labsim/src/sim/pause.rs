@@ -13,7 +13,8 @@ use super::timers::Timer;
 use crate::base::clock::NodeClock;
 use crate::base::ids::{CallSite, Life, NodeId};
 
-/// The tag that pausing a node mixes into the run's hash.
+/// A marker that is mixed into the run's hash when a node is paused. The hash is a fingerprint of the schedule, so it
+/// has to reflect pauses too.
 const PAUSED: u64 = 1 << 32;
 const RESUMED: u64 = 2 << 32;
 
@@ -84,7 +85,8 @@ impl Schedule {
         self.slots[slot as usize].life.is_some_and(|life| self.paused.contains(&life))
     }
 
-    /// True if nodes are paused, and no timer will wake a thread that could resume them.
+    /// Returns true if some node is paused, and all pending timers belong to threads of paused nodes. Then no timer can
+    /// wake a thread that could resume those nodes.
     pub(super) fn all_timers_are_paused(&self) -> bool {
         !self.paused.is_empty()
             && !self

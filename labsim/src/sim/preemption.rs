@@ -22,8 +22,8 @@ use crate::world::Remark;
 const STEP_NANOS_MIN: u64 = 512;
 const STEP_NANOS_BITS: u32 = 10;
 
-/// The number of preemption points between two checks of the run's limits. It is prime, so that the samples of a loop
-/// fall on all of its lines.
+/// How many preemption points pass between two checks of the run's time and step limits. These checks also sample where
+/// a busy thread is, so the number is prime, which spreads the samples over all lines of a loop.
 const CHECK_EVERY: u32 = 31;
 
 impl Core {
@@ -49,9 +49,9 @@ impl Core {
         }
     }
 
-    /// Lets the scheduler preempt the running thread while it holds a lock, at no cost in virtual time. Called just
-    /// inside either end of a critical section. Only `try_lock` can notice this, so a quarter of the runs enable it
-    /// from the start, and the others at the first `try_lock`.
+    /// Gives the scheduler a chance to preempt the running thread while it holds a lock: just after the lock is taken,
+    /// or just before it is released. This costs no virtual time. Only `try_lock` can notice such a preemption, so
+    /// three quarters of the runs turn it on only at their first `try_lock`, and the rest from the start.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preempts_holders.get() && self.draw(|draws| draws.below(1 << 32)) < self.share_of_points {
@@ -59,7 +59,8 @@ impl Core {
         }
     }
 
-    /// Notes that the program tests whether locks are free, so threads may now be preempted while they hold a lock.
+    /// Turns on the preemption of threads that hold a lock, for the rest of the run. It is called when the program
+    /// tests whether a lock is free, as `try_lock` does, since only such a test can notice these preemptions.
     pub(crate) fn tries_lock(&self) {
         self.preempts_holders.set(true);
     }
@@ -70,7 +71,8 @@ impl Core {
         self.spend(self.draw(Draws::next));
     }
 
-    /// Counts a step, and advances the virtual clock by its cost, which the random `bits` vary.
+    /// Counts one step, and advances the virtual clock by about a microsecond. The random number `bits` decides the
+    /// exact amount.
     ///
     /// Were steps free, a thread would do all of its work at one instant, timers would only ever
     /// fire between two waits, and a loop that polls for a moment would never end. The cost is
@@ -110,7 +112,8 @@ impl Core {
         }
     }
 
-    /// Lets the scheduler decide whether to preempt or delay the running thread at this point.
+    /// Gives the scheduler the chance to preempt the running thread at this preemption point, or to put it to sleep for
+    /// a while. `with_lock` says that the point is inside a critical section.
     #[inline(never)]
     fn offer(&self, point: Point, with_lock: bool, place: CallSite) {
         if self.must_not_switch() || self.is_unwinding() {
@@ -144,8 +147,9 @@ impl Core {
         self.suspend();
     }
 
-    /// Stalls the running thread for some virtual time. The stall lasts until the next timer (to race with the thread
-    /// that it wakes), for the whole remaining delay budget, or for a random time.
+    /// Puts the running thread to sleep for some virtual time, to imitate a long preemption. It sleeps until the next
+    /// timer fires (to race with the thread that the timer wakes), or for all that is left of the run's
+    /// `Config::delay_limit`, or for a random part of that.
     #[cold]
     fn delay(&self, with_lock: bool, place: CallSite) {
         let (left, to_timer) = (self.delay_left.get(), self.next_due.get().saturating_sub(self.now.get()));
@@ -187,7 +191,8 @@ impl Core {
         self.suspend();
     }
 
-    /// Adds the running thread to the ready queue when it yields voluntarily at `place`.
+    /// Puts the running thread back into the ready queue, with a lowered priority, when it gives up the processor by
+    /// itself. The caller then suspends it.
     pub(super) fn queue_up(&self, place: CallSite) {
         let schedule = &mut *self.schedule.borrow_mut();
         let scheduling = &mut schedule.slots[self.current.get() as usize].scheduling;
@@ -226,7 +231,8 @@ impl Core {
         !self.dying.get()
     }
 
-    /// Stores the calling thread's stack trace for the scheduler, and suspends again. Repeats while the scheduler asks.
+    /// Supplies the stack trace of a suspended thread, which the scheduler has resumed only for that purpose. Stores
+    /// the trace and suspends again, as often as the scheduler asks.
     #[cold]
     fn show_stack(&self) {
         while self.showing_stack.get() {

@@ -10,14 +10,15 @@
 use crate::base::ids::Life;
 use crate::base::stream::{fnv1a, scramble};
 
-/// The most groups (by thread name and node) in which a thread counts the threads it spawns. Further ones share a
-/// count.
+/// The most counters that a thread keeps of the threads it has spawned, one for each combination of thread name and
+/// node. Further combinations share the last counter. The counts go into the seeds of the children's random numbers.
 const KINDS_MAX: usize = 64;
 
-/// One thread's stream of random numbers for scheduling.
+/// One thread's own stream of random numbers, from which the scheduler makes its choices about that thread.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Draws {
-    /// A hash of the seed and the thread's name.
+    /// The seed of this thread's random numbers: a hash of the run's seed and the thread's identity (its parent, node
+    /// and name).
     pub(super) key: u64,
     pub(super) points: u64,
     last: u64,
@@ -28,7 +29,8 @@ impl Draws {
         Self { key, points: 0, last: key }
     }
 
-    /// Advances to the thread's next preemption point, and returns the first random number for it.
+    /// Returns the first random number for the thread's next preemption point. The stream restarts at each point from
+    /// the point's number, so extra draws at one point do not change those at later points.
     #[inline]
     pub(super) fn next_point(&mut self) -> u64 {
         self.points += 1;
@@ -42,19 +44,21 @@ impl Draws {
         self.last
     }
 
-    /// Returns a random number in `0..n`.
+    /// Returns the stream's next random number, scaled to the range `0..n`.
     #[inline]
     pub(super) fn below(&mut self, n: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(n)) >> 64) as u64
     }
 }
 
-/// Counts the threads that one thread has spawned, separately for each thread name and node.
+/// Counts the threads that one thread has spawned, separately for each thread name and node. The counts give children
+/// of the same name different streams of random numbers.
 #[derive(Default)]
 pub(super) struct Children(Vec<(u64, u64)>);
 
 impl Children {
-    /// Counts one more child thread of `parent`, and returns the child's stream of random numbers.
+    /// Creates the stream of random numbers for a thread that `parent` spawns. The stream depends only on the parent,
+    /// the child's name and node, and how many such children came before.
     pub(super) fn add(&mut self, parent: Draws, name: &str, life: Option<Life>) -> Draws {
         let kind = fnv1a(name.as_bytes()) ^ life.map_or(0, |life| (u64::from(life.node.0) + 1) << 32);
         let at = self.0.iter().position(|(known, _)| *known == kind).unwrap_or_else(|| {

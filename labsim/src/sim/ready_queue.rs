@@ -14,47 +14,57 @@ use super::random_streams::Draws;
 use crate::base::scheduler::{Preemption, Scheduler};
 use crate::base::stream::scramble;
 
-/// The length of a *round*, for which thread priorities hold, in nanoseconds (about 130 steps). A thread that became
-/// ready in an earlier round runs first: its rank is the round's start plus a priority below this length.
+/// The length of a scheduling *round* in virtual nanoseconds (about 130 steps). Thread priorities stay fixed within a
+/// round, and a thread that became ready in an earlier round runs first. For that, its rank in the ready queue is the
+/// round's start time plus a priority below this length.
 const ROUND: u64 = 1 << 17;
-/// How long thread priorities stay the same, in nanoseconds, in a run whose scheduler may also delay threads.
+/// How long thread priorities stay fixed, in virtual nanoseconds, in runs that may also preempt a thread by putting it
+/// to sleep. Other runs use the shorter `ROUND`.
 const LONG_ROUND: u64 = 1 << 20;
-/// The odds (one in this many) that `Scheduler::SelectiveWalk` preempts at a kind of point that it does not focus on.
-/// Without such preemptions, a polling thread would never yield.
+/// Sets how rarely `Scheduler::SelectiveWalk`, which concentrates its preemptions on one kind of operation, preempts at
+/// the other kinds: one time in this many. If it never did, a polling thread would never yield.
 const UNSELECTED: u64 = 64;
-/// The random-walk schedulers guess that a thread has up to `2^GUESS_BITS` steps left.
+/// Bounds the random guess of a thread's remaining steps at `2^GUESS_BITS`. The random-walk schedulers use that guess
+/// as the thread's weight when they pick the next one to run.
 const GUESS_BITS: u64 = 6;
 
-/// The kinds of points at which a thread may be preempted.
+/// The kind of operation at a preemption point, which is a place where the scheduler may switch threads. One scheduler
+/// concentrates its preemptions on a single kind.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
-    /// The point before a lock is taken.
+    /// A preemption point at the taking of a lock.
     Lock,
-    /// The point before an atomic operation.
+    /// A preemption point just before an atomic operation.
     Atomic,
-    /// A preemption point that is at neither a lock nor an atomic operation.
+    /// A preemption point at any operation other than taking a lock or using an atomic, such as a send on a channel.
     Other,
 }
 
-/// The state that the scheduling strategies keep for each thread.
+/// What the scheduling strategies remember about one thread, in order to compute its position in the ready queue.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SchedulingState {
-    /// The rank (queue position) that the thread got when its priority was last lowered. It holds until the round ends.
+    /// The rank (position in the ready queue) that the thread got when its priority was last lowered. It keeps the
+    /// thread behind the others until the priorities are next drawn anew.
     fallen_to: u64,
-    /// A random guess of how many steps the thread has left. The random-walk schedulers favour a high one.
+    /// A random guess of how many steps the thread has left. The random-walk schedulers use it as a weight: a thread
+    /// with a higher guess is more likely to run next.
     steps_left: u32,
 }
 
 pub(super) struct Ready {
     scheduler: Scheduler,
-    /// The kind of preemption point that `Scheduler::SelectiveWalk` focuses on in this run.
+    /// The kind of operation (lock, atomic or other) on which `Scheduler::SelectiveWalk` concentrates its preemptions
+    /// in this run.
     selected: Point,
-    /// The ready threads, lowest rank first. An entry packs a rank above a 32-bit slot, so one comparison orders two.
+    /// The ready threads, in a heap with the lowest rank (the next to run) on top. Each entry packs the rank and, in
+    /// its low 32 bits, the thread's index in the thread table, so that entries compare as single numbers.
     queue: BinaryHeap<Reverse<u128>>,
-    /// The rank of the running thread. The random schedulers draw new ranks as offsets from it.
+    /// The rank (position in the ready queue, lowest first) with which the running thread was picked. The random
+    /// schedulers add a random amount to it to get the rank of a thread that becomes ready.
     running: u64,
     round_nanos: u64,
-    /// The virtual time of the last scheduling choice, in nanoseconds.
+    /// The virtual time in nanoseconds, as the scheduler last passed it to this queue. It determines when thread
+    /// priorities are drawn anew.
     now: u64,
 }
 
@@ -65,7 +75,8 @@ impl Ready {
         Self { scheduler, selected, round_nanos, queue: BinaryHeap::new(), running: 0, now: 0 }
     }
 
-    /// Draws the rank of a thread that becomes ready. The thread with the lowest rank runs next.
+    /// Draws the position in the ready queue (the rank) for a thread that becomes ready, by the run's scheduling
+    /// strategy. The thread with the lowest rank runs next.
     #[inline(always)]
     pub(super) fn rank(&self, scheduling: &mut SchedulingState, draws: &mut Draws) -> u64 {
         let round = self.round();
@@ -85,7 +96,8 @@ impl Ready {
         }
     }
 
-    /// Decides whether to preempt the running thread at a preemption point. If so, returns its new rank in the queue.
+    /// Decides, by the run's scheduling strategy, whether to preempt the running thread at a preemption point. If so,
+    /// returns its new position in the ready queue (its rank).
     #[inline]
     pub(super) fn at_point(
         &mut self,
@@ -117,14 +129,15 @@ impl Ready {
         Some((self.queue.peek()?.0 >> 32) as u64)
     }
 
-    /// Returns a new queue position (rank) for the running thread if it must give way after running for `nanos`. It
-    /// must if its time slice is over and another thread is ready.
+    /// Preempts a thread that has run too long: returns its new rank in the ready queue, just behind the first ready
+    /// thread. Returns `None` if its running time `nanos` is within the time slice, or if no other thread is ready.
     pub(super) fn after_time_slice(&self, nanos: u64) -> Option<u64> {
         let is_over = nanos > 2 * self.round_nanos && self.scheduler != Scheduler::Rate(Preemption::Never);
         self.first_rank().filter(|_| is_over).map(|first| first + 1)
     }
 
-    /// Returns the fraction of preemption points at which `at_point` is to be called, scaled so that 2^32 means all.
+    /// Returns the probability that the scheduler considers a preemption at any one preemption point, by calling
+    /// `at_point`. It is scaled so that 2^32 means always.
     pub(super) fn share_of_points(&self) -> u64 {
         match self.scheduler {
             Scheduler::Rate(Preemption::Never) => 0,
@@ -133,8 +146,8 @@ impl Ready {
         }
     }
 
-    /// Lowers a thread's scheduling priority below that of all others. The ranks in the second half of each round (the
-    /// period for which priorities hold) are reserved for this.
+    /// Lowers a thread's scheduling priority below that of all others, until the priorities are next drawn anew.
+    /// Ordinary priorities use only the first half of the available ranks, and the second half is reserved for this.
     #[inline]
     pub(super) fn fall_behind(&self, scheduling: &mut SchedulingState) {
         scheduling.fallen_to = self.now.midpoint(self.round().saturating_add(self.round_nanos));
@@ -155,7 +168,8 @@ impl Ready {
         self.queue.push(Reverse(u128::from(rank) << 32 | u128::from(slot)));
     }
 
-    /// Removes the ready thread with the lowest rank from the queue, and returns its slot.
+    /// Removes the thread that runs next, the one with the lowest rank, from the ready queue. Returns its index in the
+    /// thread table.
     #[inline]
     pub(super) fn pop(&mut self) -> Option<u32> {
         let Reverse(first) = self.queue.pop()?;
@@ -168,8 +182,9 @@ impl Ready {
     }
 }
 
-/// Draws a roughly exponential random number: minus the logarithm of a random fraction, times 2^20. It uses a float's
-/// bits as the logarithm because, unlike `ln`, they are the same on every machine.
+/// Draws a random number from a roughly exponential distribution, with a mean of about 2^20. It computes minus the
+/// logarithm of a random fraction from the bits of a float because, unlike `ln`, that gives the same result on every
+/// machine.
 #[inline]
 fn exponential(draws: &mut Draws) -> u64 {
     (f64::from(u32::MAX).to_bits() - f64::from(draws.next() as u32 | 1).to_bits()) >> 32

@@ -13,11 +13,12 @@ use crate::base::stack::DEPTH_MAX;
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;
 
-/// How many of the [`DEPTH_MAX`] stored stack frames are the innermost ones. The rest keep the outermost, as a ring
-/// buffer.
+/// How many of the [`DEPTH_MAX`] frames of a stored stack trace are reserved for the innermost calls. The other places
+/// form a ring buffer, which ends up with the outermost calls. So a deeper stack loses only its middle.
 const INNERMOST: usize = DEPTH_MAX / 2;
 
-/// Returns the index in `Trap::addresses` at which the stack frame at `depth` is stored.
+/// Returns where in the array `Trap::addresses` a stack trace stores the frame that is `depth` calls from the innermost
+/// one. In a very deep stack, outer frames overwrite those of the middle.
 fn index_of(depth: usize) -> usize {
     if depth < INNERMOST { depth } else { INNERMOST + (depth - INNERMOST) % (DEPTH_MAX - INNERMOST) }
 }
@@ -40,7 +41,8 @@ pub(super) enum Caught {
     Bus = 4,
     Ill = 5,
     Fpe = 6,
-    /// The watchdog only asked for a stack trace, and the thread continues.
+    /// No fault has occurred: the watchdog sent a signal to sample the thread's stack trace, and the thread continues
+    /// afterwards.
     Sampled = 7,
 }
 
@@ -102,9 +104,9 @@ impl Trap {
         }
     }
 
-    /// Claims the mailbox, so that a signal handler may store a stack trace in it. Returns false if it is occupied, and
-    /// then the handler must store nothing. Only a fatal signal may replace an unread sample, and nothing replaces a
-    /// fatal signal.
+    /// Reserves the mailbox for a signal handler that wants to store a stack trace. Returns false if the mailbox is
+    /// occupied, and then the handler must store nothing. As an exception, the trace of a fatal signal may overwrite
+    /// one that the watchdog merely asked for. Nothing overwrites the trace of a fatal signal.
     pub(super) fn begin(&self, caught: Caught) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;
@@ -122,8 +124,9 @@ impl Trap {
         true
     }
 
-    /// Stores the address of one stack frame, from a signal handler. A deep stack keeps its innermost frames, and also
-    /// its outermost, which show the locks that it holds.
+    /// Appends one frame's address to the stack trace in the mailbox. Called by a signal handler. If the stack is too
+    /// deep, the middle is lost: the innermost frames are kept, and so are the outermost, which show the locks that the
+    /// thread holds.
     pub(super) fn add(&self, address: usize) {
         let depth = self.depth.load(Ordering::Relaxed);
         self.addresses[index_of(depth)].store(address, Ordering::Relaxed);
@@ -145,7 +148,8 @@ impl Trap {
         self.state.fetch_and(!BEING_FILLED, Ordering::Release);
     }
 
-    /// Returns the mailbox's content, if it is complete. A stack sample is removed, but a fatal signal's record stays.
+    /// Returns the stack trace that a signal handler has left, or `None` if there is no complete one. A trace that the
+    /// watchdog asked for is removed from the mailbox, and that of a fatal signal stays.
     pub(super) fn take(&self) -> Option<Catch> {
         let state = self.state.load(Ordering::Acquire);
         let caught = Caught::from_code(state)?;
@@ -219,7 +223,8 @@ mod tests {
         }
     }
 
-    /// Shows that a concurrent reader gets the record of a fatal signal intact, and never mixed with an earlier sample.
+    /// Shows that a thread that reads the mailbox while it is being written gets the stack trace of a fatal signal
+    /// intact, never mixed with the trace that it overwrites.
     #[test]
     fn a_fatal_catch_is_not_lost_while_a_sample_is_read() {
         for round in 0..2000 {

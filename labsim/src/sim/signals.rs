@@ -29,7 +29,8 @@ const ASK: libc::c_int = libc::SIGURG;
 /// The size of the stack that signal handlers run on. The unwinder alone takes several thousand bytes.
 const ALTERNATE_STACK_BYTES: usize = 64 * 1024;
 
-/// The `si_code` of a signal that `kill` sent. Other ways of sending have lower codes, and faults have higher ones.
+/// The value of `si_code` for a signal that was sent with `kill`. Signals sent in other ways have lower codes, and
+/// processor faults have higher ones, so comparing with it tells the two apart.
 const SENT_BY_KILL: libc::c_int = 0;
 
 /// The handlers that were installed before, for signals that a simulation does not handle.
@@ -107,7 +108,8 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
     }
 }
 
-/// Classifies a signal that arrived on a simulation's OS thread. Returns `None` if it is meant for the process.
+/// Tells what a signal on a simulation's OS thread means: a stack overflow, an abort or another fault. Returns `None`
+/// if no simulated thread caused it, as when another process sent it.
 fn meaning(signal: libc::c_int, code: libc::c_int, address: usize) -> Option<Caught> {
     match signal {
         // A signal from another process is meant for the process, and not for a thread.
@@ -129,7 +131,8 @@ extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context
     }
 }
 
-/// Stores the stack trace and the name of the running simulated thread for the watchdog. Runs in a signal handler.
+/// Stores the stack trace and the name of the running simulated thread where the watchdog can read them. It runs in a
+/// signal handler, and `caught` says why the signal came.
 ///
 /// Allocates nothing, takes no lock and makes no system call, so `errno` does not change. It only reads thread-locals
 /// that need no initialisation, and writes atomics.

@@ -42,9 +42,10 @@ pub(crate) enum WaitKind {
     Park,
     /// The thread waits for the end of the thread with this serial number.
     Join(u32),
-    /// The thread waits for the network or a disk, timed by the simulation's global clock and not by a node's.
+    /// The thread waits for the simulated environment, such as a network delay or a disk. The wait is timed by the
+    /// simulation's global clock, and not by the node's own clock.
     World,
-    /// The run has failed, and the thread waits to be unwound.
+    /// The thread waits because the run has failed. It stays blocked until the end of the run unwinds it.
     Failed,
 }
 
@@ -57,21 +58,24 @@ pub(crate) struct Held {
     pub(crate) is_shared: bool,
 }
 
-/// Identifies one particular wait of a simulated thread, so that a wake-up for an earlier wait can be ignored.
+/// Identifies one particular wait of a simulated thread. Timers and wait lists store it, so that a wake-up meant for an
+/// earlier wait of the thread is ignored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Waiter {
     pub(super) slot: u32,
     pub(super) epoch: u32,
 }
 
-/// A thread that was notified by the holder of a lock. It comes with the id of the trace event that caused its wake-up.
+/// A note that a thread was woken by a notification from a thread that held a lock. It is kept only in recorded runs,
+/// and has the id of the event that caused the wake-up.
 pub(super) struct Notified {
     pub(super) slot: u32,
     pub(super) serial: u32,
     pub(super) cause: u64,
 }
 
-/// Identifies a simulated thread, and stays unique after the thread has ended and its slot is reused.
+/// A unique id of a simulated thread. It never refers to another thread, even after this one has ended and its entry in
+/// the thread table is reused.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ThreadKey {
     pub(super) simulation: u32,
@@ -81,7 +85,7 @@ pub(crate) struct ThreadKey {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Status {
-    /// The slot is empty.
+    /// This entry of the thread table holds no thread, and can be reused.
     Free,
     /// The thread is in the queue of ready threads.
     Ready,
@@ -96,8 +100,8 @@ pub(super) enum Status {
 pub(super) struct Slot {
     pub(super) status: Status,
     pub(super) fiber: Option<Fiber>,
-    /// Counts the waits of all threads that have used this slot. A wait-list entry or timer with another count is
-    /// stale.
+    /// A generation number that identifies the thread's current wait. It grows with each wait, also across the threads
+    /// that reuse this table entry, so a timer or wait-list entry with another number is out of date.
     pub(super) epoch: u32,
     pub(super) serial: u32,
     pub(super) name: Cow<'static, str>,
@@ -105,41 +109,47 @@ pub(super) struct Slot {
     pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
-    /// Whether the thread's current wait has no time-out.
+    /// Whether the thread's current wait has no time-out, so that only another thread can end it.
     pub(super) waits_for_ever: bool,
-    /// Whether `check_waits` ended the thread's wait only to check its condition, with no notification.
+    /// Whether the detector of missed notifications (`check_waits`) has woken the thread, only so that it evaluates its
+    /// `wait_while` condition and waits again.
     pub(super) woken_to_check: bool,
     pub(super) timed_out: bool,
     /// Whether an `unpark` is pending, so that the thread's next `park` returns at once.
     pub(super) parking_token: bool,
-    /// Whether the thread is accessing the memory of a node that it does not belong to. See `node::visit`.
+    /// Whether the thread is inside `node::visit`, where it works with the data of a node that it does not belong to.
     pub(super) visits: bool,
-    /// The incarnation of the node that the thread acts on during `Node::visit`.
+    /// The node whose data the thread works with while it is inside `Node::visit`, in that node's incarnation (one
+    /// period from a start to a crash).
     pub(super) host: Option<Life>,
-    /// Whether the thread is inside `sync::brief_wait`, where it may wait while it holds a lock.
+    /// Whether the thread is inside `sync::brief_wait`, which exempts it from the rule against waiting while it holds a
+    /// lock.
     pub(super) waits_briefly: bool,
     pub(super) held: Vec<Held>,
-    /// Where the thread took the lock that it released last. Until the first release, it is where the thread was
-    /// spawned.
+    /// The source location at which the thread's last finished critical section began. Until it first releases a lock,
+    /// this is where the thread was spawned.
     pub(super) last_section: CallSite,
     pub(super) joiners: Vec<Waiter>,
-    /// The thread's stream of random numbers. While the thread runs, the current copy is in `Core`.
+    /// The thread's own stream of random numbers for scheduling choices. While the thread runs, this field is out of
+    /// date, and `Core` has the live copy.
     pub(super) draws: Draws,
     pub(super) scheduling: SchedulingState,
     pub(super) children: Children,
     /// The thread's thread-locals, by the address of their key. A value is `None` once it is destroyed.
     pub(super) locals: Vec<(usize, Option<Rc<dyn Any>>)>,
-    /// The thread's last panic, if panics may be caught.
+    /// The thread's latest panic, stored as the failure to report if nothing catches it. It is set only if
+    /// `Rules::caught_panics` lets programs catch panics.
     pub(super) panic: Option<Box<Failure>>,
     /// Whether the thread was unwinding from a panic when it was last suspended.
     pub(super) unwinds: bool,
-    /// Whether the thread, if killed now, can simply return from its closure, and so needs no unwinding. See
-    /// `crash.rs`.
+    /// Whether the thread is stopped at a place where it can react to being killed by simply returning, as before its
+    /// first step. Then its stack need not be unwound. See `crash.rs`.
     pub(super) returns_if_killed: bool,
     /// The thread's stack is larger than usual, and does not go back to the pool.
     pub(super) has_own_stack: bool,
     // While the run is recorded; see `causes.rs`.
-    /// The id of the thread's latest event in the run's trace, or 0 if none. It counts as the cause of the next event.
+    /// The id of the thread's latest event in the run's record, or 0 if there is none. The thread's next event names it
+    /// as its cause.
     pub(super) cause: u64,
     /// The number that identifies the thread in the run's recorded events.
     pub(super) recorded_as: Option<u32>,
@@ -149,7 +159,8 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    /// Resets the slot after its thread has ended. The lists keep their capacity for the next thread.
+    /// Resets this entry of the thread table after its thread has ended, so that a new thread can reuse it. Its vectors
+    /// keep their capacity.
     pub(super) fn clear(&mut self) {
         (self.status, self.why, self.scheduling) = (Status::Free, WaitKind::Ready, SchedulingState::default());
         self.epoch = self.epoch.wrapping_add(1);

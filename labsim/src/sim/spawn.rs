@@ -29,7 +29,8 @@ pub(crate) struct NewThread {
 }
 
 impl NewThread {
-    /// Returns the arguments for a thread that belongs to no node.
+    /// Returns the spawn arguments for a thread called `name` that belongs to no node and starts at once, such as the
+    /// main thread.
     #[track_caller]
     pub(super) fn of_the_world(name: &'static str) -> Self {
         Self {
@@ -60,7 +61,8 @@ impl Core {
         if name.starts_with('#') && name == name_by_number(self.current_serial()) { Cow::default() } else { name }
     }
 
-    /// Spawns a simulated thread. If there are too many, fails the run and returns `None`.
+    /// Spawns a simulated thread that runs `body`. If the run has reached its limit of threads, or there is no memory
+    /// for a stack, fails the run and returns `None`.
     pub(crate) fn spawn(&self, new: NewThread, body: impl FnOnce() + 'static) -> Option<ThreadKey> {
         let stack = self.stack_for_a_thread(new.stack_bytes, new.place)?;
         // The panic hook has reported a student's panic already. The payload that arrives here is
@@ -76,7 +78,8 @@ impl Core {
         Some(self.add_thread(new, fiber))
     }
 
-    /// Records the start of the running thread. Returns false if it was killed before its first step.
+    /// Runs first on a new thread, and logs its start in the run's record. Returns false if the thread was killed
+    /// before it could begin, so that its closure must not run.
     fn begin_thread(&self) -> bool {
         if self.dying.get() {
             self.throw_unless_panicking();
@@ -87,7 +90,8 @@ impl Core {
         true
     }
 
-    /// Gets a stack for a new thread. If there are too many threads or no memory, fails the run and returns `None`.
+    /// Returns a stack of at least `bytes` for a new simulated thread, from the pool if the usual size is enough. If
+    /// the run has too many threads or there is no memory, fails the run and returns `None`.
     fn stack_for_a_thread(&self, bytes: usize, place: CallSite) -> Option<DefaultStack> {
         let mut schedule = self.schedule.borrow_mut();
         if schedule.count() >= self.config.thread_limit {

@@ -18,10 +18,11 @@ use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::thread_hazards::HazardKind;
 
-/// The interval between two checks for stuck threads, in virtual nanoseconds.
+/// How often the simulator looks for threads that wait for ever while others run, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
 
-/// The factor that extends `Config::stuck_after` for a thread whose wait under a lock was tolerated.
+/// Gives more time to a thread that was allowed to wait while it holds a lock. The threads that need that lock count as
+/// stuck only after the holder has been blocked for this many times `Config::stuck_after`.
 const SLOW_HOLDER: u64 = 2;
 
 impl Core {
@@ -97,8 +98,9 @@ impl Core {
         self.fail_among(FailureKind::Stuck, message, Some(place), &self.involved(slot));
     }
 
-    /// Reports a missed notification: the running thread's `wait_while` could have ended at least a second ago. Called
-    /// while the thread checks its condition.
+    /// Fails the run for a missed notification, unless the run's hazard listener tolerates that. It is called when the
+    /// running thread's `wait_while` condition has allowed it to go on for at least a second, but no notification has
+    /// woken it. `since` is when the wait began.
     #[cold]
     pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
         let waited = seconds(self.now.get() - since);
@@ -113,8 +115,9 @@ impl Core {
         }
     }
 
-    /// Returns true if the thread in `slot` waits for a lock whose holder is only slow, and not stuck. That is so if
-    /// the last thread in the chain of waits is not blocked for ever, or only recently.
+    /// Returns true if the thread in `slot` waits for a lock whose holder is only slow, and not stuck. It follows the
+    /// chain of threads that wait for each other. The last one counts as slow if it runs, has a time-out, waits for the
+    /// network or a disk, or has only recently blocked on something other than a lock.
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.involved(slot).last().expect("the chain begins with `slot`");
         let holder = &self.schedule.borrow().slots[last as usize];
@@ -123,7 +126,7 @@ impl Core {
             || !matches!(holder.why, WaitKind::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
     }
 
-    /// Returns true if the run is stopping, so the caller should stop too.
+    /// Returns true if the run has failed or is ending for another reason, so that the calling thread should not go on.
     pub(crate) fn has_failed(&self) -> bool {
         self.stopping.get()
     }

@@ -13,8 +13,8 @@ use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Life};
 
-/// Sets how many timers may pile up before those of ended waits are removed: this many, plus twice the number that the
-/// last removal left.
+/// Sets when the timer queue is cleared of obsolete timers, whose threads were woken before the time-out. That happens
+/// when its length exceeds this number plus twice its length after the last clearing.
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
 /// The scheduler's table of all threads, with the ready queue and the timers.
@@ -25,7 +25,8 @@ pub(super) struct Schedule {
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
     pub(super) paused: Vec<Life>,
-    /// How many timers were left when those of ended waits were last removed.
+    /// The length of the timer queue after it was last cleared of obsolete timers. It determines when the next clearing
+    /// happens.
     timers_kept: usize,
     pub(super) threads_made: u32,
     pub(super) stacks: Stacks,
@@ -49,7 +50,8 @@ impl Schedule {
         self.slots.get(slot as usize).map_or(Cow::Borrowed("scheduler"), |slot| slot.name.clone())
     }
 
-    /// Returns the size, thread name and node of the largest group of threads that share a name and a node.
+    /// Finds the most common thread name, counted per node, for the message about too many threads. Returns how many
+    /// threads have it, the name, and their node.
     pub(super) fn most_common_name(&self) -> Option<(usize, Cow<'static, str>, Option<Life>)> {
         let mut crowds: BTreeMap<_, (usize, Option<Life>)> = BTreeMap::new();
         for slot in self.slots.iter().filter(|slot| slot.status != Status::Free) {
@@ -82,7 +84,8 @@ impl Schedule {
         holders
     }
 
-    /// Returns the slot of the thread with the number `serial`, or `None` if it has ended.
+    /// Returns the index in the thread table of the thread with the serial number `serial`, or `None` if that thread
+    /// has ended.
     pub(super) fn slot_of(&self, serial: u32) -> Option<u32> {
         let at = self.slots.iter().position(|slot| slot.serial == serial && slot.status != Status::Free);
         at.map(|slot| slot as u32)
@@ -131,8 +134,9 @@ impl Schedule {
         true
     }
 
-    /// Wakes a thread only to check its `wait_while` condition. If this returns true, the caller must switch to the
-    /// thread, which is not put in the ready queue.
+    /// Ends a thread's wait without a notification, so that it evaluates its `wait_while` condition for the detection
+    /// of missed notifications. Returns true if it was still in that wait. Then the caller must switch to it directly,
+    /// since it is not put in the ready queue.
     pub(super) fn wake_to_check(&mut self, waiter: Waiter) -> bool {
         let is_woken = Self::is_waiting(&self.slots, waiter);
         if is_woken {
@@ -143,14 +147,16 @@ impl Schedule {
         is_woken
     }
 
-    /// True if the thread is still in the wait that `waiter` names.
+    /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
+    /// since.
     #[inline]
     pub(super) fn is_waiting(slots: &[Slot], waiter: Waiter) -> bool {
         let thread = &slots[waiter.slot as usize];
         thread.status == Status::Waiting && thread.epoch == waiter.epoch
     }
 
-    /// Drops timers from the front of the queue until it reaches one that a thread still waits for.
+    /// Removes obsolete timers, whose threads were woken before the time-out, from the front of the timer queue.
+    /// Afterwards the first timer, if any, will really wake a thread.
     pub(super) fn drop_stale_timers(&mut self) {
         while let Some(timer) = self.timers.peek()
             && !Self::is_waiting(&self.slots, timer.waiter())

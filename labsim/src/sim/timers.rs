@@ -29,7 +29,8 @@ impl Timer {
 /// timer of such a wait stays outside of the heap, where it would have to pass every level twice.
 #[derive(Default)]
 pub(super) struct Timers {
-    /// A timer that is due before all timers in `later`.
+    /// The timer that fires first, if it is kept outside of the heap `later`. This spares short waits the cost of the
+    /// heap.
     earliest: Option<Timer>,
     later: BinaryHeap<Timer>,
 }

@@ -12,14 +12,16 @@ use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 
 impl Core {
-    /// Returns the id of the running thread's next wait, to be put in a wait list before the thread blocks.
+    /// Returns the `Waiter` that identifies the wait which the running thread is about to begin. The thread puts it in
+    /// a wait list before it blocks, so that others can wake it.
     #[inline]
     pub(crate) fn next_wait(&self) -> Waiter {
         let slot = self.current.get();
         Waiter { slot, epoch: self.schedule.borrow().slots[slot as usize].epoch }
     }
 
-    /// True if the thread is still in the wait that `waiter` names.
+    /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
+    /// since.
     pub(crate) fn is_waiting(&self, waiter: Waiter) -> bool {
         Schedule::is_waiting(&self.schedule.borrow().slots, waiter)
     }
@@ -32,8 +34,9 @@ impl Core {
         self.wait_from(self.now.get(), why, place, until)
     }
 
-    /// Blocks until woken, or until the node's clock shows `until`, as part of a longer wait that began at `since`.
-    /// Returns true on a time-out.
+    /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a
+    /// time-out. The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps
+    /// its total waiting time.
     #[inline]
     pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
@@ -69,8 +72,8 @@ impl Core {
         self.end_wait(event, since, why, place)
     }
 
-    /// Marks the running thread as waiting, and sets its timer. Returns the id of the recorded wait event, or 0 if
-    /// none.
+    /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the id of the
+    /// event that logs this wait in the run's record, or 0 if none is logged.
     #[inline(always)]
     fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
         if self.must_not_switch() {
@@ -101,7 +104,8 @@ impl Core {
         event
     }
 
-    /// Records the end of the running thread's wait. Returns true if it timed out.
+    /// Does the bookkeeping after the running thread has woken from a wait, and returns true if the wait timed out.
+    /// `event` is the id that `begin_wait` returned.
     #[inline(always)]
     fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
@@ -117,7 +121,8 @@ impl Core {
         timed_out
     }
 
-    /// Returns true if the running thread was last woken only to check its `wait_while` condition.
+    /// Returns true if the running thread was not notified, but only woken by the detector of missed notifications to
+    /// evaluate its `wait_while` condition.
     pub(crate) fn was_woken_to_check(&self) -> bool {
         self.schedule.borrow().slots[self.current.get() as usize].woken_to_check
     }
@@ -131,7 +136,7 @@ impl Core {
 
     // Joining and parking.
 
-    /// Panics if the thread `key` belongs to another simulation.
+    /// Checks that the thread `key` belongs to this simulation, before it is joined or unparked. Panics if it does not.
     fn own(&self, key: ThreadKey) {
         assert!(key.simulation == self.id, "a thread of another simulation was joined or unparked in this one");
     }

@@ -60,12 +60,14 @@ impl WaitList {
         self.call_one(core).is_some()
     }
 
-    /// Wakes one waiter, chosen by the seed, and returns it.
+    /// Wakes one of the waiting threads, chosen at random by the seed, and returns its entry. Returns `None` if no
+    /// thread waits.
     pub(crate) fn call_one(&self, core: &Core) -> Option<Waiter> {
         self.call(core, |count| core.pick(count))
     }
 
-    /// Wakes the thread that has waited longest, for a fair lock. Returns its serial number.
+    /// Wakes the thread that has waited longest, as a fair unlock requires. Returns that thread's serial number, or
+    /// `None` if no thread waits.
     pub(crate) fn call_oldest(&self, core: &Core) -> Option<u32> {
         self.call(core, |_| 0).map(|waiter| core.schedule.borrow().slots[waiter.slot as usize].serial)
     }

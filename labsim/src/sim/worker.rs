@@ -21,8 +21,8 @@ use crate::base::outcome::Outcome;
 use crate::base::{load, unwinding};
 
 thread_local! {
-    /// A sender whose drop signals that a run's OS thread has dropped its other thread-locals. It is used first, so it
-    /// is dropped last.
+    /// Tells the code that started a run when the run's OS thread has destroyed its thread-locals: dropping this sender
+    /// closes a channel. It is the first thread-local to be set, so it is the last to be dropped.
     static LAST_TO_GO: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
 }
 
@@ -63,8 +63,8 @@ fn run(core: &Core, body: Box<dyn FnOnce() + Send>) -> Option<Outcome<()>> {
     core.take_outcome(Fate::Ends)
 }
 
-/// Waits until a run's OS thread has dropped its thread-locals. False if that takes longer than
-/// `timeout`: a student's destructor may do anything.
+/// Waits until a finished run's OS thread has destroyed its thread-locals, which closes the channel `gone`. Returns
+/// false if that takes longer than `timeout`, since a student's destructor may hang.
 fn is_gone(gone: &mpsc::Receiver<()>, timeout: Duration) -> bool {
     while load::receive(gone, timeout) == Err(mpsc::RecvTimeoutError::Timeout) {
         if !watchdog::is_traced() {

@@ -31,7 +31,8 @@ use crate::sim::Point;
 
 pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 
-/// Applies `operation` to the atomic `word`. In a simulation, a static atomic is replaced by the run's own copy.
+/// Applies `operation` to std's atomic `word`. If `word` is in a static and the caller is simulated, it is applied to
+/// this run's private copy instead, so that runs do not affect each other.
 #[inline]
 #[track_caller]
 fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> R {
@@ -52,11 +53,12 @@ fn step(place: CallSite) {
     .unwrap_or_else(dispatch::check);
 }
 
-/// Defines atomic methods that take a simulation step and then call std's method of the same name.
+/// Generates read-modify-write methods of an atomic, such as `fetch_add`. Each takes a simulation step, at which the
+/// thread may be preempted, and then calls std's method of the same name.
 macro_rules! steps {
     ($value:ty: $($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
-        /// Returns the previous value.
+        /// Returns the value that the atomic held before this operation.
         #[inline]
         #[track_caller]
         pub fn $name(&self, value: $value, order: Ordering) -> $value {
@@ -116,7 +118,7 @@ macro_rules! atomic {
             }
 
             steps! { $value:
-                /// Sets the value.
+                /// Stores `value` in the atomic, in exchange for its current value.
                 swap;
             }
 
@@ -292,7 +294,7 @@ macro_rules! moves {
     ($($(#[$doc:meta])* $name:ident: $moved:expr;)*) => {
         impl<T> AtomicPtr<T> {$(
             $(#[$doc])*
-            /// Returns the previous pointer.
+            /// Returns the pointer that the atomic held before this operation.
             #[track_caller]
             pub fn $name(&self, value: usize, order: Ordering) -> *mut T {
                 self.update(order, Ordering::Relaxed, |pointer| $moved(pointer, value))

@@ -49,7 +49,7 @@ pub struct BarrierWaitResult {
 }
 
 impl BarrierWaitResult {
-    /// True for one thread of each round: the one that arrived last.
+    /// Returns true for exactly one of the threads that the barrier releases together: the one that arrived last.
     pub fn is_leader(&self) -> bool {
         self.is_leader
     }

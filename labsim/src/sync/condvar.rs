@@ -44,7 +44,8 @@ pub struct Condvar {
     owner: Owner,
     /// Simulated threads that wait.
     pub(super) waiters: WaitList,
-    /// The serial number of the mutex that the simulated waiters have released.
+    /// The serial number of the mutex that simulated threads use with this `Condvar`. It serves to detect a wait with a
+    /// second mutex.
     lock: AtomicU32,
     /// The threads that wait for a notification when a run uses real threads and real time, and not the simulator.
     real_waiters: real::Waiters,
@@ -234,8 +235,8 @@ impl Condvar {
         self.wait_with(&lock.inner, held, &|data| lock.end_section(data), timeout, place, None)
     }
 
-    /// Panics, as parking_lot does, if threads wait on this `Condvar` with different mutexes. Checks only under
-    /// `Rules::caught_panics`.
+    /// Panics, as parking_lot does, if other threads are waiting on this `Condvar` with another mutex than `lock`. The
+    /// check is made only in simulations that let programs catch panics (`Rules::caught_panics`).
     fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
         dispatch::in_simulation(|core| {
             if core.config.rules.caught_panics {
@@ -248,7 +249,8 @@ impl Condvar {
         });
     }
 
-    /// Begins an operation on this `Condvar` with a scheduler step. Panics if it belongs to another simulation.
+    /// Prepares an operation on this `Condvar`: takes a simulation step, at which the thread may be preempted, and
+    /// panics if the `Condvar` belongs to another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         dispatch::step(place);
@@ -258,8 +260,9 @@ impl Condvar {
         }
     }
 
-    /// Releases the lock `held`, waits for a notification, and locks again. In a simulation, `check` is called now and
-    /// then during the wait, with no other thread running. See `sim/stuck.rs`.
+    /// Implements all waits on a `Condvar`: releases the guard `held`, waits for a notification, and takes `lock`
+    /// again. `end_section` sees the data just before the release. A simulation calls `check` now and then during the
+    /// wait, with no other thread running, to detect a missed notification (see `sim/stuck.rs`).
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,
@@ -288,8 +291,9 @@ impl Condvar {
         WaitTimeoutResult { timed_out }
     }
 
-    /// Waits for a notification in a simulation, and returns the retaken lock and whether the wait timed out. Returns
-    /// `None` if a killed thread skips the wait and keeps its lock.
+    /// Does the simulated part of a `Condvar` wait: releases the lock, waits, and returns the retaken lock and whether
+    /// the wait timed out. Returns `None`, with the lock still held, for a timed wait in a destructor of a killed
+    /// thread, which must not block.
     fn wait_simulated<'a>(
         &self,
         lock: &'a Exclusive,

@@ -14,7 +14,8 @@ use crate::sim;
 
 pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
 
-/// Runs `print` with no switch of simulated threads. It takes parking_lot's lock, which the simulation does not see.
+/// Runs `print`, which formats a lock for `Debug`, and lets no other simulated thread run meanwhile. Formatting takes
+/// the underlying parking_lot lock without the simulation's knowledge, so no other thread may find it taken.
 pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
@@ -37,7 +38,8 @@ macro_rules! made_by_new {
 }
 pub(crate) use made_by_new;
 
-/// Implements `get_mut`, `into_inner`, `Debug` and others for a lock whose parking_lot lock is the field `$data`.
+/// Implements the methods and traits that all lock types have for their value, such as `get_mut`, `into_inner` and
+/// `Debug`. They forward to the parking_lot lock in the field `$data`.
 macro_rules! owns_value {
     ($lock:ident, $($data:ident).+) => {
         impl<T: ?Sized> $lock<T> {
@@ -72,7 +74,8 @@ macro_rules! owns_value {
 }
 pub(super) use owns_value;
 
-/// Defines the blocking, `try`, time-out and deadline methods of a lock, all on top of the method `$take`.
+/// Generates the four ways to take a lock, such as `lock`, `try_lock`, `try_lock_for` and `try_lock_until`. Each calls
+/// the method `$take` with a different time-out.
 macro_rules! ways_to_take {
     ($(#[$doc:meta])* $take:ident -> $guard:ident: $wait:ident, $try:ident, $for:ident, $until:ident) => {
         $(#[$doc])*
@@ -103,7 +106,8 @@ macro_rules! ways_to_take {
 }
 pub(super) use ways_to_take;
 
-/// Defines `unlock_fair`, `unlocked`, `bump` and others for a guard. `$take` is the method that locks again.
+/// Generates a guard's methods that release the lock fairly or for a moment, such as `unlock_fair`, `unlocked` and
+/// `bump`. `$take` is the lock's method that takes it again.
 macro_rules! ways_to_release {
     ($guard:ident, $name:ident -> $lock:ident, $take:ident) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -150,8 +154,8 @@ macro_rules! ways_to_release {
 }
 pub(super) use ways_to_release;
 
-/// Defines the `map` methods, which narrow a `$guard` to a `$mapped` guard for a part of the data. `$guard` must have
-/// the functions `parts` and `of_parts`.
+/// Generates `map`, `try_map` and `try_map_or_err`, which turn a `$guard` into a `$mapped` guard for a part of the
+/// locked data. `$guard` must have the functions `parts` and `of_parts`, which take it apart and put it together again.
 macro_rules! ways_to_map {
     ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -257,13 +261,15 @@ macro_rules! gives_access {
 }
 pub(super) use gives_access;
 
-/// The hook by which a guard shows the data to its lock's observer. Only a `Mutex` can have an observer.
+/// Lets a guard pass the locked data to the lock's observer, a callback that runs at each unlock. Only a `Mutex` can
+/// have an observer, so the default methods do nothing.
 pub(super) trait Observable<T: ?Sized> {
     fn is_observed(&self) -> bool {
         false
     }
 
-    /// Shows the data to the lock's observer, if there is one, just before the lock is released.
+    /// Passes the data to the lock's observer callback, if it has one. A guard calls this at the end of each critical
+    /// section, just before the lock is released.
     fn end_section(&self, _data: &T) {}
 }
 

@@ -33,20 +33,23 @@ pub(super) enum LockRequest<'a> {
     Shared(&'a Shared, Access),
 }
 
-/// A simulated thread's claim on a lock, which is released when this is dropped. It is empty on OS threads.
+/// Marks a lock as held by a thread in the simulation's bookkeeping, and releases it there when dropped. On OS threads
+/// it holds `None` and does nothing.
 pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 
-/// A guard that gives access to a part of a lock's data. Dropping it releases the lock.
+/// A lock guard for a part of the locked data, as `map` returns it. Dropping it releases the lock.
 #[must_use = "if unused the lock is released at once"]
 pub struct MappedGuard<'a, D> {
-    /// parking_lot's guard. It must be dropped before `hold`, whose drop may let another thread run.
+    /// The guard of the underlying parking_lot lock. It must be dropped before the field `hold`, whose drop releases
+    /// the lock in the simulation and may let another thread take it.
     pub(super) data: D,
     pub(super) hold: Hold<'a>,
 }
 
 impl<'a> LockRequest<'a> {
-    /// Takes the lock within `timeout`, and returns its guard. The closure `lock` takes the underlying parking_lot
-    /// lock, at once or within a given time. `reset` restores the initial data if the lock is a static.
+    /// Takes the lock within `timeout`, in a simulation or on an OS thread, and returns its guard or `None`. The
+    /// closure `lock` takes the underlying parking_lot lock, at once or within a given time. The closure `reset`
+    /// restores the initial data when a run first takes a static lock.
     #[inline]
     #[track_caller]
     pub(super) fn take<D>(
@@ -106,7 +109,8 @@ impl<'a> LockRequest<'a> {
         Some(hold)
     }
 
-    /// Returns true if the lock's current holders would block this request. Outside a simulation, returns `outside()`.
+    /// Returns true if the lock is held in a way that would block this request. On OS threads it returns the result of
+    /// the closure `outside`, which asks the underlying parking_lot lock.
     #[track_caller]
     pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
         let place = Location::caller();
@@ -199,13 +203,14 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
     }
 }
 
-/// Returns where the calling thread's current or latest critical section began, or else where it was spawned. Returns
-/// `None` on OS threads. Takes no simulation step.
+/// Returns the source location at which the calling thread's current or latest critical section began. If it has never
+/// held a lock, returns where it was spawned. Returns `None` on OS threads. Takes no simulation step.
 pub fn last_section() -> Option<&'static Location<'static>> {
     dispatch::in_simulation(Core::last_section).flatten()
 }
 
-/// Runs `wait`, and allows it to block while the calling thread holds locks, as the sync of a disk may.
+/// Runs the closure `wait` without the rule that a thread must not block while it holds a lock. It is for short waits,
+/// such as the sync of a disk.
 ///
 /// This is for a library function that waits for a thread of its own, which takes none of its caller's locks and
 /// answers soon.
@@ -227,9 +232,9 @@ pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
     wait()
 }
 
-/// Fails the run if the calling thread holds a lock. Call it before waiting for another thread. `doing` completes the
-/// message "thread `x` .. while it holds a lock". Does nothing on OS threads, or if the [`Rules`](crate::Rules) allow
-/// such waits.
+/// Fails the run if the calling thread holds a lock. Call it before waiting for another thread. `doing` names the wait,
+/// as "sleeps" does in the message "thread `x` sleeps while it holds a lock". Does nothing on OS threads, or if the
+/// [`Rules`](crate::Rules) allow such waits.
 #[track_caller]
 pub fn assert_no_lock_held(doing: &str) {
     let place = Location::caller();

@@ -24,19 +24,22 @@ impl<S> Monitor<S> {
         Self { state: parking_lot::Mutex::new(state), changed: Condvar::new() }
     }
 
-    /// Begins an operation on the monitor with a scheduler step. Panics if the monitor belongs to another simulation.
+    /// Prepares an operation on the monitor's shared state: takes a simulation step, at which the thread may be
+    /// preempted, and panics if the monitor belongs to another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         self.changed.enter(place);
     }
 
-    /// Runs `f` on the state. `f` must not call a student's code.
+    /// Locks the monitor's state and calls `f` with it. `f` must not call a student's code, since no other thread may
+    /// run while this lock is held.
     pub(super) fn with<R>(&self, f: impl FnOnce(&mut S) -> R) -> R {
         f(&mut self.state.lock())
     }
 
-    /// Blocks until `decide` returns `Ok` for the state, and returns that value. An `Err` names the reason to wait, and
-    /// the thread tries again after the next change. `decide` may change the state, and must not call a student's code.
+    /// Blocks until the closure `decide` returns `Ok` for the monitor's state, and returns the value in it. After an
+    /// `Err`, which names the reason to wait, the thread sleeps until the state changes and then tries again. `decide`
+    /// may change the state, and must not call a student's code.
     pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, WaitKind>) -> R {
         if mode() == Mode::Simulated {
             return sim::with(|core| {

@@ -18,11 +18,13 @@ use crate::{dispatch, real};
 
 type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 
-/// The callback that sees a mutex's data at each unlock, with its state.
+/// The observer of a mutex: a callback that is shown the mutex's data at each unlock, together with what it needs to
+/// publish values.
 struct Observer<T: ?Sized> {
     /// The observer's callback. Its lock is never contended, since only the holder of the mutex calls it.
     show: parking_lot::Mutex<Show<T>>,
-    /// The handle through which the mutex's observer publishes values to listeners, in the name of the mutex's node.
+    /// The handle that the observer's callback gets for publishing values to the run's listeners. It names the node on
+    /// which the mutex was created as their owner.
     watch: Watch,
     /// Whether a thread was killed while it held the lock, so that the data may be half changed.
     is_half_done: AtomicBool,
@@ -42,14 +44,15 @@ impl<T: ?Sized> Observer<T> {
     }
 }
 
-/// A mutex without an observer. That lets its data be coerced to an unsized type, such as a trait object.
+/// The plain lock inside labsim's `Mutex`, without the optional callback that observes each unlock. Without that
+/// callback, its data can be coerced to an unsized type, such as a trait object.
 pub(crate) struct Unobserved<T: ?Sized> {
     pub(super) state: Exclusive,
     pub(crate) data: parking_lot::Mutex<T>,
 }
 
-/// The guard of a held mutex. It is `None` while the thread waits on a `Condvar`, or if the thread is killed in that
-/// wait.
+/// The inner guard that a `MutexGuard` wraps. It is `None` while the thread waits on a `Condvar`, and stays so if the
+/// thread is killed in that wait.
 pub(crate) type Locked<'a, T> = Option<MappedGuard<'a, parking_lot::MutexGuard<'a, T>>>;
 
 impl<T> Unobserved<T> {

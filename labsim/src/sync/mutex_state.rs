@@ -35,7 +35,8 @@ impl Exclusive {
         }
     }
 
-    /// Returns the lock's serial number in this run. Resets the lock first if it is a static that is new to this run.
+    /// Returns the number that identifies this lock within the run. If the lock is a static that this run uses for the
+    /// first time, first clears the holder and waiters that an earlier run has left.
     #[inline]
     pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
         self.owner.enter(core, place, || {
@@ -63,7 +64,8 @@ impl Exclusive {
         is_free
     }
 
-    /// Takes the lock reentrantly if the running thread already holds it. Returns true if it did.
+    /// Takes a reentrant lock once more if the running thread already holds it, and returns true. Otherwise returns
+    /// false and changes nothing.
     pub(super) fn take_again(&self, core: &Core, place: CallSite) -> bool {
         let is_own = core.where_taken(self.serial(core, place)).is_some();
         self.depth.fetch_add(is_own.into(), Relaxed);

@@ -49,8 +49,8 @@ impl Initialisation {
         self.peek()
     }
 
-    /// Waits until an initialiser has returned. If one has panicked, panics too, unless `retries` allows another
-    /// attempt.
+    /// Waits until some thread has completed the one-time initialisation. If an initialiser has panicked, this panics
+    /// too, unless `retries` is true: then it keeps waiting for another attempt.
     #[track_caller]
     pub(super) fn wait(&self, retries: bool) {
         self.0.enter(Location::caller());

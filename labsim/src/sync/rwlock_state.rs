@@ -24,9 +24,10 @@ use crate::sim::{Core, Owner, WaitKind, WaitList};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     Read,
-    /// A read that joins other readers even if a writer waits.
+    /// A read lock that may be taken while other readers hold the lock, even if a writer is waiting, as by
+    /// `read_recursive`.
     Recursive,
-    /// A read that may become a write, for one thread at a time.
+    /// A read lock that can be upgraded to a write lock. Only one thread at a time can hold it.
     Upgradable,
     Write,
 }
@@ -50,8 +51,8 @@ impl State {
         self.reading > 0 || self.is_upgradable
     }
 
-    /// Returns true if new readers must wait for a pending writer or upgrade. As in parking_lot, a writer that waits
-    /// for an upgradable reader blocks no reader.
+    /// Returns true if new readers must wait, because a writer or an upgrade to writing is waiting for the lock. As in
+    /// parking_lot, a waiting writer does not hold back readers while a thread has an upgradable read lock.
     fn keeps_readers_out(self) -> bool {
         self.is_being_upgraded || self.writers_pending > 0 && !self.is_upgradable
     }
@@ -114,7 +115,8 @@ impl Shared {
         *self.state.lock()
     }
 
-    /// Returns true if the lock's current holders would block a thread that asks for `access`.
+    /// Returns true if the lock is held in a way that conflicts with `access`, such as by a writer when `access` is a
+    /// read. Waiting threads are not considered.
     pub(super) fn excludes(&self, access: Access) -> bool {
         !self.state().admits(access, true)
     }
@@ -207,8 +209,9 @@ impl Shared {
         !timed_out
     }
 
-    /// Wakes the readers or the writer that may take the lock next. Waking too many is harmless, since each tries
-    /// again. Waking too few is not: while any thread waits, another one must hold the lock or be about to try.
+    /// Wakes the waiting readers or the one writer that may take the lock next. `was_written` says that a writer has
+    /// just released it. Waking too many threads is harmless, since each checks the lock again. Waking too few is not:
+    /// while any thread waits, another one must hold the lock or be about to try.
     fn pass_on(&self, core: &Core, was_written: bool) {
         let state = self.state();
         if state.is_written {

@@ -29,7 +29,8 @@ const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: it held a poi
     run has replaced that pointer and may have freed its memory; leave the static null or empty outside of the runs, \
     and allocate and store the pointer in the body, so that each run has its own";
 
-/// Returns true if the run failed because a static could not be reset, which only an earlier run can cause.
+/// Returns true if `failure` says that a static lock or atomic could not be reset to its initial value. Such a failure
+/// is caused by an earlier run in the same process.
 pub(crate) fn is_refused_reset(failure: &Failure) -> bool {
     [CANNOT_COPY, CANNOT_RESTORE_POINTER].contains(&failure.message.as_str())
 }
@@ -41,13 +42,13 @@ pub(super) enum Reset {
     Unneeded,
     /// The static at this address has its initial value again.
     Done(usize),
-    /// The static cannot be reset, for this reason.
+    /// The static cannot be reset to its initial value. The text is the failure message that says why.
     Refused(&'static str),
 }
 
 impl Reset {
-    /// Acts on the attempt to reset a static. A refusal fails the run, and a reset is noted for a later failure's
-    /// report.
+    /// Tells the simulation the result of resetting a static. If the reset was impossible, the run fails. If it was
+    /// done, that is noted, so that a later failure can mention it.
     pub(super) fn report(self, core: &Core, place: CallSite) {
         match self {
             Self::Unneeded => {}
@@ -60,18 +61,20 @@ impl Reset {
     }
 }
 
-/// The initial data of the static locks that runs have used, by address: an [`InitialData`], or `()` if the data
-/// cannot be copied.
+/// The saved initial data of each static lock that a run has used, by address, from which later runs reset the lock. An
+/// entry is an [`InitialData`], or `()` if the data cannot be copied.
 static LOCKS: Mutex<BTreeMap<usize, Box<dyn Any + Send>>> = Mutex::new(BTreeMap::new());
 
 /// The static atomics that runs have used, by address.
 static WORDS: Mutex<BTreeMap<usize, History>> = Mutex::new(BTreeMap::new());
 
-/// Whether any run has used a static lock or atomic. While none has, stores outside of simulations are not tracked.
+/// Whether any run has used a static lock or atomic yet. Until then, writes outside of simulations skip the bookkeeping
+/// by which statics are reset for each run.
 static IS_IN_USE: AtomicBool = AtomicBool::new(false);
 
-/// Notes a write to a lock's data or an atomic, so that later runs can start from the new value. This applies only if
-/// the object is a static and the caller is outside of a simulation, and even if the write has not changed the value.
+/// Notes that code outside of a simulation has written to a static lock's data or a static atomic, so that later runs
+/// start from the new value. This holds even if the write did not change the value. Does nothing for other objects, or
+/// inside a simulation.
 #[inline]
 pub(super) fn note_store<T: ?Sized>(object: *const T) {
     #[cold]
@@ -87,7 +90,8 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
 }
 
-/// Returns `data` unchanged. If it is in a static, notes that it may be written, which can change its initial value.
+/// Passes a mutable reference through, and notes the possible write if `data` is in a static. Outside of a simulation,
+/// such a write changes the value that later runs start with.
 #[inline]
 pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
     // Data without a size may have the address of another static.
@@ -97,7 +101,8 @@ pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
     data
 }
 
-/// Resets a static lock's data to its initial value.
+/// Resets the data of a static lock, through its `guard`, to the value that each run starts with. This works only for a
+/// fixed list of simple types. For any other type it refuses if an earlier run has used the lock.
 ///
 /// The constructor of a lock is `const` and takes any type, so it cannot keep a copy. Safe code can make the copy
 /// later only for the types that it names.
@@ -116,8 +121,8 @@ pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) ->
     refuse_if_used(Some(guard))
 }
 
-/// Returns `Refused` if an earlier run has used this static lock, whose data cannot be copied and so cannot be reset.
-/// Data of size zero needs no reset.
+/// Handles a static lock whose data cannot be copied, and so cannot be reset between runs. Lets the first run use it,
+/// and returns `Refused` for later ones. Data of size zero needs no reset, and is never refused.
 pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
     fn was_used(address: usize) -> bool {
         IS_IN_USE.store(true, Ordering::Relaxed);
@@ -130,12 +135,13 @@ pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -
 /// The saved initial value of a static lock's data, which each run starts with.
 struct InitialData<T> {
     value: T,
-    /// Whether the value contains an integer that is the address of memory that a run may free.
+    /// Whether `value` contains an integer that is the address of allocated memory. A run may free that memory, so such
+    /// a value is not restored once a run has changed it.
     has_pointer: bool,
 }
 
-/// The data of a static lock, which can be reset to a saved copy. The method is not generic, so that it is compiled in
-/// labsim and not in each crate with a lock.
+/// Resets the data of a static lock to the saved value that each run starts with. The method is not generic, so that it
+/// is compiled once in labsim, and not in each crate that has a lock.
 trait Resettable {
     fn reset(&mut self) -> Reset;
 }
@@ -158,8 +164,9 @@ macro_rules! resettable {
 resettable!(bool u8 u16 u32 i8 i16 i32 f64 String, |_| None);
 resettable!(u64 usize i64 isize, |integer| Some(*integer as _));
 
-/// Restores a static lock's `data` to its initial value, which the first call saves. `integers` lists the parts of the
-/// data that are wide enough to be an address.
+/// Restores a static lock's `data` to its initial value, which the first call saves. Refuses if the data has changed
+/// and the initial value points to memory that a run may have freed. `integers` extracts the numbers in the data that
+/// could be such pointers.
 fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T) -> Vec<u64>) -> Reset {
     IS_IN_USE.store(true, Ordering::Relaxed);
     let (address, mut locks) = (std::ptr::from_ref(data).addr(), LOCKS.lock());
@@ -177,14 +184,16 @@ fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T)
     if is_changed { Reset::Done(address) } else { Reset::Unneeded }
 }
 
-/// A wrapper that gives each run its own instance of the state `S`, if the wrapper is in a static.
+/// Holds the state `S` of a `Once` or `OnceLock`. If the object is in a static, each simulated run gets a fresh
+/// instance of that state, so that runs do not affect each other.
 ///
 /// References into a static never end, so the states of earlier runs stay. They form a tree, in which the bits of a
 /// run's id lead to the state of that run. The root is the state of the threads outside of simulations.
 pub(super) struct PerRun<S> {
     pub(super) state: S,
-    /// The id of the first run to use the object, or [`sim::OUTSIDE`], or 0 if it is unused. Set only in the tree's
-    /// root.
+    /// The id of the first run that used this object, [`sim::OUTSIDE`] if it was first used outside of simulations, or
+    /// 0 if it is unused. It is set only in the outermost `PerRun`, and not in the children that hold the states of the
+    /// runs.
     first_user: AtomicU32,
     children: [OnceLock<Box<Self>>; 2],
 }
@@ -194,7 +203,8 @@ impl<S> PerRun<S> {
         Self { state, first_user: AtomicU32::new(0), children: [OnceLock::new(), OnceLock::new()] }
     }
 
-    /// Returns the calling thread's instance of the state. In a static, `make` creates one for each run.
+    /// Returns the state that the calling thread is to use. If the object is a static and the caller is simulated, that
+    /// is the run's own instance, which `make` creates at first use. Otherwise it is the one shared instance.
     #[track_caller]
     pub(super) fn get(&self, make: fn() -> S) -> &S {
         let place = Location::caller();
@@ -214,14 +224,16 @@ impl<S> PerRun<S> {
         &node.state
     }
 
-    /// Records `user` as the object's first user if it has none yet, and returns the first user.
+    /// Returns the id of the first run that used this object. If there was none, stores the id `user` as that first
+    /// run, and returns it.
     fn first_user_or(&self, user: u32) -> u32 {
         let claim = |first| (first == 0).then_some(user);
         self.first_user.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim).err().unwrap_or(user)
     }
 }
 
-/// One of std's atomic types, with its value readable and writable as a `u64`.
+/// Gives uniform access to std's atomic types, by reading and writing their value as a `u64`. It lets a static atomic
+/// be saved and copied for each run.
 pub(super) trait Word {
     const IS_POINTER: bool;
     fn bits(&self) -> u64;
@@ -229,27 +241,33 @@ pub(super) trait Word {
     fn of_bits(bits: u64) -> Self;
 }
 
-/// Whether an operation on an atomic depends on the value that it finds.
+/// Tells whether an operation on an atomic reads the old value, as `load` and `fetch_add` do, or only overwrites it, as
+/// `store` does.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
     Reads,
     Overwrites,
 }
 
-/// What is remembered across runs about an atomic in a static, in order to reset it.
+/// What labsim remembers about one atomic in a static, so that each run can start with the same initial value whatever
+/// earlier runs did to it.
 #[derive(Default)]
 struct History {
     /// The value of the atomic that each run begins with.
     initial: u64,
-    /// Whether the initial value points to memory that a run may free.
+    /// Whether the atomic's initial value is the address of allocated memory. A run may free that memory, so later runs
+    /// cannot safely start from this value once it was replaced.
     is_allocated: bool,
-    /// Counts the changes of `initial`.
+    /// How often the atomic's initial value has changed. A run's private copy of the atomic is valid only while this
+    /// number stays the same.
     version: u64,
-    /// The atomic's value after the last operation of any run. `None` after a store outside of a simulation.
+    /// The value that simulated runs last left in the real atomic, or `None` after a store outside of a simulation. If
+    /// the atomic is found with any other value, that value becomes the new initial one.
     left: Option<u64>,
 }
 
-/// Applies `operation` to this run's copy of a static atomic.
+/// Applies `operation` to this run's private copy of the static atomic `word`. Each run has such a copy, which starts
+/// from the initial value, so that runs do not affect each other.
 ///
 /// The atomic itself follows, for the threads outside of simulations. An integer gets the operations of all runs, so
 /// that a test can count them. A pointer gets the value that was stored last, as only that is known to be valid.

@@ -43,8 +43,8 @@ impl Timeout {
     }
 }
 
-/// A guard for a thread's entry in a wait list. If the thread is woken but dies before it runs, the guard's drop wakes
-/// another waiter.
+/// A guard that keeps a wake-up from being lost while a thread is in a wait list. If the thread is woken but killed
+/// before it runs, dropping the guard wakes another waiter instead.
 pub(super) struct Chosen<'a> {
     list: &'a WaitList,
     core: &'a Core,
@@ -52,13 +52,13 @@ pub(super) struct Chosen<'a> {
 }
 
 impl<'a> Chosen<'a> {
-    /// Adds the running thread's next wait to `list`.
+    /// Adds the running thread to `list` for the wait that it is about to begin, and returns the guard for that entry.
     pub(super) fn new(list: &'a WaitList, core: &'a Core) -> Self {
         Self { list, core, waiter: list.add(core) }
     }
 
-    /// Disarms the guard after a normal end of the wait, so that it wakes no other waiter. Removes the list entry after
-    /// a time-out.
+    /// Consumes the guard after the wait has ended normally, without passing the wake-up on to another thread as a drop
+    /// would. If the wait timed out, also removes the thread from the wait list.
     pub(super) fn settle(self, timed_out: bool) {
         if timed_out {
             self.list.remove(self.waiter);
@@ -84,7 +84,8 @@ pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSi
     chosen.settle(timed_out);
 }
 
-/// Takes the lock numbered `serial`: calls `try_take`, and `wait` after each failed try. Returns false on a time-out.
+/// Runs the retry loop by which a simulated thread takes a lock: calls `try_take`, and blocks in `wait` after each
+/// failed try. Returns true once it has the lock, and false on a time-out. `serial` is the lock's serial number.
 #[inline]
 pub(super) fn take(
     core: &Core,
@@ -112,7 +113,8 @@ pub(super) fn take(
     }
 }
 
-/// The serial number of the thread for which a fair unlock has reserved the lock, or 0 if there is none.
+/// Reserves a lock after a fair unlock for the thread that has waited longest, so that no other thread takes it first.
+/// It holds that thread's serial number, or 0 if there is no reservation.
 pub(super) struct Heir(AtomicU32);
 
 impl Heir {
@@ -129,7 +131,8 @@ impl Heir {
         self.0.load(Ordering::Relaxed) != 0
     }
 
-    /// Clears the lock's reservation if it is for the running thread. Called when that thread stops waiting or dies.
+    /// Ends the reservation that a fair unlock has made for the running thread, if there is one. Called when the thread
+    /// stops waiting for the lock, or is killed.
     pub(super) fn arrive(&self, core: &Core) {
         if self.0.load(Ordering::Relaxed) == core.current_serial() {
             self.set(None);

@@ -34,7 +34,7 @@ pub(super) enum Handle {
     Simulated(ThreadKey),
     Real(real::Parker, std::thread::ThreadId),
     Outside(std::thread::Thread),
-    /// The thread was not started: its node was down, or the caller was dying.
+    /// The thread was never started, because its node was down or the spawning thread had been killed.
     Never,
 }
 

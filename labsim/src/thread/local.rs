@@ -72,8 +72,8 @@ impl<T> LocalKey<T> {
         Ok(f(value.downcast_ref().expect("a key has one type")))
     }
 
-    /// Sets this thread's cell to `value`. `begin` creates the cell if there is none yet, and `store` overwrites it
-    /// otherwise.
+    /// Implements `set` for a thread-local `Cell` or `RefCell`, without running its initialiser. If this thread has no
+    /// cell yet, `begin` creates one from `value`. Otherwise `store` puts `value` into the existing one.
     #[track_caller]
     fn begin_or<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
         let value = Cell::new(Some(value));

@@ -118,7 +118,8 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     mode: Mode,
     /// The node incarnation of the thread that opened the scope. The scope's threads die with it.
     life: Option<Life>,
-    /// Whether a destructor of a killed thread opened the scope. No thread starts in such a scope.
+    /// Whether the scope was opened by a destructor while its killed thread was being unwound. Threads spawned in such
+    /// a scope never start.
     opened_while_dying: bool,
     /// The simulated threads of the scope, oldest first. Finished ones are removed whenever the vector is full.
     children: Mutex<Vec<ThreadKey>>,
@@ -129,10 +130,12 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     env: PhantomData<&'env mut &'env ()>,
 }
 
-/// The state that a scope shares with its threads. It borrows nothing.
+/// The state that a scope shares with its threads: how many have not finished, and which have panicked. It holds no
+/// borrowed data.
 #[derive(Default)]
 struct Data {
-    /// How many closures of the scope's threads still exist, whether they have started or not.
+    /// How many of the scope's threads have not finished, including those that have not started. The scope must not end
+    /// before this is 0, since their closures borrow from it.
     running: Mutex<usize>,
     /// Notified when `running` gets to 0. For OS threads only.
     over: Condvar,
@@ -194,8 +197,8 @@ impl<N> Builder<N> {
 impl<N> RefUnwindSafe for Scope<'_, '_, N> {}
 
 impl<N> Scope<'_, '_, N> {
-    /// Binds the scope to the caller's simulation at first use, and panics if the caller is of another simulation or
-    /// node.
+    /// Checks that the calling thread may use this scope, and panics if it belongs to another simulation or node. The
+    /// first call ties the scope to the caller's simulation.
     #[track_caller]
     fn enter(&self, place: CallSite) {
         match self.mode {
@@ -253,8 +256,8 @@ impl<N> Scope<'_, '_, N> {
         waited
     }
 
-    /// Unwinds the scope's remaining threads after the calling thread was killed. Usually none is left, since a crash
-    /// unwinds the youngest threads first.
+    /// Unwinds the threads of the scope that still exist after the thread that opened it was killed, so that none
+    /// outlives the data it borrows. Usually none is left, since a crash unwinds the newest threads first.
     fn unwind_children(&self, place: CallSite) {
         let children = self.children.lock().clone();
         sim::with(|core| core.unwind_children(&children, place));
@@ -271,7 +274,8 @@ impl<N> Scope<'_, '_, N> {
         }
     }
 
-    /// Abandons the run, or aborts the process, if a thread of the scope still exists, since its borrows would dangle.
+    /// Makes sure that no thread of the scope still exists when the scope ends, since its borrows would dangle. If one
+    /// does, this fails the simulation and never returns, or aborts the process on OS threads.
     fn assert_all_ended(&self, place: CallSite) {
         if *self.data.running.lock() == 0 {
             return;
@@ -292,8 +296,9 @@ struct Child {
 }
 
 impl Child {
-    /// Runs the thread's closure, and then lets its scope end by dropping `running`. References in a function's
-    /// arguments must stay valid until it returns, so the drop is here, where the closure's borrows are behind a box.
+    /// Runs a scoped thread's closure, and then counts the thread as finished, which lets the scope end. The count must
+    /// drop here, outside of the boxed closure, because the references that a function holds must stay valid until it
+    /// returns.
     fn run(self) {
         let Child { body, running } = self;
         body();
@@ -301,7 +306,8 @@ impl Child {
     }
 }
 
-/// Runs a scoped thread's closure, and leaves its result in `packet`. If no join takes the result, this drops it.
+/// Runs a scoped thread's closure, and stores its return value or panic in `packet` for `join`. If the join handle is
+/// already gone, the result is dropped here.
 fn run_into<T>(packet: Arc<Packet<T>>, place: CallSite, body: impl FnOnce() -> T) {
     let result = run_body(place, body);
     if result.is_err() {
@@ -347,7 +353,8 @@ impl<T> Drop for Packet<T> {
     }
 }
 
-/// Casts a scoped thread's closure to `'static`. This is sound because the scope outlives the closure.
+/// Casts a scoped thread's closure to `'static`, so that it can be spawned like an ordinary one. This is sound because
+/// the scope does not return before the closure is gone.
 fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn FnOnce() + Send> {
     // SAFETY: the two types differ in nothing but the lifetime. What `body` borrows is alive for
     // `'scope`, which lasts at least until `scope` returns or is unwound, because `body` in there

@@ -78,8 +78,9 @@ impl<N> Builder<N> {
         self.start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
-    /// Starts the thread on `life`, one incarnation of a node, after at least `delay`. If the node is down, the thread
-    /// never runs.
+    /// Starts the thread after at least `delay`, on the node incarnation `life` (one period from a start to a crash),
+    /// or on no node if that is `Ok(None)`. If the node is down, the returned handle belongs to a thread that never
+    /// runs.
     pub(crate) fn start<T: Send + 'static>(
         self,
         life: std::result::Result<Option<Life>, Down>,
@@ -150,8 +151,8 @@ pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnO
     Box::new(move || std::hint::black_box(body()))
 }
 
-/// Returns the random delay before a new thread starts, after a scheduler step for the spawn. Returns `None` if the
-/// thread's node has crashed, or the caller was killed.
+/// Prepares a spawn: takes a simulation step, and returns the random delay before the new thread may start. Returns
+/// `None` if the thread must not start, because its node has crashed or the caller was killed.
 fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> {
     dispatch::step(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
@@ -168,7 +169,8 @@ fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> 
     })
 }
 
-/// Runs the closure of a thread spawned at `place`, and reports its panic, even one that the panic hook has not seen.
+/// Runs a thread's closure and catches its panic. The panic is passed on to the run, even if it bypassed the panic
+/// hook, as one from `resume_unwind` does. `place` is where the thread was spawned.
 pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
     let ended = catch_unwind(AssertUnwindSafe(body));
     if let Err(payload) = &ended {

@@ -17,11 +17,12 @@ pub(crate) struct DiskEntry {
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files as a crash would leave them.
     pub(crate) durable: Image,
-    /// For each file, how many leading bytes still equal its durable copy, or `None` if it was not written since the
-    /// last sync. A sync copies only the rest.
+    /// For each file, how many bytes at its start are unchanged since the last sync, or `None` if the file was not
+    /// written since then. A sync has to copy only the bytes after these.
     kept: BTreeMap<String, Option<usize>>,
     pub(crate) written: u64,
-    /// The version of the durable files, which grows with each restore and each sync that has something to write.
+    /// A counter that changes whenever the durable files may have changed: at each sync that has something to write,
+    /// and each time the disk is restored from an image.
     pub(crate) version: u64,
     pub(crate) sync_delay: Range<Duration>,
     syncs: u64,
@@ -36,8 +37,8 @@ fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: im
 }
 
 impl DiskEntry {
-    /// Modifies `file` with `change`, and returns its old and new length. `change` must leave the first `kept` bytes
-    /// alone.
+    /// Edits the content of `file` with the closure `change`, and returns the file's old and new length. The caller
+    /// promises that the first `kept` bytes stay the same, so the next sync need not copy them.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
         let (before, after) = update(&mut self.files, file, |content| {
             let before = content.len();
@@ -50,7 +51,8 @@ impl DiskEntry {
         (before, after)
     }
 
-    /// Makes all writes durable, and returns the version number of the durable files.
+    /// Makes all writes so far survive a crash. Returns the disk's version, a counter that has grown if there was
+    /// anything to write.
     pub(crate) fn sync(&mut self) -> u64 {
         if self.kept.values().all(Option::is_none) {
             return self.version;
@@ -71,7 +73,8 @@ impl DiskEntry {
         self.version
     }
 
-    /// Returns the names of the files written since the last sync, as values for a recorded event.
+    /// Returns the names of the files that were written since the last sync, as `Value`s for an event in the run's
+    /// record.
     pub(crate) fn unsynced(&self) -> Vec<Value> {
         self.kept.iter().filter(|(_, kept)| kept.is_some()).map(|(name, _)| name.clone().into()).collect()
     }

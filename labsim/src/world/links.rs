@@ -18,15 +18,16 @@ pub(crate) struct LinkTable {
     /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
     touched: AtomicBool,
     entries: Mutex<BTreeMap<(NodeId, NodeId), LinkEntry>>,
-    /// The lock and condition variable on which messages wait while a link holds them back. The type is erased, since
-    /// this layer must not depend on labsim's locks.
+    /// The mutex and condition variable on which a message's thread waits while its link is set to hold messages back.
+    /// They are stored as `Any`, because this module must not depend on labsim's lock types.
     pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
 #[derive(Debug, Default)]
 struct LinkEntry {
     link: Link,
-    /// How many messages were sent since the link was first changed. The count selects each message's random stream.
+    /// How many messages were sent on the link since its settings were first changed. Each message's number seeds the
+    /// random choice of its loss or delay.
     sent: u64,
 }
 
@@ -53,7 +54,8 @@ impl LinkTable {
         entry.link.fate(|| Stream::new(seed, "link", owner, entry.sent))
     }
 
-    /// Returns the number of the last message sent on a link, and the link's minimum delay.
+    /// Returns the sequence number of the latest message on the link from `from` to `to`, and that link's minimum
+    /// delay. Both are zero for a link whose settings were never changed.
     pub(crate) fn last_sent(&self, from: NodeId, to: NodeId) -> (u64, Duration) {
         self.entries.lock().get(&(from, to)).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
     }

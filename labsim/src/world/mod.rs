@@ -34,7 +34,8 @@ pub(crate) mod nodes;
 pub(crate) mod recorder;
 pub(crate) mod watchers;
 
-/// The settings, of any type, that `environment::set` has stored for a run or for the process, newest last.
+/// A list of settings of any type, as `environment::set` stores them for one run or for the whole process. The newest
+/// is last.
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 const REMARKS_KEPT: usize = 4;
@@ -42,10 +43,12 @@ const REMARKS_KEPT: usize = 4;
 /// A failure report names at most this many of the statics that were reset for the run.
 const STATICS_NAMED: usize = 3;
 
-/// How long the end of a run waits for a table's lock before it leaves that table out of the outcome.
+/// How long the end of a run waits for the lock on its notes or its recorded events. A thread that the watchdog gave up
+/// on may hold that lock for ever, and then the outcome goes without them.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
 
-/// The faults and preemptions that a run may have while a failure is being shrunk, and those that it has had so far.
+/// The state of one trial run in the shrinking of a failure: which faults and preemptions it is allowed to have, and
+/// which of them it has had so far.
 #[derive(Debug)]
 pub(crate) struct Decisions {
     pub(crate) kept: Kept,
@@ -59,23 +62,26 @@ pub(crate) struct World {
     pub(crate) nodes: Mutex<NodeTable>,
     pub(crate) links: LinkTable,
     pub(crate) disks: Mutex<BTreeMap<NodeId, DiskEntry>>,
-    /// The most recent notes that the run's code has logged.
+    /// The latest log lines (notes) that code in the run has written. They end up in the run's outcome.
     pub(crate) notes: Mutex<VecDeque<Note>>,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
-    /// The faults and preemptions that this run may have while a failure is being shrunk. Unset if it follows its seed
-    /// alone.
+    /// Restricts the run to a chosen set of faults and preemptions, as when a failure is being shrunk, and lists those
+    /// that occur. It is unset in an ordinary run, which has all that its seed draws.
     pub(crate) decisions: OnceLock<Arc<Decisions>>,
     /// The recorder of the run's events, which is switched on only in a recorded simulation.
     pub(crate) record: Mutex<Recorder>,
-    /// The stream of random numbers for threads that belong to no node.
+    /// The seeded random numbers that labsim's `rand` gives to threads that belong to no node. Each node has a stream
+    /// of its own.
     draws: Mutex<Stream>,
-    /// The seeded stream of random numbers that replaces the operating system's entropy.
+    /// The seeded random numbers that the program gets when it asks the operating system for entropy, so that the run
+    /// stays repeatable.
     pub(crate) entropy: Mutex<Stream>,
     /// Whether any node's clock deviates from the run's global clock.
     pub(crate) own_clocks: AtomicBool,
     failure: Mutex<Option<Failure>>,
-    /// The most recent remarks that may explain a failure. They are attached to the failure when the run ends.
+    /// The last few hints that may explain a later failure, such as that a thread was delayed. If the run fails, they
+    /// are added to its report.
     pub(crate) remarks: Mutex<VecDeque<Remark>>,
     /// The statics that were reset for this run after earlier use, each with its address and where this run used it.
     pub(crate) static_resets: Mutex<Vec<(usize, CallSite)>>,
@@ -181,8 +187,8 @@ impl World {
         ))
     }
 
-    /// Builds the outcome of a finished run from its failure, notes and recorded events. A table that an abandoned
-    /// thread still has locked is left out.
+    /// Builds the outcome of a finished run from its failure, its log lines (notes) and its recorded events. Data that
+    /// is still locked by a thread that the watchdog gave up on is left out.
     pub(crate) fn outcome(&self) -> Outcome<()> {
         let remarks = self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default();
         let failure = self.failure.lock().take().map(|failure| {

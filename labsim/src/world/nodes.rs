@@ -23,7 +23,8 @@ pub(crate) struct NodeEntry {
     pub(crate) life: u32,
     pub(crate) start_delay: Range<Duration>,
     pub(crate) threads_delayed: u64,
-    /// The stream of random numbers for the threads of the node's current incarnation, created at first use.
+    /// The seeded random numbers that labsim's `rand` gives to this node's threads. The stream is created at first use,
+    /// and anew after each restart.
     pub(crate) draws: Option<Stream>,
 }
 

@@ -1,4 +1,4 @@
-//! Collects the events of a run for its trace, and drops the least important ones if there are too many.
+//! Collects the events of a run for its record, and drops the least important ones if there are too many.
 //!
 //! There is a limit. When there are a quarter more events than that, the oldest details are
 //! dropped, then the oldest of the rest, but never milestones: the rest shows the end of the run in
@@ -17,7 +17,8 @@ use crate::base::failure::Failure;
 pub(crate) struct Recorder {
     is_on: bool,
     limit: usize,
-    /// How many events there may be before some are dropped.
+    /// The number of stored events above which the recorder next drops the least important ones. It is a quarter above
+    /// `limit`, so that they are dropped in batches.
     drop_at: usize,
     events: Vec<(Class, Event)>,
     threads: Vec<ThreadName>,
@@ -27,12 +28,13 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a recorder that keeps at most `limit` events. Events of the class `Milestone` are kept even beyond that.
+    /// Creates a recorder that keeps at most `limit` events. The most important events, those of the class `Milestone`,
+    /// are never dropped, even if that exceeds the limit.
     pub(crate) fn new(limit: usize) -> Self {
         Self { is_on: true, limit, drop_at: limit + limit / 4, ..Self::default() }
     }
 
-    /// Adds a thread's name to the run's trace, and returns the index by which events refer to the thread.
+    /// Adds a thread's name to the run's record, and returns the index by which events refer to the thread.
     pub(crate) fn add_thread(&mut self, thread: ThreadName) -> u32 {
         self.threads.push(thread);
         self.threads.len() as u32 - 1
@@ -84,7 +86,8 @@ impl Recorder {
         Some(&mut self.events[at])
     }
 
-    /// Drops the events beyond the limit.
+    /// Cuts the stored events down to `limit`. It drops the oldest details first, then the oldest normal events, and
+    /// never a milestone.
     fn drop_some(&mut self) {
         let count = |class| self.events.iter().filter(|(known, _)| *known == class).count();
         let excess = self.events.len().saturating_sub(self.limit);

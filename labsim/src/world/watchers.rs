@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::base::ids::NodeId;
 
-/// The time and node at which a value was published, as passed to a listener.
+/// Tells a listener when a value was published, and on which node.
 #[derive(Clone, Debug)]
 pub struct Seen {
     /// The time since the run began, which is virtual in a simulation and real otherwise.
@@ -22,7 +22,8 @@ pub(crate) type Listener = Arc<Mutex<dyn FnMut(&Seen, Option<NodeId>, &dyn Any) 
 /// A callback that is called at each write and each sync of any disk in the run.
 pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
 
-/// A run's listeners, each with the type of value that it receives, and its disk observers.
+/// The callbacks that watch a run: the listeners for published values, each with the type that it has subscribed to,
+/// and the observers of disk writes and syncs.
 #[derive(Default)]
 pub(crate) struct WatchTable {
     pub(crate) listeners: Vec<(TypeId, Listener)>,
@@ -38,9 +39,9 @@ impl WatchTable {
 /// A write or a sync of a node's disk, as an observer sees it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Written<'a> {
-    /// The node that the disk belongs to.
+    /// The node whose disk was written or synced.
     pub node: NodeId,
-    /// The number of the event that records this change, or 0 if the run is not recorded. See
+    /// The number of the event that logs this write or sync in the run's record, or 0 if the run is not recorded. See
     /// [`record`](mod@crate::record).
     pub event: u64,
     /// What happened on the disk: a write to a file, or a sync.

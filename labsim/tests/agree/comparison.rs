@@ -18,9 +18,11 @@ pub(crate) struct Effort {
     pub(crate) states_max: usize,
     /// The number of simulations that are always run.
     pub(crate) seeds_min: u64,
-    /// The number of simulations to run, unless they reach every possible outcome sooner.
+    /// The regular number of seeds to simulate a program with. Fewer are used, but at least `seeds_min`, if they
+    /// already produce every outcome that the model predicts.
     pub(crate) seeds: u64,
-    /// The most extra simulations to run while an outcome that they should reach is still missing.
+    /// The most additional seeds to try after the regular ones, for as long as the simulations have not produced an
+    /// outcome that they are expected to reach.
     pub(crate) seeds_more: u64,
     /// The number of runs on plain OS threads, outside of any labsim run.
     pub(crate) outside_runs: u64,
@@ -28,7 +30,8 @@ pub(crate) struct Effort {
     pub(crate) real_world_runs: u64,
 }
 
-/// Statistics over all checked programs and their outcomes. Each distinct outcome counts once per program.
+/// Statistics of the comparison between simulations and OS threads, summed over all test programs. An outcome that a
+/// program produces many times counts once.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Tally {
     pub(crate) programs: u64,
@@ -44,21 +47,26 @@ pub(crate) struct Tally {
     pub(crate) at_points: u64,
     /// The number of outcomes that some simulation produced.
     pub(crate) simulated: u64,
-    /// The number of outcomes that a simulation produced although the model has no preemption point that allows them.
+    /// The number of outcomes that a simulation produced, but that the model predicts only with a thread switch where
+    /// the simulator has no preemption point.
     pub(crate) beyond_points: u64,
-    /// The number of outcomes that the model allows for programs that cannot deadlock.
+    /// The number of outcomes that runs on OS threads could produce: those that the model allows for the programs that
+    /// cannot deadlock, since only these are run there.
     pub(crate) possible_on_os: u64,
     /// The number of outcomes that runs on OS threads produced.
     pub(crate) on_os: u64,
-    /// The number of OS-thread outcomes that no simulation can produce, for lack of a preemption point.
+    /// The number of outcomes that OS threads produced but no simulation can, because they need a thread switch at a
+    /// place where the simulator never preempts.
     pub(crate) on_os_between_points: u64,
     /// The number of OS-thread outcomes that a simulation could produce, but no seed did.
     pub(crate) missed: u64,
-    /// Descriptions of the possible outcomes that no seed produced. Only programs with few outcomes are covered.
+    /// The outcomes, as text, that a simulation could produce but no seed did. They are collected only for programs
+    /// with at most `FEW` such outcomes, where the seeds should reach them all.
     pub(crate) unreached: Vec<String>,
-    /// The number of programs for which the seeds produced every outcome that a simulation can have.
+    /// The number of test programs whose simulations covered all outcomes that the model predicts for the simulator.
     pub(crate) complete: u64,
-    /// The number of programs with an outcome that needs a thread switch where the simulator has no preemption point.
+    /// The number of test programs that have an outcome which no simulation can produce, because it needs a thread
+    /// switch at a place where the simulator never preempts.
     pub(crate) with_gap: u64,
 }
 
@@ -124,8 +132,8 @@ pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> R
     Ok(())
 }
 
-/// Runs `program` on OS threads, plain and under `run_real`, and returns its outcomes. One outside `possible` is an
-/// error.
+/// Runs `program` repeatedly on OS threads, both plain ones and under `run_real`, and returns the outcomes that
+/// occurred. Returns an error if a run fails, or has an outcome that is not in the model's set `possible`.
 fn run_on_os(
     program: &Arc<Program>,
     effort: Effort,

@@ -5,7 +5,8 @@ use super::comparison::{Effort, Tally, examine};
 use super::model::{Grain, explore};
 use super::program::{EACH, Op, Program};
 
-/// Enough runs to reach every outcome of these programs.
+/// The numbers of seeds and of runs on OS threads for each hand-counted program. They are enough to reach every
+/// outcome.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 300, seeds: 300, seeds_more: 3000, outside_runs: 30, real_world_runs: 10 };
 
@@ -13,7 +14,7 @@ struct Known {
     name: &'static str,
     scripts: &'static [&'static [Op]],
     capacities: [Option<usize>; EACH],
-    /// The number of possible outcomes of the program, counted by hand. Of these, `deadlocks` end in a deadlock.
+    /// How many different outcomes the test program can have, including deadlocks, as counted by hand.
     outcomes: usize,
     deadlocks: usize,
 }

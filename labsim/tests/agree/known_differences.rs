@@ -20,11 +20,12 @@ use super::run;
 /// Enough seeds to reach every outcome, since each of these programs has only a few.
 const SEEDS: u64 = 1000;
 
-/// A test case for an interleaving that simulations miss. It holds a name, the main thread's operations, the other
-/// thread's operations, and the results that main gets by running between two of the other's.
+/// A test case for an interleaving that OS threads can have and simulations cannot. Its parts are a name, the main
+/// thread's operations, the other thread's operations, and the results that the main thread gets in that interleaving.
 type Hidden = (&'static str, &'static [Op], &'static [Op], [Ret; 2]);
 
-/// Pairs of operations between which a simulated thread is never preempted, though an OS thread can be.
+/// Test cases for the interleavings that simulations miss. Each has two consecutive operations between which an OS
+/// thread can be preempted, but a simulated thread never is.
 const BETWEEN_POINTS: [Hidden; 4] = [
     (
         "an atomic operation and an unlock",
@@ -89,7 +90,8 @@ fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
     assert!(simulated.filter(is_missed).count() > 0, "no seed of {SEEDS} finds it");
 }
 
-/// Shows that a `Condvar` used with two mutexes at once panics in parking_lot, but not in a simulated or real run.
+/// Shows a known difference: using one `Condvar` with two mutexes at once panics on plain OS threads, where parking_lot
+/// checks it, but not under `simulate` or `run_real`.
 #[test]
 fn a_condition_with_two_locks_is_refused_outside_only() {
     let waits_with_two_locks = || {

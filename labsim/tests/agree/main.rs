@@ -70,19 +70,21 @@ const PROGRAMS: u64 = 100;
 /// The number of programs between two progress reports of a long test run.
 const PROGRAMS_PER_NEWS: u64 = 1000;
 
-/// How many runs each program gets.
+/// How thoroughly each random program is checked: the limit on the model's states, and the numbers of seeds and of runs
+/// on OS threads.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 60, seeds: 300, seeds_more: 10_000, outside_runs: 60, real_world_runs: 15 };
 
-/// The percentage of the outcomes possible in a simulation that the seeds must reach.
+/// The test fails unless the seeds produce at least this percentage of the outcomes that the model predicts for
+/// simulations.
 const SIMULATED_PERCENT_MIN: u64 = 60;
 
-/// The percentage of OS-thread outcomes that the seeds may miss. An OS can starve a thread for long, which seeds seldom
-/// do.
+/// The test fails if more than this percentage of the outcomes seen on OS threads could occur in a simulation, but did
+/// under no seed. Some are missed because an OS can starve a thread for long, which the simulator seldom does.
 const MISSED_PERCENT_MAX: u64 = 3;
 
-/// How many possible outcomes the seeds may miss per 100 programs, counting only programs with few outcomes. Some are
-/// missed because seeds seldom starve a thread.
+/// How many predicted outcomes, per 100 test programs, may be produced by no seed before the test fails. Only the
+/// outcomes of programs that have few of them count. Some are missed because the simulator seldom starves a thread.
 const UNREACHED_PERCENT_MAX: u64 = 2;
 
 fn number(variable: &str, otherwise: u64) -> u64 {

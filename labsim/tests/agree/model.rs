@@ -34,7 +34,8 @@ pub(crate) enum Grain {
     Points,
 }
 
-/// Returns every outcome that `program` can have, or `None` if it has more than `states_max` states.
+/// Lists every outcome that `program` can have, by trying all interleavings of its threads in the model. `grain` says
+/// where threads may switch. Returns `None` if that takes more than `states_max` states.
 pub(crate) fn explore(program: &Program, grain: Grain, states_max: usize) -> Option<BTreeSet<Outcome>> {
     let model = Model { program, grain };
     let start = model.start();
@@ -72,7 +73,8 @@ struct State {
     counters: [u8; EACH],
     channels: [Channel; EACH],
     words: [u8; EACH],
-    /// The thread that must take the next step, because it is between two preemption points.
+    /// The thread that has to continue before any other may run, because the simulator has no preemption point where it
+    /// stands. `None` if any thread may go next.
     alone: Option<usize>,
 }
 
@@ -86,15 +88,15 @@ struct Thread {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     Unborn,
-    /// The thread is about to begin its next operation, or to try it again.
+    /// The thread can begin its next operation, or retry one that had to wait, such as taking a lock.
     Ready,
     /// The thread waits on the condition variable.
     Waiting,
-    /// The thread has been woken, and does not have the lock yet.
+    /// The thread's wait on the condition variable has ended, and it has yet to take the mutex again.
     Woken {
         timed_out: bool,
     },
-    /// The thread has the lock again, and is about to check its condition.
+    /// The thread has taken the mutex again after a wait, and is about to check the condition of its `wait_while`.
     Checking {
         timed_out: bool,
     },
@@ -118,7 +120,7 @@ impl State {
         }
     }
 
-    /// Returns the state after `thread` has finished its operation.
+    /// Returns a copy of the model's state in which `thread` has finished its current operation with the result `ret`.
     fn done(&self, thread: usize, ret: Ret) -> State {
         self.changed(|state| state.end_op(thread, ret))
     }
@@ -171,7 +173,7 @@ impl Model<'_> {
         threads.flat_map(|thread| self.steps(state, thread)).collect()
     }
 
-    /// The operation that `thread` is in or about to begin.
+    /// Returns the operation that `thread` is performing or will perform next, or `None` if it has finished them all.
     fn op(&self, state: &State, thread: usize) -> Option<Op> {
         self.program.threads[thread].get(state.threads[thread].returned.len()).copied()
     }
@@ -180,7 +182,8 @@ impl Model<'_> {
         op.needs().is_some_and(|lock| state.holders[lock] != Some(thread))
     }
 
-    /// Returns true if no other thread can notice or prevent the next step of `thread`.
+    /// Returns true if the next operation of `thread` is independent of all other threads, which can neither notice nor
+    /// block it. The model then need not try it in different orders.
     fn is_private(&self, state: &State, thread: usize) -> bool {
         state.threads[thread].phase == Phase::Ready
             && self.op(state, thread).is_some_and(|op| matches!(op, Op::Add(_)) || Self::is_skipped(state, thread, op))
@@ -292,7 +295,8 @@ impl Model<'_> {
         }
     }
 
-    /// Returns true if the simulator may preempt `thread` after its step from `before` to `after`.
+    /// Returns true if the simulator has a preemption point after `thread` has moved the model from the state `before`
+    /// to the state `after`.
     fn is_point(&self, before: &State, after: &State, thread: usize) -> bool {
         let (was, is) = (&before.threads[thread], &after.threads[thread]);
         match is.phase {
@@ -311,7 +315,8 @@ impl Model<'_> {
     }
 }
 
-/// Returns the states after `thread` checks the condition of its `Condvar` wait, and either waits or continues.
+/// Models the moment at which `thread` checks the condition of its `Condvar` operation `op`, and either waits or goes
+/// on. Returns the states that can follow.
 fn check(state: &State, thread: usize, op: Op, timed_out: bool) -> Vec<State> {
     let wait = || {
         state.changed(|state| {
@@ -351,12 +356,12 @@ fn notify(state: &State, thread: usize, op: Op) -> Vec<State> {
     }
 }
 
-/// Returns true if the simulator has a preemption point before `op` takes effect.
+/// Returns true if the simulator may preempt a thread just before it performs `op`.
 fn starts_with_a_point(op: Op) -> bool {
     !matches!(op, Op::Unlock(_) | Op::Add(_) | Op::DropSender(_) | Op::DropReceiver(_))
 }
 
-/// Returns true if the simulator has a preemption point after `op` has returned `ret`.
+/// Returns true if the simulator may preempt a thread just after its operation `op` has returned the result `ret`.
 fn ends_with_a_point(op: Op, ret: Ret) -> bool {
     match op {
         Op::Unlock(_) | Op::NotifyOne | Op::NotifyAll => ret != Ret::Skipped,

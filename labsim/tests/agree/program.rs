@@ -48,9 +48,10 @@ pub(crate) enum Op {
 
     Wait,
     WaitFor,
-    /// Calls `wait_while` for as long as the counter is below this number.
+    /// Waits on the `Condvar`, with `wait_while`, until the counter behind lock 0 has reached this number.
     Await(u8),
-    /// Calls `wait_while_for` for as long as the counter is below this number.
+    /// Waits on the `Condvar`, with `wait_while_for`, until the counter behind lock 0 has reached this number or the
+    /// wait times out.
     AwaitFor(u8),
     NotifyOne,
     NotifyAll,
@@ -61,7 +62,7 @@ pub(crate) enum Op {
     Recv(usize),
     TryRecv(usize),
     RecvTimeout(usize),
-    /// Returns the number of queued messages, as this channel's receiver sees it.
+    /// Calls `len` on the receiver of the channel with this index, which returns the number of queued messages.
     Len(usize),
     DropSender(usize),
     DropReceiver(usize),
@@ -91,7 +92,8 @@ pub(crate) enum Ret {
     Skipped,
 }
 
-/// How a run ended. The program cannot distinguish two runs with equal outcomes.
+/// All that a test program can observe of one run: the result of each operation, and the final values or a deadlock.
+/// Runs with equal outcomes look the same to the program.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Outcome {
     /// For each thread, the results of the operations that it has completed.
@@ -145,17 +147,18 @@ impl Program {
         smaller.into_iter().filter(move |program| size(program) < limit)
     }
 
-    /// Returns the unique, non-zero value that the operation at index `at` of `thread` stores or sends.
+    /// Returns the value that a test program stores in an atomic or sends on a channel, in the operation at index `at`
+    /// of `thread`. It is non-zero and unique, so a result shows which operation wrote it.
     pub(crate) fn mark(thread: usize, at: usize) -> u8 {
         u8::try_from(thread * 20 + at + 1).expect("short programs")
     }
 
-    /// True if the thread owns a sending end from the start.
+    /// Returns true if `thread` is given a sender of `channel` when the test program starts.
     pub(crate) fn sends(&self, thread: usize, channel: usize) -> bool {
         self.threads[thread].contains(&Op::DropSender(channel))
     }
 
-    /// True if the thread owns a receiving end from the start.
+    /// Returns true if `thread` is given a receiver of `channel` when the test program starts.
     pub(crate) fn receives(&self, thread: usize, channel: usize) -> bool {
         self.threads[thread].contains(&Op::DropReceiver(channel))
     }
@@ -231,7 +234,8 @@ impl Scope {
 }
 
 impl Op {
-    /// Returns true if the operation is valid for a thread in the state `scope`, and labsim allows it there.
+    /// Returns true if a thread may perform this operation next, given what it has locked, dropped and spawned so far
+    /// (`scope`). Channel waits with a lock held are ruled out too, since labsim refuses them.
     fn is_allowed(self, scope: &Scope, capacities: &[Option<usize>; EACH]) -> bool {
         let any_held = scope.held.contains(&true);
         let has_end = self.sends_into().is_none_or(|channel| !scope.senders_gone[channel])

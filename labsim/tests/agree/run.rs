@@ -20,8 +20,8 @@ use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 /// The step limit of a simulation, which is more than any test program needs.
 const STEPS_MAX: u64 = 10_000;
 
-/// The time-outs of simulated test programs, in microseconds. A step takes about one, so some expire at once, some
-/// mid-program, and one never.
+/// The time-outs from which each timed operation of a simulated test program gets one, in microseconds. A step takes
+/// about a microsecond, so some expire at once, some in the middle of the program, and the last outlasts it.
 const SIMULATED_TIMEOUTS_US: [u64; 8] = [0, 1, 2, 4, 8, 16, 40, 10_000];
 
 /// Time-outs on OS threads. Short, since they take real time.
@@ -90,7 +90,8 @@ impl Log {
     }
 }
 
-/// The source of one run's pseudo-random time-outs and, on OS threads, delays.
+/// Varies the timing of a test program from run to run. From a seed it derives the time-out of each operation and, on
+/// OS threads, a short delay before it.
 #[derive(Clone, Copy)]
 struct Pace {
     seed: u64,
@@ -114,7 +115,8 @@ impl Pace {
         Duration::from_micros(table[drawn % table.len()])
     }
 
-    /// Delays an OS thread for a random time.
+    /// Delays the calling OS thread briefly before the operation at index `at`, by a random yield or spin, so that runs
+    /// interleave differently. Does nothing in a simulation.
     fn waste_time(self, thread: usize, at: usize) {
         if !self.real {
             return;
@@ -159,7 +161,8 @@ struct Hands<'a> {
     me: usize,
     guards: [Option<MutexGuard<'a, u8>>; EACH],
     ends: Ends,
-    /// The channel ends to give to each thread that has not been spawned yet.
+    /// The senders and receivers that the main thread keeps for the other threads, by thread index. Each thread gets
+    /// its own when it is spawned.
     theirs: Vec<Option<Ends>>,
     handles: Vec<Option<JoinHandle<()>>>,
 }
@@ -188,7 +191,8 @@ impl Run {
         [*m0.lock(), *m1.lock(), a0, a1]
     }
 
-    /// Runs thread `me` to its end.
+    /// Performs all operations of the test program's thread with the index `me`, and logs their results. `ends` are its
+    /// own channel ends, and `theirs` are those for the threads that it will spawn.
     fn run_thread(&self, me: usize, ends: Ends, theirs: Vec<Option<Ends>>) {
         let handles = theirs.iter().map(|_| None).collect();
         let mut hands = Hands { me, guards: [None, None], ends, theirs, handles };

@@ -10,7 +10,8 @@ mod statics;
 
 use labsim::{Check, Config, Failure};
 
-/// Runs `body` under up to 200 seeds, and returns the first failure. Panics if no seed fails.
+/// Runs `body` under up to 200 seeds, with the configuration adjusted by `change`, and returns the first failure.
+/// Panics if no seed fails.
 #[track_caller]
 fn red(change: fn(&mut Config), body: fn()) -> Failure {
     Check::new().seeds(0..200).config(change).find(body).expect("some seed fails").result.expect_err("it is red")

@@ -1,4 +1,5 @@
-//! Tests each field of `Rules`, turned on and turned off.
+//! Tests each field of `Rules`, turned on and turned off. The rules say what a simulation tolerates, such as a wait
+//! under a lock or a caught panic.
 
 use std::panic::catch_unwind;
 

@@ -135,7 +135,8 @@ fn waiters_are_woken_in_every_order() {
     assert_eq!(orders.len(), 6, "only {orders:?}: a program that relies on one order is not caught");
 }
 
-/// Shows that a race between two threads mostly ends in the same way whether or not other threads have run before.
+/// Shows that a thread's random scheduling choices do not depend on unrelated threads: under most seeds, two racing
+/// threads interleave in the same way with and without five others that ran earlier.
 #[test]
 fn threads_keep_their_choices_if_others_are_taken_out() {
     let race = |others: usize| {

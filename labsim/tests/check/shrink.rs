@@ -102,7 +102,8 @@ fn other_random_numbers_may_stand_in_for_a_decision() {
     assert!(files.iter().all(|file| file.story.is_empty()) && files.iter().any(|file| file.kept.variant > 0));
 }
 
-/// A fake `Runner` for tests of shrinking. Its run has 150 lost messages, and fails if three particular losses remain.
+/// A fake `Runner` that lets the shrinker be tested without a simulation. It pretends that a run loses up to 150
+/// messages, and fails whenever three particular ones are all lost.
 struct Losses {
     width: usize,
     trials_left: usize,

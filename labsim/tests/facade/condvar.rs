@@ -16,14 +16,15 @@ struct Waiters {
 
 #[derive(Default)]
 struct Shared {
-    /// How many threads have begun to wait. A thread holds this mutex until it waits, so the count is never ahead.
+    /// How many threads are waiting on the `Condvar`, or have been. Each one counts itself and holds this mutex until
+    /// its wait begins, so no thread is seen here before it really waits.
     begun: Mutex<usize>,
     called: Condvar,
     woken: AtomicUsize,
 }
 
 impl Waiters {
-    /// Starts `count` threads. When this returns, all of them wait.
+    /// Starts `count` threads that each wait once on the shared `Condvar`, and returns when all of them are waiting.
     fn start(count: usize) -> Self {
         let shared = Arc::new(Shared::default());
         let handles = (0..count)
@@ -49,8 +50,8 @@ impl Waiters {
     }
 }
 
-/// Runs the test body `scenario` in simulations and on plain OS threads. It skips `run_real`, where waits can be
-/// interrupted.
+/// Runs the test body `scenario` in simulations and on plain OS threads. It leaves out `run_real`, where a waiting
+/// thread may be interrupted to check whether its node has crashed.
 fn in_simulations_and_outside(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     scenario();
@@ -225,7 +226,8 @@ fn a_condition_that_still_holds_is_waited_for_again() {
     });
 }
 
-/// Shows that a thread that `notify_one` reports as woken does not report a time-out, even if both coincide.
+/// Shows that no notification is lost when it coincides with a time-out: if `notify_one` returns true, exactly one
+/// waiter's `wait_for` says that it did not time out.
 #[test]
 fn a_time_out_does_not_swallow_a_notification() {
     in_simulations(|| {

@@ -56,7 +56,7 @@ use labsim::{Config, Failure, FailureKind, run_real, simulate};
 /// How many seeds each test body is simulated with. The seeds differ in the order of the threads.
 const SCENARIO_SEEDS: u64 = 50;
 
-/// How many seeds are searched for a bug that some of them must show.
+/// How many seeds a test tries when it expects that at least one of them exposes a bug, such as a lost update.
 const SEARCH_SEEDS: u64 = 200;
 
 /// A time-out that is meant to expire. It is short, since it takes real time on OS threads.
@@ -65,7 +65,8 @@ const SHORT: Duration = Duration::from_millis(5);
 /// A timeout that is never meant to expire, however slow the machine is.
 const LONG: Duration = Duration::from_secs(60);
 
-/// The tolerance for virtual times, which covers the cost of a few simulation steps.
+/// How much longer than expected a wait may take in virtual time before a test fails. It allows for the few simulation
+/// steps around the wait, which each cost a little time.
 const STEPS: Duration = Duration::from_micros(500);
 
 /// Runs the test body `scenario` in simulations, under `run_real`, and on plain OS threads.

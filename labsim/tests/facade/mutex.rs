@@ -142,7 +142,8 @@ fn locks_held_returns_where_locks_were_taken() {
     });
 }
 
-/// Shows that some seed deadlocks two threads that take two locks in opposite orders, and that the report names both.
+/// Shows that under some seed two threads that take two locks in opposite orders really deadlock, and that the failure
+/// message names both as holders.
 #[test]
 fn some_seed_shows_a_deadlock_and_names_the_holders() {
     let failure = (0..SEARCH_SEEDS).find_map(|seed| {

@@ -156,8 +156,8 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
     });
 }
 
-/// Shows that a waiting writer still gets the lock if a reader ahead of it is woken just as that reader times out. The
-/// reader must pass the turn on, since no other thread would wake the writer.
+/// Shows that a waiting writer still gets the lock if the unlock wakes a reader whose `try_read_for` is timing out at
+/// that very moment. That reader must wake the writer as it gives up, since no other thread would.
 #[test]
 fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     everywhere(|| {
@@ -182,7 +182,8 @@ fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     });
 }
 
-/// Shows that the seed chooses between waiting readers and writers, so that neither starves.
+/// Shows that when a writer unlocks while a reader and another writer wait, some seeds let the reader go first and
+/// others the writer. So neither kind starves.
 #[test]
 fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
     let scenario = || {

@@ -84,8 +84,8 @@ fn scopes_nest() {
     });
 }
 
-/// Shows that a scope can spawn many threads over time, a few at once. They outnumber the first capacity of its thread
-/// list.
+/// Shows that one scope can spawn and join 40 threads, two at a time. That is enough to make it remove finished threads
+/// from its internal list.
 #[test]
 fn a_scope_has_room_for_many_threads() {
     everywhere(|| {
@@ -163,7 +163,8 @@ fn an_unjoined_panic_outside_fails_the_scope() {
     assert!(ended.load(SeqCst));
 }
 
-/// Shows that a scope whose closure panics keeps its stack frame until the threads that borrow from it have ended.
+/// Shows that, on plain OS threads, a scope whose closure panics first waits for its threads, which may borrow from its
+/// stack frame, and only then passes the panic on.
 #[test]
 fn a_scope_whose_body_panics_outside_waits_for_its_threads() {
     let ended = AtomicBool::new(false);
@@ -180,7 +181,8 @@ fn a_scope_whose_body_panics_outside_waits_for_its_threads() {
     assert!(ended.load(SeqCst));
 }
 
-/// Spawns `count` scoped threads that use `frame` for ever.
+/// Spawns `count` threads in `scope` that keep using the borrowed value `frame` until they are killed. Tests use them
+/// to check that a scope's threads end before the data that they borrow.
 fn spawn_users<'scope>(scope: &'scope thread::Scope<'scope, '_>, frame: &'scope Frame, count: usize) {
     for _ in 0..count {
         scope.spawn("child", || frame.use_while(&channel::unbounded().0, || thread::sleep(LONG)));

@@ -501,8 +501,8 @@ fn the_seed_picks_one_of_the_ready_operations() {
     assert_eq!(run(17), run(17));
 }
 
-/// Shows that a select passes on a wake-up that it does not use. If it is woken for one channel but receives from
-/// another, it wakes another waiter of the first.
+/// Shows that `select!` does not swallow a wake-up. If a message on one channel wakes it but it receives from another,
+/// it wakes another thread that waits on the first channel.
 #[test]
 fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
     in_simulations(|| {

@@ -54,7 +54,8 @@ fn a_thread_is_finished_when_it_has_returned_and_not_before() {
     });
 }
 
-/// Shows that a `JoinHandle` still refers to its finished thread after a new thread reuses the scheduler's slot.
+/// Shows that the `JoinHandle` of a finished thread is not confused with a newer thread, which reuses its entry in the
+/// scheduler's thread table.
 #[test]
 fn a_handle_refers_to_its_own_thread_only() {
     in_simulations(|| {
@@ -218,7 +219,7 @@ fn sleep_takes_at_least_its_time() {
     });
 }
 
-/// Shows that `yield_now` lets another thread run even when preemption is off.
+/// Shows that `yield_now` switches to another ready thread even if the scheduler is set never to preempt.
 #[test]
 fn yield_lets_another_thread_run() {
     for seed in 0..super::SCENARIO_SEEDS {

@@ -58,7 +58,8 @@ fn a_moment_off_the_clock_does_not_exist() {
     assert!(panic_of(|| Instant::now() - Duration::from_secs(1 << 34)).contains("before the run began"));
 }
 
-/// Shows that a virtual `Instant` prints as seconds with truncated milliseconds, so a run's first reading is `0.000s`.
+/// Shows that a virtual `Instant` prints as seconds with three decimals, cut off and not rounded. So a run's first
+/// reading prints as `0.000s`.
 #[test]
 fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
     in_simulations(|| {
@@ -149,7 +150,7 @@ fn a_loop_until_a_moment_ends_by_its_own_steps() {
     }
 }
 
-/// A busy thread does not delay another thread's timer.
+/// Shows that a thread in a busy loop does not delay the end of another thread's sleep.
 #[test]
 fn a_timer_comes_due_while_others_are_busy() {
     in_simulations(|| {

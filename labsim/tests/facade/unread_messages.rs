@@ -23,8 +23,9 @@ impl Drop for Message {
     }
 }
 
-/// A closure that uses one end of a channel, from any library, and describes the result. A sender tries to send the
-/// given message. A receiver ignores it, and tries to receive.
+/// One sender or receiver of a channel, wrapped in a closure so that the same test can drive labsim's, crossbeam's and
+/// std's channels. A call tries to send the given message, or for a receiver tries to receive, and returns the result
+/// as text.
 type End = Box<dyn Fn(Message) -> String>;
 
 /// A function that makes the ends of a channel: two senders, and then one or two receivers.
@@ -65,8 +66,9 @@ macro_rules! as_in_std {
     };
 }
 
-/// Fills a channel, drops its ends one by one, and returns a log that shows when the messages were dropped. It first
-/// sends three messages, and uses the remaining ends after each drop. `order` picks one of the 24 orders of the drops.
+/// Runs one scenario on a channel made by `ends`, and returns a log that shows when its messages were dropped. It sends
+/// three messages, and then drops the senders and receivers one by one, using the remaining ones after each drop.
+/// `order` picks one of the 24 orders of these drops.
 fn script(ends: Ends, capacity: Option<usize>, mut order: usize) -> Vec<String> {
     let (log, mut ends, mut count) = (Log::default(), ends(capacity), 0);
     let note = |line: String| log.lock().unwrap().push(line);
@@ -109,8 +111,9 @@ fn channels_like_stds_drop_messages_when_stds_do() {
     assert_same(as_in_std!(std), as_in_std!(labsim::std_like));
 }
 
-/// Drops the receiver of a full channel while three senders wait or are about to. Returns the number of failed sends,
-/// and of messages that the channel has not dropped, though a sender remains.
+/// Runs a scenario in which the receiver of a full channel is dropped while three threads are blocked in `send`, or
+/// about to be. Evaluates to the number of sends that failed, and the number of queued messages that are still alive
+/// while one more sender exists.
 macro_rules! receiver_goes_before_waiting_senders {
     ($bounded:path, $capacity:expr) => {{
         let ((tx, rx), token) = ($bounded($capacity), Arc::new(()));

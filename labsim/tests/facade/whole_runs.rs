@@ -1,4 +1,5 @@
-//! Tests three things: that a lock or channel of one run fails in another, how a run ends, and that seeds find races.
+//! Tests three things about whole runs: that a lock or channel of one run panics if another uses it, that waiting
+//! threads end with their run, and that seeds find races.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use crate::spawn_with;
 
 // Objects of another world.
 
-/// Returns closures that each own a lock or other sync object and use it. The first call binds the object to its run.
+/// Returns eight closures, each of which owns a lock or another synchronization object and uses it when called. Tests
+/// call one in two different runs, to check that the object then refuses the second.
 fn uses() -> [Box<dyn Fn() + Send + Sync>; 8] {
     let (lock, once, value, barrier) = (RwLock::new(7), Once::new(), OnceLock::from(7), Barrier::new(1));
     let (locked, tried, notified, awaited) = (Mutex::new(7), Mutex::new(7), Condvar::new(), Condvar::new());
@@ -93,7 +95,8 @@ fn a_channel_of_os_threads_fails_in_a_simulation() {
     assert_failed(&failure, FailureKind::Panic, "made outside of this simulation");
 }
 
-/// Shows that another simulation's thread cannot be joined or unparked, even if a local thread has the same slot.
+/// Shows that joining or unparking a thread of another simulation panics, even if this simulation has a thread at the
+/// same index of its thread table.
 #[test]
 fn a_thread_of_one_simulation_is_not_joined_or_unparked_elsewhere() {
     let make = || (thread::spawn("theirs", || ()), thread::current());
@@ -171,7 +174,7 @@ const ENDINGS: [Ending; 3] = [
     ("a watcher says so", Some(FailureKind::Raised), || labsim::fail("on purpose", ())),
 ];
 
-/// Calls `wait` while another thread runs an initialiser that does not end.
+/// Starts a thread that blocks for ever inside the initialiser of a `Once`, and then calls `wait` with that `Once`.
 fn wait_for_another(wait: fn(&Once)) {
     let shared = Arc::new((Once::new(), AtomicBool::new(false)));
     spawn_with("initialiser", &shared, move |shared| {
@@ -195,8 +198,8 @@ fn send(wait: fn(channel::Sender<u32>)) {
     wait(tx);
 }
 
-/// Starts a thread that blocks in `wait`, and then ends the run with `ending`. `gone` is dropped when that thread
-/// unwinds.
+/// Starts a thread that blocks in `wait`, and then ends the run by calling `ending`. That thread owns the sender
+/// `gone`, so the test sees the channel close when the thread is unwound.
 fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     let begun = Arc::new(AtomicBool::new(false));
     spawn_with("waiting", &begun, move |begun| {
@@ -210,7 +213,8 @@ fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     ending();
 }
 
-/// Asserts that the run has the failure `kind` (or none), and that its waiting thread has ended, as `gone` shows.
+/// Asserts that the run ended with a failure of `kind`, or passed if that is `None`. Also asserts that its blocked
+/// thread was unwound, which closes the channel `gone`.
 #[track_caller]
 fn assert_over(scenario: &str, outcome: Outcome<()>, kind: Option<FailureKind>, gone: &mpsc::Receiver<()>) {
     let (result, seed) = (outcome.result, outcome.seed);
@@ -243,7 +247,8 @@ fn a_waiting_thread_ends_with_the_real_world() {
     }
 }
 
-/// Shows that the main thread is unwound from any wait when another thread fails the run.
+/// Shows that when another thread fails the run, the blocked main thread is unwound too, whichever kind of wait it is
+/// in.
 #[test]
 fn the_body_ends_where_it_waits_when_another_thread_fails() {
     for (wait_name, wait) in WAITS {
@@ -261,7 +266,8 @@ fn the_body_ends_where_it_waits_when_another_thread_fails() {
     }
 }
 
-/// Shows that the end of a `run_real` run releases a sleeping thread's lock, and ends the thread that waits for it.
+/// Shows that the end of a run under `run_real` also stops a thread that is blocked on a mutex. The mutex's sleeping
+/// holder is unwound, which releases the mutex.
 #[test]
 fn a_thread_that_waits_for_a_lock_ends_with_the_real_world() {
     let (gone_tx, gone_rx) = mpsc::channel::<()>();
@@ -333,8 +339,8 @@ fn no_update_is_lost_without_preemption() {
     }
 }
 
-/// Waits for a flag that another thread sets and announces on a `Condvar`. If `check_under_the_lock` is false, it reads
-/// the flag without the lock, so the wake-up can be lost.
+/// A test program that waits on a `Condvar` for a flag that another thread sets. If `check_under_the_lock` is false, it
+/// has a bug: it reads the flag without the lock, so the wake-up can be lost.
 fn wait_for_flag(check_under_the_lock: bool) {
     let shared = Arc::new((Mutex::new(()), Condvar::new(), AtomicBool::new(false)));
     spawn_with("setter", &shared, move |shared| {
@@ -388,7 +394,8 @@ enum Act {
     TryAdd(usize, u64),
     /// Sends the thread's next sequence number to the main thread.
     Send,
-    /// Waits until the first counter reaches the given value, or the time-out in microseconds has passed.
+    /// Waits on a `Condvar` until the first of the two shared counters reaches the `u32`, for at most the `u64` in
+    /// microseconds.
     Await(u32, u64),
     Sleep(u64),
     Yield,

@@ -59,7 +59,8 @@ const WAITS: [(&str, fn()); 11] = [
     }),
 ];
 
-/// Asserts that `took`, measured on the simulation's clock, is `expected` or less than `STEPS` above it.
+/// Asserts that the measured duration `took` is at least `expected`, and exceeds it by less than the tolerance `STEPS`.
+/// `what` names the case in the panic message.
 #[track_caller]
 fn assert_took(what: &str, took: Duration, expected: Duration) {
     assert!(took >= expected && took < expected + STEPS, "{what}: {took:?}, and not {expected:?}");

@@ -93,7 +93,8 @@ fn the_turn_to_write_is_passed_on_when_the_chosen_writer_is_killed() {
     });
 }
 
-/// If a crash kills the reader or writer that was woken to take a `RwLock`, another waiter gets the lock.
+/// Releasing a `RwLock` wakes a waiting reader or writer. If that thread crashes before it takes the lock, another
+/// waiter gets the lock.
 #[test]
 fn the_turn_goes_to_a_writer_or_reader_when_the_chosen_are_killed() {
     for reader_dies in [true, false] {

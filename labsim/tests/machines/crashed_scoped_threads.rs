@@ -38,7 +38,8 @@ impl Drop for Frame {
     }
 }
 
-/// The places where a scope's parent thread can be at a crash, each with a function that takes it there.
+/// Three things that the thread which opened a `thread::scope` may be doing when its node crashes. Each has a
+/// description, and a function that the thread calls inside the scope to get there.
 const PARENTS: [(&str, fn()); 3] =
     [("in its body", thread::park), ("at the end of the scope", || ()), ("in a loop", spin)];
 
@@ -192,16 +193,16 @@ fn children_go_first_when_the_run_ends() {
     }
 }
 
-/// In a crash, scoped threads unwind before their parent. This holds even if the parent has to unwind early, because
-/// another thread's destructor needs its lock.
+/// In a crash, scoped threads unwind before the thread that spawned them. This holds even if that parent must unwind
+/// early to release a lock that another thread's destructor needs.
 #[test]
 fn a_parent_that_is_unwound_out_of_turn_takes_its_children_first() {
     run_seeds(|| take_children_first(|| ()));
     run_seeds(|| take_children_first(thread::park));
 }
 
-/// Crashes a node on which one thread's destructor needs a lock that the parent of scoped threads holds. The parent
-/// calls `wait` inside its scope.
+/// Crashes a node while a thread holds a lock and has scoped threads running, and another thread's destructor needs
+/// that lock. Checks that the scoped threads end before their parent. The parent calls `wait` inside its scope.
 fn take_children_first(wait: fn()) {
     let node = Node::new("doomed");
     let number = Arc::new(Mutex::new(7));

@@ -191,7 +191,8 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
     }
 }
 
-/// When senders crash, receivers go on with the other senders. They get no message twice, and none that was not sent.
+/// When some senders on a channel crash, the receivers still get all messages of the surviving sender. No message
+/// arrives twice, and none arrives that was not sent.
 #[test]
 fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {

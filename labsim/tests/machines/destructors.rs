@@ -291,7 +291,8 @@ fn catching_the_unwinding_once_does_not_keep_a_thread_alive() {
     });
 }
 
-/// Asserts that the run fails if a crashed thread keeps catching the unwinding out of `wait` and calling it again.
+/// Asserts that a run fails if a crashed thread refuses to end. The thread calls `wait` in a loop, and each time uses
+/// `catch_unwind` to stop the unwinding that should end it.
 #[track_caller]
 fn catches_for_ever(wait: impl Fn() + Send + 'static) {
     let failure = failure(1, move || {

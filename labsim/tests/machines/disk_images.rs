@@ -92,7 +92,8 @@ fn images_share_what_has_not_changed() {
     });
 }
 
-/// Taking a disk image is not a scheduler step. So a disk observer, which must not block, can take one of any node.
+/// Copying a disk's synced contents (its image) does not affect the scheduling of threads. So a callback that observes
+/// disk writes, which must not block, can copy the disk of any node.
 #[test]
 fn an_image_is_no_step() {
     let steps = |takes_image: bool| {

@@ -146,7 +146,8 @@ fn a_lock_with_a_time_out_may_be_tried_by_its_holder() {
 
 // Locks held where they must not be.
 
-/// Asserts that calling `wait` with a lock held fails the run. `doing` is the report's verb for it, such as "sleeps".
+/// Asserts that a run fails if a thread calls `wait` while it holds a lock. The failure message must describe the wait
+/// with the words in `doing`, such as "sleeps".
 fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
     let failure = failure(1, move || {
         let held = thread::spawn("holder", move || {

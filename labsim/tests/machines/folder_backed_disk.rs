@@ -19,7 +19,8 @@ fn blobs(folder: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.to_string_lossy().contains("blob-")).collect()
 }
 
-/// Applies random writes, syncs and crashes to a disk. Returns the contents of its two files after each step.
+/// Applies 80 random writes, syncs and crashes to a disk, and returns the contents of its two files after each
+/// operation. `restart` opens the disk, at the start and after each crash.
 fn play(seed: u64, mut restart: impl FnMut() -> Disk) -> Vec<[Vec<u8>; 2]> {
     let (mut draws, mut disk, mut seen) = (Stream::new(seed, "steps", 0, 0), restart(), Vec::new());
     for step in 0..80 {
@@ -120,7 +121,8 @@ fn a_damaged_or_missing_file_is_named() {
     }
 }
 
-/// A function that damages a journal, starting at byte `at`. The journal's records end at byte `end`.
+/// A function that corrupts the bytes of a disk's journal file (its write-ahead log) at offset `at`. The journal's
+/// records end at offset `end`, and `draws` supplies random numbers.
 type Damage = fn(journal: &mut Vec<u8>, at: usize, end: usize, draws: &mut Stream);
 
 const DAMAGES: [(&str, Damage); 6] = [
@@ -225,7 +227,8 @@ fn only_the_owner_can_use_a_new_folder_and_an_old_folder_stays_as_it_is() {
     assert_eq!((Disk::open(&folder).unwrap().len("snapshot"), mode(&folder)), (LARGE, 0o755));
 }
 
-/// A disk operation waits when no file descriptor is free. The test uses them all up, so it runs in its own process.
+/// A disk operation waits, instead of failing, while the process has no free file descriptor. This test uses up all
+/// descriptors, so it runs in its own process.
 #[cfg(unix)]
 #[test]
 fn a_disk_waits_for_a_free_file_descriptor() {

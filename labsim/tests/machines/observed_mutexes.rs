@@ -45,8 +45,9 @@ fn half_a_change_is_never_published() {
     });
 }
 
-/// Locks a mutex inside `node::visit`, and returns the result and the values that the mutex published. Another user of
-/// the mutex crashes: while it holds the lock if `is_within`, or else after the unlock.
+/// Tests reading a mutex with `node::visit`, which returns `Crashed` instead of showing a half-made change. Another
+/// thread crashes while it holds the lock if `is_within`, or else after unlocking. Returns the result of the read, and
+/// the values that the mutex published at its unlocks.
 fn visit_of_a_node_that_crashes(is_within: bool) -> (Result<u32, Crashed>, Vec<u32>) {
     let (lock, heard) = observed();
     let (node, theirs) = (Node::new("server"), Arc::clone(&lock));
@@ -82,8 +83,8 @@ fn a_visit_sees_no_half_made_change() {
     labsim::run_real(Config::seed(1), check).result.unwrap();
 }
 
-/// After its holder crashed, an observed mutex publishes nothing. It can still be locked outside `node::visit`, as by a
-/// destructor.
+/// A mutex that publishes its value at each unlock stops doing so once a thread has crashed while holding it. The mutex
+/// can still be locked, for example by a destructor, except inside `node::visit`.
 #[test]
 fn a_half_made_change_is_not_published_after_a_crash() {
     run_seeds(|| {
@@ -101,7 +102,8 @@ fn a_half_made_change_is_not_published_after_a_crash() {
     });
 }
 
-/// A thread that crashes while it waits on a `Condvar` has released the mutex, so the mutex stays usable.
+/// A thread that crashes while it waits on a `Condvar` does not hold the mutex. So other threads can still lock the
+/// mutex, and its value does not count as half-changed.
 #[test]
 fn a_thread_killed_in_a_condition_wait_leaves_no_half_made_change() {
     fn check() {

@@ -110,7 +110,8 @@ fn a_crash_ends_a_selection() {
     ends_in(move || labsim::select! { recv(rx) -> _ => (), default(FOR_EVER) => () });
 }
 
-/// A crashed thread completes the send that its `select!` has chosen, because the receiver would spin otherwise.
+/// If a thread crashes after its `select!` has picked a send, it still completes that send before it ends. Otherwise
+/// the receiver would spin while it waits for the message.
 #[test]
 fn a_dead_thread_finishes_what_it_has_selected() {
     run(|| {
@@ -140,7 +141,8 @@ fn a_dead_thread_finishes_what_it_has_selected() {
     });
 }
 
-/// In a destructor of a crashed thread, every `select!` fails at once instead of waiting.
+/// A `select!` never blocks in a destructor that runs because its thread has crashed: its sends and receives fail at
+/// once.
 #[test]
 fn a_selection_in_a_dying_destructor_does_not_wait() {
     ends_in(|| {
@@ -233,7 +235,8 @@ fn a_crash_ends_a_scope_wherever_its_parent_is() {
     }
 }
 
-/// An OS thread cannot be killed, so a crashed parent keeps its stack frame until its scoped child notices the crash.
+/// On OS threads, a crashed thread ends only at its next call into labsim. So the parent of a scoped thread that makes
+/// no such call has to wait, and keeps the borrowed stack frame alive until then.
 #[test]
 fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
     run(|| {

@@ -13,8 +13,9 @@ use crate::spawn_on;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Simulates `body`, and returns its hazards (such as a wait under a lock) with their source lines, and the kind of its
-/// failure, if any. If `answer` is true, the run goes on after a hazard.
+/// Simulates `body`, and collects the risky acts (hazards) that labsim notices, such as waiting while holding a lock.
+/// The run continues after a hazard if `answer` is true, and fails otherwise. Returns each hazard with its source line,
+/// and the kind of failure, if any.
 fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(HazardKind, u32)>, Option<FailureKind>) {
     let seen = Arc::new(std::sync::Mutex::new(Vec::new()));
     let theirs = Arc::clone(&seen);
@@ -30,7 +31,7 @@ fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(Hazar
     (seen, outcome.result.err().map(|failure| failure.kind))
 }
 
-/// Spawns a thread that holds a lock while it calls `wait`, and blocks the caller on that lock.
+/// Makes the calling thread wait for a mutex that a new thread holds while it runs `wait`.
 fn behind_a_holder(wait: fn()) {
     let lock = Arc::new(Mutex::new(()));
     let theirs = Arc::clone(&lock);

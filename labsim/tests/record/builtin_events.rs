@@ -210,7 +210,8 @@ fn a_failure_is_the_last_event_and_has_its_cause() {
     }
 }
 
-/// Every failure is the last recorded event of its run. The run records it, even in a panic, or else the watchdog does.
+/// The last event in the record of a failed run is its `fail` event, whatever the kind of failure. The run adds this
+/// event itself, even after a panic. If the run hangs, the watchdog thread adds it.
 #[test]
 fn every_failure_is_an_event() {
     fn naps() {

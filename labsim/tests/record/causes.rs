@@ -10,7 +10,8 @@ use labsim::{links, thread, watch};
 use super::{MS, SEEDS, only, recorded, say};
 use crate::spawn_with;
 
-/// Asserts that the event `cause` is the only recorded cause of the event `effect`, under many seeds of `body`.
+/// Runs `body` with many seeds, and asserts that the record lists the event of kind `cause` as the only cause of the
+/// event of kind `effect`. With `None`, that event must have no cause.
 #[track_caller]
 fn assert_caused(cause: Option<&str>, effect: &str, body: impl Fn() + Copy + Send + 'static) {
     for seed in 0..SEEDS {
@@ -69,8 +70,8 @@ fn a_notified_thread_takes_over_the_cause() {
     });
 }
 
-/// A notification sent under a lock takes effect at the unlock. So the waiter's next event is recorded as caused by the
-/// event that the lock's observer emits at that unlock.
+/// A `Condvar` notification sent while the mutex is held takes effect only at the unlock. So the recorded cause of the
+/// woken thread's next event is the event emitted at that unlock, by the mutex's listener.
 #[test]
 fn a_notification_with_a_lock_held_takes_effect_at_the_unlock() {
     assert_caused(Some("published"), "sees", || {

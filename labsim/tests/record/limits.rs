@@ -103,7 +103,8 @@ fn an_event_can_be_found_and_amended() {
     assert_eq!(record.event(u64::MAX), None);
 }
 
-/// `record::amend` finds an event by its number even after the full event log has dropped other events.
+/// Fields can be added to a recorded event with `record::amend` even after the record has reached its size limit and
+/// dropped other events.
 #[test]
 fn an_event_is_found_where_some_were_dropped() {
     let record = limited(|| {

@@ -43,7 +43,8 @@ fn say(kind: &'static str) -> u64 {
     record::emit(kind, Vec::new)
 }
 
-/// A program that uses locks, channels, disks, links and notes, with a crash in between.
+/// A sample program whose run produces many kinds of events. It uses locks, channels, disks, links and `note!`
+/// messages, and crashes a node midway.
 fn busy() -> usize {
     let nodes = [Node::new("a"), Node::new("b")];
     let total = Arc::new((Mutex::observed(0, |sum: &usize, watch| watch.publish(|| *sum)), Condvar::new()));

@@ -8,8 +8,9 @@ use std::fmt;
 use labrpc::ClientEnd;
 use serde::{Deserialize, Serialize};
 
-/// The bytes that mark a log command as a configuration. The last one is the format's version. No UTF-8 text and no
-/// encoded enum, string or list begins with 0xFF.
+/// The prefix that marks a log command as a membership configuration. Its last byte is the format's version. It begins
+/// with 0xFF so that other commands cannot match: no UTF-8 text and no encoded enum, string or list begins with that
+/// byte.
 const PREFIX: &[u8] = b"\xFFconfiguration\x01";
 
 /// A map from server id to [address](ClientEnd::address). An id is never reused for another server.

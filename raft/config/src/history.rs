@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Configuration;
 
-/// The history of membership configurations in one server's log, beginning with the one in effect at the log's start.
-/// Whenever the last one changes, it is published as a [`Latest`], so that the program that runs the Raft knows the
-/// members.
+/// The membership configurations in one server's log, each with its index, beginning with the one in effect at the
+/// log's start. Each change of the newest one is announced as a [`Latest`] to labsim's listeners, so that the program
+/// that runs the Raft knows the members.
 ///
 /// ```
 /// use raft_config::{Configuration, Configurations};
@@ -32,8 +32,8 @@ pub struct Latest {
     pub configuration: Configuration,
 }
 
-/// The configuration with which a server's log begins. [`Configurations::new`] publishes it, so that the tests can check
-/// the configuration of a snapshot.
+/// The membership configuration in effect at the start of a server's log, which is the snapshot's if there is one.
+/// [`Configurations::new`] announces it to the tests, so that they can check the configuration of a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Base {
@@ -44,8 +44,8 @@ pub struct Base {
 }
 
 impl Configurations {
-    /// Creates the configuration history for a log without entries. Pass a snapshot's last index and configuration, or
-    /// else 0 and [`Configuration::first`].
+    /// Starts tracking the membership configurations of a log that has no entries yet. Pass the snapshot's last index
+    /// and configuration, or 0 and [`Configuration::first`] if there is no snapshot.
     pub fn new(index: u64, configuration: Configuration) -> Self {
         labsim::watch::publish(|| Base { index, configuration: configuration.clone() });
         let configurations = Self(vec![(index, configuration)]);

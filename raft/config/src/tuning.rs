@@ -21,22 +21,25 @@ pub struct Timeouts {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Limits {
-    /// The maximum number of AppendEntries with new entries in flight to one follower. 1 turns pipelining off.
+    /// The maximum number of AppendEntries requests with new entries that a leader may have in flight to one follower.
+    /// A value of 1 turns pipelining off.
     pub window: usize,
     /// The maximum number of command bytes in one AppendEntries. A larger command is sent alone.
     pub batch_bytes: usize,
     /// The maximum number of snapshot bytes in one InstallSnapshot request.
     pub piece_bytes: usize,
-    /// How large a service lets the log grow before it takes a snapshot, in per cent of the last snapshot's size. This
-    /// applies even beyond the log's usual limit. It keeps the cost of snapshots per command constant, however large
-    /// the state is (§5.1.2 of Ongaro's thesis).
+    /// The size that the log must reach before a service takes a snapshot, in per cent of the last snapshot's size. A
+    /// large state thus lets the log grow beyond its usual size limit. This keeps the cost of snapshots per command
+    /// constant, however large the state is (§5.1.2 of Ongaro's thesis).
     pub log_percent: usize,
-    /// How many snapshots in a row a leader may skip because a responsive follower still needs the entries they cover.
+    /// How many times in a row a leader may skip taking a snapshot. It skips one when a follower that still replies
+    /// needs log entries that the snapshot would discard.
     pub snapshots_skipped: usize,
     /// The maximum size of a command's key and value together, in bytes. A service refuses larger commands.
     pub command_bytes: usize,
-    /// The limit on the total bytes of started but uncommitted commands, at which a service refuses new ones. The
-    /// key-value service counts small and large commands separately, so that neither kind starves.
+    /// The maximum total size, in bytes, of the commands that a service has given to Raft and that are not yet
+    /// committed. At this limit the service refuses new commands. The key-value service counts small and large commands
+    /// separately, so that neither kind starves.
     pub uncommitted_bytes: usize,
 }
 

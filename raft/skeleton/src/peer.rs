@@ -91,7 +91,7 @@ impl Raft {
         self.lock().killed = true; // 2A: which threads wait, and have to be notified?
     }
 
-    /// Locks the state.
+    /// Locks the mutex around this server's `State`, and returns the guard.
     #[track_caller]
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock()

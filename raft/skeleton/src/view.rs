@@ -74,7 +74,7 @@ impl Shown {
     }
 }
 
-/// Hashes `bytes` with FNV-1a, eight bytes at a time.
+/// Hashes `bytes` with a variant of FNV-1a that takes eight bytes at a time.
 fn digest(bytes: &[u8]) -> u64 {
     const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
     const PRIME: u64 = 0x0000_0100_0000_01b3;

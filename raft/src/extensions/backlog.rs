@@ -29,7 +29,7 @@ impl Backlog {
         self.last_sent.store(index, Ordering::Relaxed);
     }
 
-    /// Returns an estimate of the log index of the last message that the service has received.
+    /// Estimates the log index of the last entry that the service has taken from the apply channel.
     pub(crate) fn last_received(&self) -> Index {
         let waiting = self.channel.upgrade().map_or(0, |channel| channel.len());
         self.last_sent.load(Ordering::Relaxed).saturating_sub(waiting as Index)

@@ -31,7 +31,8 @@ pub(super) const METHOD: &str = "SnapshotPiece";
 /// The RPC request that carries one chunk of a snapshot to a follower.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SnapshotChunk {
-    /// The leader's term. It helps to identify the snapshot, since two leaders may encode the same entries differently.
+    /// The term of the leader that sends the chunk. It is part of the snapshot's identity, since two leaders may encode
+    /// the same state as different bytes.
     term: Term,
     last_included: EntryId,
     configuration: SnapshotConfiguration,
@@ -74,18 +75,19 @@ impl SnapshotData {
 pub(super) struct SnapshotSender {
     snapshot: InstallSnapshotArgs,
     configuration: SnapshotConfiguration,
-    /// The number of bytes of the snapshot that the follower has acknowledged.
+    /// The number of the snapshot's bytes that the follower has acknowledged, which is where the next chunk begins.
     offset: usize,
-    /// True if the follower's last reply said that it has all chunks.
+    /// True if the follower has acknowledged all chunks of the snapshot, so that the next request tells it to install
+    /// the snapshot.
     is_complete: bool,
     /// When the request that awaits a reply was sent, or `None` if no request is in flight.
     sent_at: Option<Instant>,
 }
 
 impl State {
-    /// Returns the next request of a chunked transfer of `snapshot` to a follower. Returns `None` if the snapshot
-    /// should go in one request now. While a chunk is in flight, the request is a heartbeat that checks whether the
-    /// snapshot is installed.
+    /// Returns the next request for sending `snapshot` to a follower in chunks, or `None` if the caller should send it
+    /// whole in one InstallSnapshot. While an earlier request has no reply, it returns a heartbeat, whose reply shows
+    /// whether the snapshot is installed.
     pub(crate) fn chunk_request(
         &self,
         snapshot: &InstallSnapshotArgs,
@@ -131,9 +133,9 @@ impl SnapshotSender {
         self.configuration == SnapshotConfiguration::Initial && (1..=bytes_max).contains(&self.snapshot.data.len())
     }
 
-    /// Chooses between continuing this snapshot transfer and switching to the leader's `newest` snapshot. It switches
-    /// if this transfer has not begun, which loses no progress, or if the follower is unresponsive, which frees the old
-    /// snapshot.
+    /// Returns the snapshot transfer to go on with: this one, or a fresh one of the leader's `newest` snapshot. It
+    /// switches if this transfer has not begun, which loses no progress, or if the follower has long been silent, which
+    /// frees the old snapshot's memory.
     fn renewed(self, newest: Self, is_unresponsive: bool) -> Self {
         let has_begun = self.offset > 0 || self.is_complete || !self.is_due();
         if newest.last_included() != self.last_included() && (is_unresponsive || !has_begun) {
@@ -161,8 +163,8 @@ impl SnapshotSender {
         Some(Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done }))
     }
 
-    /// Treats the snapshot request in flight as lost if the follower has replied to a later one. `sent_at` is when the
-    /// answered request was sent.
+    /// Allows a resend of the unanswered snapshot request, if the follower has replied to a request that was sent after
+    /// it. `sent_at` is when that answered request was sent.
     pub(super) fn note_reply(&mut self, sent_at: Instant) {
         self.sent_at.take_if(|own| *own < sent_at);
     }
@@ -195,8 +197,9 @@ impl Raft {
         responder.send(reply);
     }
 
-    /// Installs the snapshot that arrived in chunks. Sends no reply if the chunks are no longer buffered, since any
-    /// reply would tell the leader that the snapshot is installed.
+    /// Handles the InstallSnapshot request that follows a snapshot's chunks, by installing the buffered snapshot. Sends
+    /// no reply if the chunks are no longer buffered, since any reply would tell the leader that the snapshot is
+    /// installed.
     pub(crate) fn install_from_chunks(
         self: &Arc<Self>,
         args: InstallSnapshotArgs,
@@ -222,7 +225,8 @@ pub(crate) struct ChunkBuffer {
     snapshot_id: (Term, EntryId),
     configuration: SnapshotConfiguration,
     data: Vec<u8>,
-    /// The number of bytes of the snapshot received so far. It keeps its value when `data` is taken for installation.
+    /// The number of bytes of the snapshot that have arrived. It equals `data.len()` until `data` is moved out to be
+    /// installed, and keeps its value then.
     received: usize,
     is_complete: bool,
 }

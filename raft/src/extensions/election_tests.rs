@@ -117,8 +117,8 @@ fn a_server_that_calls_but_takes_no_calls_causes_no_election() {
     });
 }
 
-/// A leader that gets no replies steps down and is replaced. Until it does, its followers still hear it and grant no
-/// pre-vote.
+/// A leader that gets no replies from its followers steps down, and one of them is elected. Without the step down they
+/// would keep hearing its heartbeats, and refuse every pre-vote.
 #[test]
 fn a_leader_that_hears_no_majority_steps_down_and_is_replaced() {
     in_clusters(Extensions::real_cluster(), |_, [leader, a, b]| {

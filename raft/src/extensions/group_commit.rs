@@ -57,20 +57,22 @@ impl GroupCommit {
         self.saver = SaverStatus::Syncing { since: Instant::now() };
     }
 
-    /// Takes the callbacks that the current disk sync covers. Callbacks that are added later wait for the next sync.
+    /// Removes and returns the callbacks, usually replies, that are to run when the current disk sync ends. Callbacks
+    /// that are added later wait for the next sync.
     pub(crate) fn take_callbacks(&mut self) -> Vec<AfterSync> {
         std::mem::take(&mut self.callbacks)
     }
 
-    /// Records that the saver thread has ended, because the server was killed.
+    /// Records that no further disk sync will happen, because the server was killed and the thread that syncs has
+    /// ended.
     pub(crate) fn close(&mut self) {
         self.saver = SaverStatus::Ended;
     }
 }
 
 impl State {
-    /// Marks the disk sync as done. If the state did not change during the sync, the callbacks that were queued
-    /// meanwhile need no further sync, and move to `callbacks` to be run.
+    /// Records that a disk sync has ended. If nothing new needs saving, the replies that began to wait during the sync
+    /// are safe to send too, so they are added to `callbacks` for the caller to run.
     pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {
         self.group_commit.saver = SaverStatus::Idle;
         if self.unsaved == Unsaved::default() {

@@ -24,8 +24,8 @@ pub(crate) struct LeadershipTransfer {
     term: Term,
     begun_at: Instant,
     deadline: Instant,
-    /// The heartbeat round that began with the transfer. A follower that has replied in this round is known to be
-    /// alive.
+    /// The number of the round of heartbeats that the leader sent when the transfer began. A follower that has replied
+    /// to that round is known to be alive, and may be chosen as the successor.
     read_round: u64,
 }
 
@@ -99,7 +99,8 @@ impl State {
         configuration.is_voter(peer.0) && configuration.old_and_new().1.contains_key(&peer.0)
     }
 
-    /// Returns a follower that can take over as leader, because it is alive and has the whole log.
+    /// Returns a follower to which the leadership can be transferred now, if there is one. It must have replied since
+    /// the transfer began, and have the leader's whole log.
     ///
     /// The leader first waits until its own entries are committed, so that its service can reply to their clients.
     fn choose_successor(&self, transfer: LeadershipTransfer) -> Option<ServerId> {

@@ -13,7 +13,8 @@ use crate::state::State;
 /// them.
 const REFUSALS_MAX: u32 = 5;
 
-/// Counts how often in a row a follower has refused an entry that it had acknowledged.
+/// Detects a follower whose disk has lost log entries. It counts how often in a row the follower has refused an
+/// AppendEntries at an index that it had already acknowledged.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LossDetector {
     refusals: u32,

@@ -18,18 +18,20 @@ use crate::message::Index;
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;
 
-/// The minimum delay before the leader sends another batch of entries while a partly filled batch has no reply. Waiting
-/// this briefly for the reply costs less than another message.
+/// How long a leader at least waits for the reply to a batch of entries before it sends the same follower another. It
+/// applies only if the batch was not full: a short wait costs less than another message.
 const GAP_MIN: Duration = Duration::from_millis(3);
 
-/// The most unacknowledged bytes that a leader resends without proof of a loss. More could saturate a slow link.
+/// The most bytes that a leader resends to a follower merely because no reply has come. With more, it waits for proof
+/// that they are lost, since resending could saturate a slow link.
 pub(super) const RESENT_BYTES_MAX: usize = 32 << 10;
 
 /// The leader's flow-control state for one follower, which tracks the batches of entries in flight.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Flow {
     pub(super) mode: Mode,
-    /// The unacknowledged batches, oldest first. The first batch begins at the follower's next index.
+    /// The batches of entries that were sent to the follower and are not acknowledged yet, oldest first. The first
+    /// batch begins at the follower's next index.
     in_flight: VecDeque<Batch>,
     /// The round-trip time of the last request that the follower replied to.
     round_trip: Duration,
@@ -38,12 +40,13 @@ pub(crate) struct Flow {
 /// The way in which a leader currently replicates to a follower, by probing, by streaming or by snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Mode {
-    /// The follower's next index is only a guess, so the leader sends one batch at a time.
+    /// The leader does not know yet where the follower's log matches its own, so it sends one batch of entries and
+    /// waits for the reply.
     #[default]
     Probing,
     /// The follower accepted the last batch that it replied to, so several batches may be in flight.
     Streaming,
-    /// The follower gets a snapshot instead of entries.
+    /// The leader is sending the follower a snapshot, because the entries that the follower needs are compacted.
     Snapshot(SnapshotSender),
 }
 
@@ -54,15 +57,15 @@ struct Batch {
     last: Index,
     bytes: usize,
     sent_at: Instant,
-    /// True if more entries were waiting than fit into this batch.
+    /// True if the batch reached the size limit of one request, so that further entries were left to send.
     is_full: bool,
-    /// True if this batch was sent while an earlier batch was still unacknowledged.
+    /// True if this batch of entries was sent without waiting for the follower to acknowledge the previous batch.
     is_pipelined: bool,
 }
 
 impl State {
-    /// Records when a follower's reply arrived, and treats much older unanswered requests as lost. It runs after the
-    /// reply was handled.
+    /// Updates the leader's timing data for a follower after its reply to the request `sent` was handled. Unanswered
+    /// batches count as lost if the oldest left a heartbeat interval or more before that request.
     pub(crate) fn note_reply(&mut self, sent: RequestInfo) {
         let heartbeat = self.tuning.timeouts.heartbeat;
         let Some(progress) = self.progress_if_current(sent.to, sent.term) else { return };
@@ -96,8 +99,9 @@ impl Flow {
         self.in_flight.back().map(|newest| newest.last)
     }
 
-    /// Returns when the next batch or snapshot chunk may be sent, or `None` if a reply must arrive first. `at_once` is
-    /// a past instant, returned to mean "immediately". `window` limits the batches in flight.
+    /// Returns the time at which the leader may send this follower the next batch or snapshot chunk, or `None` if a
+    /// reply must arrive first. `window` is the most batches in flight. To say "now" it returns `at_once`, which must
+    /// be a past instant.
     pub(crate) fn ready_at(&self, at_once: Instant, window: usize) -> Option<Instant> {
         match (&self.mode, self.in_flight.back()) {
             (Mode::Snapshot(sender), _) => sender.is_due().then_some(at_once),
@@ -110,15 +114,16 @@ impl Flow {
         }
     }
 
-    /// Treats the unacknowledged batches as lost, unless they are too large to resend. It runs when a heartbeat is due.
+    /// Gives up on the replies to the batches in flight, so that the next heartbeat resends their entries. Does nothing
+    /// if they exceed `RESENT_BYTES_MAX`, since the link may only be slow.
     pub(crate) fn stop_waiting(&mut self) {
         if self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() <= RESENT_BYTES_MAX {
             self.forget_in_flight();
         }
     }
 
-    /// Records the entries of `request` as a batch in flight. `next` is the follower's next index, and `log_end` is the
-    /// leader's last index.
+    /// Records that the entries of `request`, if it has any, are on their way to the follower. `next` is the follower's
+    /// next index, and `log_end` is the last index of the leader's log.
     pub(crate) fn note_request(&mut self, request: &Request, next: Index, log_end: Index, now: Instant) {
         if let Request::Append(args) = request
             && !args.entries.is_empty()
@@ -138,9 +143,9 @@ impl Flow {
         }
     }
 
-    /// Schedules a resend of a pipelined batch that the follower refused because the batch before it is late or lost.
-    /// `refused` is the index before the batch, which does not start at the follower's next index. The batch goes again
-    /// once its predecessor has a reply.
+    /// Handles a follower's refusal of a batch that arrived before the preceding batch, which is late or lost.
+    /// `refused` is the refused request's prevLogIndex, which does not directly precede the follower's next index. The
+    /// batch is sent again once the preceding one has a reply.
     pub(crate) fn note_gap(&mut self, refused: Index) {
         if let Some(slot) = self.in_flight.iter().position(|batch| batch.is_pipelined && batch.prev == refused) {
             self.in_flight.truncate(slot);

@@ -65,8 +65,8 @@ impl Raft {
 }
 
 impl State {
-    /// Makes a restarted server refuse pre-votes for one election timeout, since it may have heard a leader just
-    /// before.
+    /// Makes a restarted server act as if it had just heard from a leader, which it may have before the restart. It
+    /// then refuses pre-votes for one election timeout.
     pub(crate) fn assume_a_leader(&mut self) {
         self.leader_heard_at = Some(Instant::now());
     }

@@ -8,13 +8,14 @@ use crate::message::Index;
 use crate::progress::Progress;
 use crate::state::{Role, State};
 
-/// How many snapshots in a row this server has skipped.
+/// How many of the service's snapshots in a row this leader has ignored, in order to keep log entries that a lagging
+/// follower still needs.
 #[derive(Default)]
 pub(crate) struct SkippedSnapshots(usize);
 
 impl State {
-    /// Returns true if the leader should ignore the service's snapshot at `index`, since a follower still needs those
-    /// entries.
+    /// Returns true if the leader should ignore the service's snapshot up to `index`, because a responsive follower
+    /// still needs entries that it would discard. Only a limited number of snapshots in a row are ignored.
     pub(crate) fn skips_snapshot(&mut self, index: Index) -> bool {
         let needs_entries =
             |peer: &Progress| peer.first_unsent() <= index && !self.is_unresponsive(peer.heard_at, Instant::now());

@@ -30,8 +30,8 @@ pub(super) fn start(network: &Network, node: Node) -> Server {
     Server { node, raft, applied }
 }
 
-/// Runs `body` on three servers that are 40 ms apart and have applied one command. The first server is the leader, and
-/// its term must not change. `window` limits the batches in flight to a follower.
+/// Runs the test `body` on three simulated servers whose messages take 40 ms, after they have applied one command. The
+/// first server is the leader, and its term must not change. `window` is the most batches in flight to one follower.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();

@@ -12,7 +12,8 @@ fn takes(leader: &mut State, configuration: &Configuration) -> bool {
     leader.append_command(configuration.to_command().into()).is_ok()
 }
 
-/// Lets the leader and `peers` store the leader's whole log, and returns the leader's resulting configuration as text.
+/// Pretends that the leader and `peers` have stored the leader's whole log, and lets the leader commit. Returns the
+/// leader's resulting configuration as text.
 fn after(leader: &mut State, peers: &[u32]) -> String {
     let last = leader.log.last();
     leader.last_saved = last;
@@ -68,8 +69,8 @@ fn a_stranger_is_heard_only_without_a_leader_2e() {
     outcome.result.unwrap();
 }
 
-/// A new server can win an election once its log has the membership change that adds it. This matters because a
-/// candidate with the joint configuration may need its vote, yet have an older log.
+/// A server that is being added can be elected as soon as its log has the entry that adds it. Otherwise elections could
+/// deadlock: another candidate may need the new server's vote, and be refused for having an older log.
 #[test]
 fn a_new_server_can_be_elected_once_it_has_its_change_2e() {
     let mut added = server_named(3, 3);

@@ -96,7 +96,7 @@ pub struct StarterFiles {
     pub copied: Vec<String>,
     /// The files and folders within `copied` that students do not get.
     pub left_out: Vec<String>,
-    /// The folders of the crates whose own `cargo test` tests are turned off in the students' workspace.
+    /// The folders of the crates whose unit tests `cargo test` does not run in the students' workspace.
     #[serde(default)]
     pub untested: Vec<String>,
     /// The crates that students may get already solved, if their course begins with a later lab.

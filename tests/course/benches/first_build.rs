@@ -2,7 +2,7 @@
 //!
 //! `cargo bench -p course --bench first_build` makes a starter and runs `cargo lab run initial_election_2a` in it, with
 //! an empty target folder. The crates are downloaded before the clock starts. `LAB_PEER_WORKSPACE` may name a second
-//! clone, such as an earlier release, whose starter is measured in turns with this one. Each figure is a median.
+//! clone, such as an earlier release, whose starter is measured in turns with this one. Each printed time is a median.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

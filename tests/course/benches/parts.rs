@@ -8,8 +8,9 @@
 //! | `LAB_PEER` | a second `lab`, such as that of an earlier release, to compare with |
 //! | `LAB_PROGRAM` | the `lab` to measure instead of `cargo lab` |
 //!
-//! The two programs take turns, so that a machine that is busy for a while is busy for both. Each figure is the median
-//! of all rounds. The CPU time is the sum of the times that the runs report, so it leaves out the start of the program.
+//! The two programs take turns, so that a machine that is busy for a while is busy for both. Each printed time is the
+//! median of all rounds. The CPU time is the sum of the times that the runs report, so it leaves out the start of the
+//! program.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ use std::process::{Command, Stdio};
 
 use serde::Deserialize;
 
-/// The lab parts, each with the number of seeds to run per round: about a second's worth, but at least one.
+/// The lab parts to benchmark, each with the number of seeds that one measurement runs. That number is chosen to take
+/// about a second, but is at least one.
 const PARTS: [(&str, u64); 6] = [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1)];
 const ROUNDS: usize = 5;
 

@@ -22,16 +22,19 @@ use tests::harness::Watching;
 use tests::run::run_watching;
 use tests::suites::{self, LabTest};
 
-/// The number of seeds that each test is run with. The printed time is their mean.
+/// The number of seeds with which the benchmark runs each test. It prints the mean CPU time over these seeds.
 const SEEDS: u64 = 10;
-/// How many times each seed is run in each benchmark mode of `WAYS`. Only the fastest run counts.
+/// How many times the benchmark repeats each measurement of one test, seed and mode. Only the fastest repetition
+/// counts, which filters out noise.
 const ROUNDS: usize = 3;
-/// The four benchmark modes (bare, watched, recorded, again). Each says how much a run checks, and whether it records
-/// its events.
+/// The four modes whose CPU cost this benchmark compares: no rule checks, the usual checks, those checks plus
+/// recording, and the most thorough checks plus recording. Each pair is the level of checking, and whether events are
+/// recorded.
 const WAYS: [(Watching, bool); 4] =
     [(Watching::Nothing, false), (Watching::Steps, false), (Watching::Steps, true), (Watching::Promises, true)];
 
-/// The CPU milliseconds of one run in each of the four modes of `WAYS`.
+/// The mean CPU time of one test run in milliseconds, for each of the four levels of checking and recording that this
+/// benchmark compares (`WAYS`).
 type Cost = [f64; WAYS.len()];
 
 fn main() {

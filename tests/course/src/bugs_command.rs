@@ -15,31 +15,32 @@ use course::bank::{
     self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, Shrunk, block_line, block_seeds, run_block,
 };
 
-/// Put known bugs into a copy of the solution, and see what finds them.
+/// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
 #[derive(Args)]
 pub(crate) struct Bugs {
-    /// Bugs, by number, by name, or by a piece of a name [default: all]
+    /// The bugs to plant, each given by its number, its name or a piece of its name [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
-    /// How many blocks of seeds to try, each as many as a graded run has
+    /// How many times to test each bug, each time with a new block of as many seeds as grading uses
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     blocks: u32,
-    /// The first seed of the first block, decimal or 0x
+    /// The seed at which testing starts, in decimal or in hexadecimal with 0x
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = parse_seed)]
     from: u64,
     /// Keep the solution's own assertions, which a student's Raft does not have
     #[arg(long)]
     assertions: bool,
-    /// Also shrink each failed run, as a report does, and replay it a hundred times
+    /// Also shrink each failed run to a minimal one, and replay that 100 times to check that it fails reliably
     #[arg(long)]
     shrink: bool,
-    /// Also grade each whole block, and give a bug without a safety violation 500 further runs of the adversary
+    /// Also compute the points that each bug earns in grading; if grading finds no safety violation, search for one in
+    /// 500 more adversary runs
     #[arg(long)]
     harm: bool,
-    /// How many runs at a time [default: one for each processor]
+    /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// One JSON object a line for each bug and block
+    /// Print JSON instead of the table: one line for each bug and block of seeds
     #[arg(long)]
     json: bool,
 }

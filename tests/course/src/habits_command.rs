@@ -10,17 +10,18 @@ use tests::cli::{print, processors, workspace};
 use course::bank::ScratchCopy;
 use course::habits::{self, Case, Grader, PROGRAMS};
 
-/// Put harmless habits into programs like those of students, and see what they cost.
+/// Grade sample student programs with harmless coding habits switched on, and check how many points each habit costs
 #[derive(Args)]
 pub(crate) struct Habits {
-    /// Habits and mistakes, by name or by a piece of a name; `together` is all habits at once [default: all]
+    /// The habits and mistakes to test, each by its name or a piece of it; `together` tests all compatible habits at
+    /// once [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
-    /// Give the points for this many seeds; more are tried until each expected finding has shown [default: those of a
-    /// graded run]
+    /// Grade each test with this many seeds; extra seeds, which earn no points, are tried if an expected warning or
+    /// failure has not appeared [default: as many as grading uses]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
-    /// How many runs at a time [default: one for each processor]
+    /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 }
@@ -52,7 +53,8 @@ impl Habits {
         Ok(if held == tried { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
     }
 
-    /// Grades a program with the quirks of `case` on, and prints the result. Returns whether the grade is as expected.
+    /// Grades one test case, which is a program with certain habits switched on, and prints the result. Returns whether
+    /// the points and findings are as expected.
     fn try_case(&self, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
         let grade = case.grade(grader, self.seeds)?;
         let reports: Vec<String> = grade.reports.keys().map(ToString::to_string).collect();

@@ -12,11 +12,12 @@ use course::hostile::{self, CPU_LIMIT_MS, Needs, Program};
 use serde_json::{Value, json};
 use tests::check::Kind;
 
-/// The command-line option for a memory limit below the default, to spare the machine. It leaves room for a backtrace's
-/// debug information.
+/// The command-line option that lowers each run's memory limit to 1 GiB, so that programs which hoard memory do not
+/// strain the machine. That is still enough to load the debug information for a backtrace.
 const MEMORY: &str = "--limit-memory-mib 1024";
-/// The command-line option for a short wall-time limit per run. It expires before the in-process watchdog reports a
-/// hung program, but is long enough that repeated timeouts make the runner give up the test.
+/// The command-line option that limits each run to 1.1 s of wall time. That is short enough to kill a hung program
+/// before labsim's watchdog reports it. It is also long enough that the runner skips a test's remaining seeds after
+/// repeated timeouts.
 const WALL: &str = "--limit-wall-ms 1100";
 /// The failure message of a run that exceeds the wall-time limit `WALL`.
 const TIMED_OUT: &str = "no end after 1.1 s of wall time";
@@ -122,8 +123,8 @@ hard_on_their_process! {
     forger_pretenders
 }
 
-/// Each misbehaving program gets its own report when all run at once. Eight workers let the blocked ones wait in
-/// parallel.
+/// When the misbehaving programs all run in one command, each still gets its expected failure report. The test uses
+/// eight worker processes, so that the programs that block can time out in parallel.
 #[test]
 fn all_at_once_cost_each_other_nothing() {
     let output = cli().run(&format!("run {} --seeds 1 --jobs 8 --verbose", names(Needs::Nothing)));
@@ -172,8 +173,8 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
     run(&cli(), "dice --seeds 3 --jobs 1").exits(0);
 }
 
-/// A single seed reveals nondeterminism, with any number of workers. The two compared processes never have run the same
-/// tests before.
+/// `--check-determinism` detects a nondeterministic program with a single seed and any number of workers, and says
+/// where the two runs diverge. It compares two processes that differ in what they have run before.
 #[test]
 fn two_processes_differ_at_once_and_at_a_place() {
     let cli = cli();
@@ -206,7 +207,8 @@ fn one_process_finds_only_what_changes_from_run_to_run() {
     assert_passed(&output.prints(&["FAILED static_dice", "they part at switch "]), "process_dice", 1);
 }
 
-/// Asserts that `output` has one correct result per seed, in order, for the test program that exits under some seeds.
+/// Asserts that the JSON in `output` has the right verdict for each of `seeds` seeds, in order. The tested program
+/// exits its process under two of every eight seeds, which must fail while the others pass.
 fn assert_each_seed_counts(output: &Finished, seeds: usize) {
     let lines = output.json();
     assert_eq!(lines.len(), seeds + 1, "{output}");
@@ -255,7 +257,8 @@ fn a_report_says_if_its_seed_fails_only_after_other_runs() {
     assert!(!alone.is_empty() && !alone.contains("by its seed alone"), "{output}");
 }
 
-/// The pool kills a hung program at the wall-time limit, before the watchdog inside the worker reports it.
+/// The runner kills a hung program's worker process at the wall-time limit, even if labsim's watchdog in that process
+/// has not yet reported the hang.
 #[test]
 fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     let tests = "bare_loops everywhere_loops mutex_outside";
@@ -319,7 +322,8 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
     }
 }
 
-/// A run that fails by starting an OS thread still has its recorded events, since its worker process survives.
+/// A run that fails because the program starts a real OS thread still gets a story and a record, since its worker
+/// process survives.
 #[test]
 fn a_run_that_leaves_the_simulation_has_steps_and_a_record() {
     run(&cli(), "spawn_outside --seeds 1").prints(&["how it happened", "see it: "]);
@@ -336,7 +340,8 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
 
-/// A failing seed gets the same report when run alone, among many seeds, or replayed. So rerunning it never shows less.
+/// A failing seed gets the same failure report whether it is run alone, run among many seeds, or replayed. So a user
+/// who reruns it loses no detail.
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
     // The first line has the wall time. Only the report of a recorded rerun has a page.
@@ -357,7 +362,8 @@ fn a_single_run_shows_its_output_at_once() {
     assert!((3 << 20..5 << 20).contains(&shown), "{shown} bytes were shown");
 }
 
-/// `--debug` runs tests in the runner's own process. If a test exits that process, the runner still sets the exit code.
+/// With `--debug`, tests run in the `lab` process itself instead of a worker process. If a test calls `process::exit`,
+/// `lab` still reports the failure and exits with its own exit code for it.
 #[test]
 fn a_debugger_gets_the_code_in_this_very_process() {
     let output = run(&cli(), "innocent_first exit_endings innocent_last --seeds 1 --jobs 1 --debug");
@@ -420,7 +426,7 @@ fn workers_die_with_their_pool() {
     use std::process::Stdio;
     use std::time::Duration;
 
-    /// Returns the id of each living process, with the id of its parent.
+    /// Returns the process id and parent process id of every running process on the machine, read from `/proc`.
     fn processes() -> Vec<(u32, u32)> {
         let read = |pid: u32| {
             let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;

@@ -153,7 +153,8 @@ fn programs(effect: UnderCargo) -> impl Iterator<Item = &'static Program> {
     hostile::all().filter(move |program| program.under_cargo == effect && program.needs == Needs::Nothing)
 }
 
-/// Runs programs in one process, and asserts that exactly the bad programs fail, each with its report.
+/// Runs these test programs as `#[test]`s in one process. Asserts that the misbehaving ones fail, each with its
+/// expected failure report, and that all others pass.
 fn assert_survives(cli: &Cli, programs: Vec<&Program>) {
     let output = run(cli, &Vec::from_iter(programs.iter().map(|program| program.test.name)).join(" ")).exits(FAILED);
     let failures = Vec::from_iter(output.stdout.rsplit("\nfailures:\n").next().unwrap().lines().map(str::trim));

@@ -15,7 +15,8 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// A student-like workspace for the calling test, and the `lab` binary that was built from its sources.
+/// A temporary copy of the workspace in which a test runs `lab` commands as a student would, together with the `lab`
+/// binary that was built from its sources.
 struct Student {
     folder: PathBuf,
     program: PathBuf,
@@ -224,8 +225,8 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
 }
 
-/// Under `cargo test`, a failing run is shrunk and saved, and saved runs are replayed as regression tests. This test
-/// starts itself again as the failing lab test.
+/// Under `cargo test`, a failing run is shrunk and saved, and the saved runs in `raft/runs` are replayed as regression
+/// tests. To check this, the test runs its own binary again as a child process, where it acts as a failing lab test.
 #[test]
 fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     fn body(lab: &Lab) {

@@ -13,11 +13,12 @@ use crate::harness::{Events, Lab, Reports};
 use crate::suites::{self, LabTest};
 use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watcher};
 
-/// The ids of the rules of Figures 2 and 13, and of two that the figures take for granted. The crate `raft` cites each
-/// at the line that obeys it.
+/// The ids of the algorithm's rules: those in the paper's Figures 2 and 13, and two that it assumes there (`Persistent`
+/// and `StaleReply`). The crate `raft` cites each at the line that obeys it.
 pub const RULES: [&str; 29] = ids(Some(Group::Algorithm));
 
-/// The ids of the five properties of Figure 3, and of the rules that follow from them.
+/// The ids of the five properties in the paper's Figure 3, and of the other properties that a run must have, such as
+/// `Linearizable`.
 pub const PROMISES: [&str; 21] = ids(Some(Group::Property));
 
 /// The ids of the rules for membership changes (§6). The crate `raft` cites each at the line that obeys it.
@@ -81,8 +82,9 @@ pub trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Checks a server that publishes an unchanged state, as most critical sections do. Only its election deadline may
-    /// differ.
+    /// Runs instead of `observe` when a server publishes the same state as before, as it does after most critical
+    /// sections. Only the election deadline may differ. By default it checks for overdue actions, such as a missing
+    /// heartbeat.
     fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Violation> {
         self.check_due(model, moment)
     }

@@ -38,10 +38,12 @@ pub trait Student: Sync {
     /// The student's `HEARTBEAT_INTERVAL`.
     fn heartbeat_interval(&self) -> Duration;
 
-    /// Prepares a Raft server, and returns its constructor and its apply channel, which is buffered if `is_buffered`.
+    /// Returns a closure that starts the student's Raft with the arguments in `start`, and the receiving end of its
+    /// apply channel. The channel is buffered if `is_buffered` is true.
     fn raft(&self, start: Start, is_buffered: bool) -> (Unstarted, Applied);
 
-    /// Returns the constructor of a key-value server.
+    /// Returns a closure that starts the student's key-value server. It takes a snapshot when its log reaches
+    /// `max_raft_state` bytes, and may serve reads by ReadIndex if `reads_by_index` is true.
     fn key_value(&self, start: Start, max_raft_state: Option<usize>, reads_by_index: bool) -> Unstarted;
 
     /// Creates a client of the key-value service that calls these servers.

@@ -31,7 +31,8 @@ pub(super) struct Reader<'a> {
     text: &'a str,
     at: usize,
     notation: Notation,
-    /// The byte offset up to which `line` has counted the lines.
+    /// The byte offset up to which newlines have been counted for the current line number. The next count continues
+    /// from here.
     counted: usize,
     line: u64,
     depth: u32,

@@ -64,12 +64,12 @@ pub struct History {
     pub operations: Vec<Operation>,
     /// The unit of the operations' call and return times: lines, events or seconds.
     pub clock: Clock,
-    /// True if every value in the file is a pair, and was read as `[key value]`.
+    /// True if the file was read as a history of several keys, because every value in it is a `[key value]` pair.
     pub by_pairs: bool,
 }
 
-/// Parses a history in any supported format. If `may_pair` is true and every value is a pair, each is read as a key and
-/// its value.
+/// Parses a history in any supported format. If `may_pair` is true and all values are `[key value]` pairs, it is read
+/// as a history of several keys, as Jepsen writes it.
 pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     if text.trim().is_empty() {
         return Err(Malformed::file("is empty: expected a history"));
@@ -91,8 +91,8 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     }
 }
 
-/// Parses a history, and returns only its operations. If every value is a pair, each is read as a key and its value. An
-/// empty text has no operations.
+/// Parses a history in any supported format, and returns only its operations. If all values are `[key value]` pairs, it
+/// is read as a history of several keys. An empty text has no operations.
 pub fn parse(text: &str) -> Result<Vec<Operation>, Malformed> {
     if text.trim().is_empty() { Ok(Vec::new()) } else { read(text, true).map(|history| history.operations) }
 }
@@ -138,7 +138,7 @@ fn notation(text: &str) -> Option<Notation> {
     Some(if is_json { Notation::Json } else { Notation::Edn })
 }
 
-/// The number of lines that are checked to see whether a text is a log.
+/// How many lines at the start of a file are searched for an operation, to tell a Jepsen log from EDN or JSON.
 const LINES_TRIED: usize = 20;
 
 fn events(text: &str, operations: &mut Operations) -> Result<(), String> {
@@ -177,7 +177,8 @@ fn forms(text: &str, notation: Notation, operations: &mut Operations) -> Result<
     ended
 }
 
-/// Returns true if the file's first bracket encloses a list of all events, and is not the start of a single event.
+/// Returns true if the bracket at the reader's position opens one list around all events of the history, and false if
+/// it opens a single event.
 fn holds_maps(reader: &Reader<'_>) -> bool {
     let mut inside = reader.clone();
     inside.pass();
@@ -285,7 +286,8 @@ fn is_map(line: &str) -> bool {
     line.starts_with(['{', '[']) && matches!(reader.value().map(|form| form.map(event)), Ok(Some(Ok(_))))
 }
 
-/// Returns true if a line may continue a multi-line error message. A line that resembles an operation may not.
+/// Returns true if a line may be the continuation of an operation's multi-line error message, and so may be skipped. A
+/// line that resembles an operation may not.
 fn may_go_on(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().filter(|word| word.parse::<i64>().is_ok());

@@ -40,7 +40,7 @@ pub(super) struct Event<'a> {
     pub(super) client: u64,
     pub(super) kind: Kind,
     pub(super) function: Cow<'a, str>,
-    /// The value of `:key`. Nil if there is none.
+    /// The key that the operation accesses, from the event's `:key` field. It is `Nil` if there is no such field.
     pub(super) key: Value<'a>,
     pub(super) value: Value<'a>,
 }
@@ -50,9 +50,9 @@ pub(super) struct Event<'a> {
 enum Keys {
     /// The events have no keys, because the history is about a single object.
     None,
-    /// The key is the value of `:key`.
+    /// Each event names the key that it accesses in a separate `:key` field.
     Field,
-    /// The key is the first element of a `[key value]` pair in `:value`.
+    /// Each event's `:value` field is a `[key value]` pair, whose first element is the key that it accesses.
     Pairs,
 }
 
@@ -61,15 +61,16 @@ enum Keys {
 pub(super) struct Operations {
     /// The number of the line that is being read, counted from 1.
     pub(super) line: u64,
-    /// True while all values may be `[key value]` pairs. The first value that is no pair clears it, and the history
-    /// must then be read again.
+    /// True as long as the events' values may be read as `[key value]` pairs, as in a history of several keys. The
+    /// first value that is no pair sets it to false, and the file must then be read again from its start.
     pub(super) may_pair: bool,
     /// How the events name their keys. It is `None` until the first call is read.
     keys: Option<Keys>,
     history: Vec<Operation>,
     /// For each client, the index in `history` of its call that has not returned yet.
     open: HashMap<u64, usize>,
-    /// The line of each event. Until `finish`, the times of operations are positions in this list, counted from 1.
+    /// The line number of each event that was read so far. While reading, an operation's call and return times are
+    /// positions in this list, counted from 1; `finish` converts them.
     lines: Vec<u64>,
     /// The interned keys, so that all operations on a key share one copy of it.
     shared_keys: HashMap<Arc<str>, Arc<str>>,
@@ -163,7 +164,8 @@ impl Operations {
         self.lines[moment as usize - 1]
     }
 
-    /// Determines whether an event has its key in `:key`, in a pair, or not at all.
+    /// Determines where an event names the key that it accesses: in its `:key` field, in a `[key value]` pair as its
+    /// value, or nowhere.
     fn keys_of(&self, event: &Event<'_>) -> Keys {
         let is_cas = event.function == "cas";
         let is_pair = event.value.pair().is_some_and(|(_, value)| !is_cas || value.pair().is_some());

@@ -60,8 +60,8 @@ impl Run {
         Ok(())
     }
 
-    /// Fails if the file was cut off before the run's last event. A file with gaps passes, because a user has selected
-    /// its lines.
+    /// Returns an error if the file of recorded events ends before the run's last event. A file with gaps between its
+    /// events is accepted, because a user has filtered it on purpose.
     fn is_whole(&self, text: &str) -> Result<(), String> {
         let lines = text.trim_end().lines();
         let Some((events, first)) = self.events.zip(lines.clone().nth(1)) else { return Ok(()) };
@@ -164,8 +164,8 @@ fn number(object: &Value<'_>, name: &str) -> Result<u64, String> {
     text(object, name)?.parse().map_err(|_| format!("expected a number as \"{name}\""))
 }
 
-/// Parses the call that `words` spells out, such as `Put("k", "v")`. `text` is the full value, if the call abbreviates
-/// it.
+/// Parses a client's call from its printed form `words`, such as `Put("k", "v")`. If that form shortens a long value,
+/// `text` has the whole value.
 fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
     let expected = || super::expected("Get, Put or Append", &words);
     let (function, rest) = words.split_once('(').ok_or_else(expected)?;

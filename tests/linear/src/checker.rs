@@ -20,12 +20,13 @@ use super::model::{Object, Table};
 use super::plan::{Event, events};
 use super::search::{Budget, SearchEnd, Usage, search};
 
-/// How many steps per event the quick first search of a key may take. Every key gets this search before any gets a full
-/// one.
+/// The step limit of the quick first search for a linearization of one key, per call or return on that key. Every key
+/// gets this search before any gets a full one, so that a hard key cannot hide a violation on an easy one.
 const SHORT_STEPS_PER_EVENT: u64 = 64;
 const SHORT_STEPS_MIN: u64 = 10_000;
 
-/// The number of operations that a history needs per search thread, for the thread to be worth starting.
+/// The check uses at most one thread for this many operations of the history, because less work is not worth starting a
+/// thread.
 const OPERATIONS_PER_THREAD: usize = 2000;
 
 /// The resource limits and options of a linearizability check.
@@ -34,10 +35,11 @@ const OPERATIONS_PER_THREAD: usize = 2000;
 /// any machine.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// When the check gives up, or `None` for never. In a simulated run the clock does not advance during a check, so
-    /// use `steps` there.
+    /// The time at which the linearizability check gives up, or `None` for never. In a simulated run the clock does not
+    /// advance during a check, so set the `steps` limit there.
     pub deadline: Option<Instant>,
-    /// The most operations that all searches together may try to linearize (about 100 ns each), or `None` for no limit.
+    /// The most search steps that the whole check may take, or `None` for no limit. A step adds one operation to a
+    /// candidate order, and takes about 100 ns.
     pub steps: Option<u64>,
     /// Memory for the states that the search has visited, in bytes, over all threads.
     pub memory: usize,
@@ -47,7 +49,8 @@ pub struct Limits {
     pub whole: bool,
     /// The unit of the history's call and return times, for error messages.
     pub clock: Clock,
-    /// The initial value of each register or key, if it is not nil or "".
+    /// The value that each register or key has before the history begins. `None` means the default, which is nil for a
+    /// register and "" for a key.
     pub initial: Option<Arc<str>>,
 }
 
@@ -79,7 +82,8 @@ pub struct Judgement {
     pub steps: u64,
     /// How many keys the history has; a register counts as one.
     pub keys: usize,
-    /// The size in bytes of the largest table of visited states that any search built.
+    /// The peak memory use of the check: the size in bytes of the largest table of visited states that any of its
+    /// searches built.
     pub memo_bytes: usize,
 }
 
@@ -99,8 +103,8 @@ pub enum Verdict {
 pub struct Breach {
     /// The key whose operations are not linearizable, or `None` if the history has a single object without a key.
     pub key: Option<Arc<str>>,
-    /// A valid order of the operations before the history breaks (at the return of `first_bad`), as history indexes. It
-    /// may include operations that had not returned by then.
+    /// A linearization of the history up to the violation, which is the return of `first_bad`. It lists indexes into
+    /// the history, and may include operations that were still running at that time.
     pub prefix: Vec<usize>,
     /// The history index of the first operation whose return makes the history impossible to linearize.
     pub first_bad: usize,
@@ -178,7 +182,7 @@ struct Checker<'a> {
     limits: &'a Limits,
     parts: &'a [Vec<Event>],
     threads: usize,
-    /// The resources that all searches so far have used.
+    /// The steps, states and memory that this check has used so far, over all keys and threads.
     total: Mutex<Usage>,
 }
 
@@ -215,7 +219,8 @@ impl Checker<'_> {
         })
     }
 
-    /// Searches for a valid order for each undecided key in `open`. Stops after the first key that has none.
+    /// Runs one linearization search for each key in `open`, which lists the keys without a verdict yet. `is_short`
+    /// limits each search to a few steps. Stops after the first key that is not linearizable.
     fn round(&self, open: &[usize], is_short: bool) -> Vec<(usize, SearchEnd, usize)> {
         let next = AtomicUsize::new(0);
         let first_broken = AtomicUsize::new(usize::MAX);
@@ -252,8 +257,8 @@ impl Checker<'_> {
         *self.total.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Searches for a valid order of `events`, within `steps` and the overall limits. Returns how the search ended, and
-    /// how far into the events it got.
+    /// Searches for a linearization of `events`, in at most `steps` steps and within the limits of the whole check.
+    /// Returns the search's outcome, and the position in `events` up to which it could order the operations.
     fn search(&self, events: &[Event], steps: u64) -> (SearchEnd, usize) {
         let left = self.limits.steps.unwrap_or(u64::MAX).saturating_sub(self.used().steps);
         let bytes = self.limits.memory / self.threads;
@@ -266,8 +271,8 @@ impl Checker<'_> {
         (ended, used.reached as usize)
     }
 
-    /// Finds the first return that makes `events` non-linearizable, and explains it. The events before position
-    /// `reached` are known to be linearizable.
+    /// Locates and explains the violation in `events`, which are not linearizable. It looks for the earliest return
+    /// with which no valid order exists. The events before position `reached` are known to be linearizable.
     fn breach(&self, events: &[Event], reached: usize) -> Breach {
         // Nearly always it is a return that reveals something of the state, for a write can be
         // placed last. But a write must come before its client's next call, which may be made, and

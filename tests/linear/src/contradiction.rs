@@ -13,7 +13,8 @@ use super::history::{Model, Operation};
 use super::model::{Object, Table};
 use super::plan::{Event, NEVER};
 
-/// Returns the position of the first return that contradicts earlier operations. `events` are those of one object.
+/// Finds the first operation that saw a value which was not written yet or was surely overwritten, and returns the
+/// position of its return in `events`. These are the calls and returns on one register or mutex.
 pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], events: &[Event]) -> Option<usize> {
     if object.model == Model::KeyValue {
         return None;

@@ -10,14 +10,16 @@ use super::explain_get;
 use super::history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
 use super::model::{NIL, Object, Table, step};
 
-/// An explanation of a violation: its kind, the contradicted operation, and a sentence about the offending one.
+/// An explanation of why a history is not linearizable. It has the kind of violation, the index of the operation that
+/// the offending one contradicts (if any), and a sentence for the user.
 pub(super) type Explanation = (BreachKind, Option<usize>, String);
 
 /// A history that is not linearizable, with the operation whose return shows that.
 pub(super) struct Evidence<'a> {
     pub(super) object: Object<'a>,
     pub(super) history: &'a [Operation],
-    /// The history indexes of all operations on the same key as the offending operation `bad`, including `bad`.
+    /// The indexes in the history of the operations that matter for the explanation: those on the same key as the
+    /// offending operation `bad`, including `bad`.
     pub(super) indexes: Vec<usize>,
     pub(super) bad: usize,
     pub(super) clock: Clock,
@@ -66,7 +68,8 @@ pub(super) fn explain(
     Breach { key, prefix, first_bad: bad, other, kind, message }
 }
 
-/// Builds the fallback explanation, for a violation that no pair of operations proves.
+/// Builds a general explanation that says that the offending operation fits into no order. It is the fallback if no
+/// single other operation contradicts it. `prefix` is a valid order of the operations before it.
 fn misfit(evidence: &Evidence<'_>, prefix: &[usize]) -> Explanation {
     let key = evidence.operation(evidence.bad).call.key();
     let placed: Vec<&Operation> =

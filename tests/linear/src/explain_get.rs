@@ -13,7 +13,7 @@ use super::explain::{Evidence, Explanation};
 use super::history::{Call, Outcome, quoted};
 use super::model::Table;
 
-/// The text of one put or append, as a part of the value that a get returned.
+/// The string that one put or append wrote. The value that a get returns is a concatenation of such pieces.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Piece<'a> {
     text: &'a str,
@@ -23,11 +23,13 @@ struct Piece<'a> {
 /// An index of all puts and appends to one key, by the text that they wrote.
 #[derive(Default)]
 struct Writes<'a> {
-    /// For each written text, the history indexes of the operations that wrote it, in ascending order.
+    /// For each string that was put or appended to the key, the indexes in the history of the operations that wrote it,
+    /// in ascending order.
     writers: Table<Piece<'a>, Vec<usize>>,
-    /// The texts that were put, longest first.
+    /// The distinct strings that puts wrote to the key, longest first.
     puts: Vec<&'a str>,
-    /// The lengths of the appended texts, longest first.
+    /// The distinct lengths of the strings that were appended to the key, longest first. They are the lengths to try
+    /// when a get's result is split into appends.
     lengths: Vec<usize>,
 }
 
@@ -53,7 +55,8 @@ impl<'a> Writes<'a> {
         self.writers.get(&piece).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the index of the put or append that wrote `piece`, if exactly one did.
+    /// Returns the index in the history of the put or append that wrote the string `piece`, or `None` unless exactly
+    /// one did.
     fn writer(&self, piece: Piece<'_>) -> Option<usize> {
         match self.writers(piece) {
             [writer] => Some(*writer),
@@ -61,13 +64,15 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// Returns the offsets at which the appended part of `text` may begin: 0, and the end of each matching put.
+    /// Returns the offsets in a get's result `text` at which the appended strings may begin. These are 0, and the
+    /// length of each put's value with which `text` begins.
     fn starts(&self, text: &str) -> impl Iterator<Item = usize> {
         let puts = self.puts.iter().filter(|put| !put.is_empty() && text.starts_with(**put));
         std::iter::once(0).chain(puts.map(|put| put.len()))
     }
 
-    /// Returns the end offset of each appended text that matches `text` at offset `at`, longest first.
+    /// Finds the appended strings that occur at offset `at` of a get's result `text`, and returns the offsets at which
+    /// they end, longest first.
     fn ends(&self, text: &str, at: usize) -> impl Iterator<Item = usize> {
         let is_written = move |end: &usize| {
             text.get(at..*end).is_some_and(|text| self.writers.contains_key(&Piece { text, is_put: false }))
@@ -75,8 +80,8 @@ impl<'a> Writes<'a> {
         self.lengths.iter().map(move |length| at + length).filter(is_written)
     }
 
-    /// Splits `text` into the puts and appends that wrote it. On failure, returns the length of the prefix that can be
-    /// split.
+    /// Splits a get's result `text` into the strings that puts and appends wrote. If that is impossible, the error is
+    /// the length of the longest prefix that can be split.
     fn divide(&self, text: &'a str) -> Result<ParsedText<'a>, usize> {
         let mut is_reached = vec![false; text.len() + 1];
         self.starts(text).for_each(|start| is_reached[start] = true);
@@ -117,9 +122,10 @@ impl<'a> Writes<'a> {
 struct ParsedText<'a> {
     text: &'a str,
     pieces: Vec<Piece<'a>>,
-    /// For each distinct piece, the indexes in `pieces` at which it occurs.
+    /// For each put or appended string in the get's result, the positions in `pieces` at which it occurs.
     places: Table<Piece<'a>, Vec<usize>>,
-    /// True if the text can be split in only one way. Otherwise a conclusion from one split may be wrong for another.
+    /// True if the get's result can be split into put and appended strings in only one way. If not, nothing is
+    /// concluded from this split, because another may be the true one.
     is_only_way: bool,
 }
 
@@ -133,12 +139,13 @@ impl<'a> ParsedText<'a> {
         self.places.get(&piece).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns true if `piece` occurs in `pieces` after the index `position`.
+    /// Returns true if the written string `piece` occurs in the get's result later than the piece with the index
+    /// `position`.
     fn has_after(&self, position: usize, piece: Piece<'_>) -> bool {
         self.places(piece).last().is_some_and(|last| *last > position)
     }
 
-    /// Returns the first piece of the text, if a put wrote it.
+    /// Returns the put's value with which the get's result begins, or `None` if the result consists only of appends.
     fn base(&self) -> Option<Piece<'a>> {
         self.pieces.first().copied().filter(|piece| piece.is_put)
     }
@@ -183,7 +190,7 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
     Some((kind, other, format!("{shown}, {sentence}")))
 }
 
-/// Detects a result that contains a written text more often than it was written.
+/// Detects a get's result that contains an appended string more often than clients wrote it.
 fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // As many equal pieces come before it as there are writers of it.
     let is_too_much = |(position, piece): &(usize, &Piece<'_>)| {
@@ -202,7 +209,7 @@ fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_
     Some((BreachKind::Twice, Some(last), sentence))
 }
 
-/// Detects a result that contains a text whose write had not begun when the get returned.
+/// Detects a get's result that contains a string whose put or append had not begun when the get returned.
 fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     for &piece in &read.pieces {
         let writers = writes.writers(piece).iter().copied();
@@ -218,7 +225,8 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
     None
 }
 
-/// Detects a result that lacks a completed write, which no put can have overwritten.
+/// Detects a get's result that lacks a write which had completed before the get began, and which no put can have
+/// overwritten.
 fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // A write that surely came after every possible writer of the beginning is not hidden by it.
     let hiders = read.base().map(|base| writes.writers(base));
@@ -257,8 +265,8 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
     Some((BreachKind::Stale, Some(write), sentence))
 }
 
-/// Returns true if a put may have taken effect between `operation` and the offending get. Only puts whose text
-/// satisfies `is_meant` count.
+/// Returns true if a put may have taken effect after `operation` and before the get with the wrong result. Only puts
+/// for whose value `is_meant` returns true are considered.
 fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
     evidence.indexes.iter().any(|&index| {
         let is_put = piece(evidence, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
@@ -302,7 +310,8 @@ fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'
     None
 }
 
-/// Detects a result that has two writes in the opposite order to that in which they happened.
+/// Detects a get's result that has the strings of two writes in the wrong order: the later string's write had returned
+/// before the earlier string's write began.
 fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // Of the pieces so far, the one whose writer began last: if any piece is wrong before a later
     // one, that one is.
@@ -328,7 +337,8 @@ fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>
     None
 }
 
-/// Detects a result that conflicts with the result of another get, which came earlier or overlapped it.
+/// Detects a get's result that conflicts with the result of another get on the same key, which came earlier or
+/// overlapped it.
 fn contradicts_another_read(
     evidence: &Evidence<'_>,
     writes: &Writes<'_>,

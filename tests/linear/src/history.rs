@@ -25,7 +25,7 @@ impl Model {
     }
 }
 
-/// A client's request.
+/// An operation that a client asks for, with its arguments: on a key/value store, a register or a mutex.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[allow(missing_docs, reason = "the names of the fields say it")]
 pub enum Call {
@@ -59,7 +59,8 @@ impl Call {
         }
     }
 
-    /// Returns the call without its `At` wrapper, which names a register or mutex.
+    /// Returns the bare operation, such as `Read`, without the `Call::At` wrapper that says which register or mutex it
+    /// is for.
     pub fn plain(&self) -> &Self {
         match self {
             Self::At { call, .. } => call.plain(),
@@ -80,7 +81,7 @@ impl Call {
         }
     }
 
-    /// The model that has this call.
+    /// Returns the kind of object on which this call operates: a register, a key/value store or a mutex.
     pub fn model(&self) -> Model {
         match self.plain() {
             Self::Get { .. } | Self::Put { .. } | Self::Append { .. } => Model::KeyValue,
@@ -112,10 +113,10 @@ impl fmt::Display for Call {
 pub enum Outcome {
     /// The result of a get or a read. None is nil, which for a key is the same as "".
     Value(Option<Arc<str>>),
-    /// The call, which was not a read, has taken effect.
+    /// The call succeeded and has taken effect. This is the outcome of calls that return no value, such as a write.
     Done,
-    /// The call certainly had no effect. That reveals nothing about the value, because even a compare-and-set may fail
-    /// just because no server was reachable.
+    /// The call failed, and certainly had no effect. This says nothing about the stored value, because even a
+    /// compare-and-set may fail just because no server was reachable.
     Failed,
     /// The client got no reply. The call may take effect at any time after it began, or never.
     Unknown,
@@ -138,7 +139,7 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// True if this operation surely came before `other`: it had returned when `other` began.
+    /// Returns true if this operation surely came before `other`, because it returned before `other` was called.
     ///
     /// If both moments are equal, only calls of the same client have an order, which is not checked
     /// here.
@@ -146,17 +147,20 @@ impl Operation {
         self.end() < other.called_at
     }
 
-    /// Returns the time by which the operation has taken effect: its return, or `u64::MAX` if the outcome is unknown.
+    /// Returns the latest time at which the operation can have taken effect. That is its return, or `u64::MAX` if its
+    /// outcome is unknown.
     pub(super) fn end(&self) -> u64 {
         if self.is_over() { self.returned_at } else { u64::MAX }
     }
 
-    /// Returns true if the outcome is known, so that any effect has happened by the operation's return.
+    /// Returns true if the client learned the operation's outcome. Such an operation cannot take effect after its
+    /// return.
     pub(super) fn is_over(&self) -> bool {
         self.outcome != Outcome::Unknown
     }
 
-    /// True if the operation can be left out: it surely did nothing, and gives no information about the value.
+    /// Returns true if the checker can ignore this operation, because it neither changed nor revealed a value. That
+    /// holds for a failed call, and for a read without a reply.
     pub(super) fn is_uninformative(&self) -> bool {
         match self.outcome {
             Outcome::Unknown => self.call.is_read(),
@@ -180,7 +184,7 @@ impl Operation {
 /// The unit of the call and return times in a history.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Clock {
-    /// Times are nanoseconds, and are shown as seconds with three decimals.
+    /// Call and return times are in nanoseconds, and messages show them as seconds with three decimals.
     #[default]
     Seconds,
     /// Times are line numbers, in a file that has no timestamps.
@@ -189,7 +193,7 @@ pub enum Clock {
     Events,
 }
 
-/// How many characters of a text a message shows.
+/// The most characters of a string that an error message shows in full. A longer string is cut in the middle.
 const SHOWN: usize = 60;
 
 /// Formats a text in quotes. A long text is shortened to its beginning, its end, and its length.
@@ -212,7 +216,8 @@ pub fn abbreviated(value: &str) -> String {
     text.chars().map(visible).collect()
 }
 
-/// The beginning, the end, and the length of a text that is too long for a message.
+/// Returns the beginning, the end and the character count of a string that is too long to show whole in a message.
+/// Returns `None` for a short one.
 fn ends(text: &str) -> Option<(&str, &str, usize)> {
     let count = text.chars().count();
     let place = |number| text.char_indices().nth(number).map_or(text.len(), |(at, _)| at);

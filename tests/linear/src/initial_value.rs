@@ -12,7 +12,8 @@ use super::history::{Call, Model, Operation, Outcome};
 /// The most candidates for an initial value that are tried.
 const TRIED_MAX: usize = 8;
 
-/// The step budget for checking one candidate initial value, on top of four times the steps of the original check.
+/// The number of search steps allowed for checking the history again with one guessed initial value. Four times the
+/// steps of the original check are added to it.
 const STEPS: u64 = 1_000_000;
 
 /// Looks for an initial value, the same for all objects, with which a failed history would be linearizable.
@@ -33,7 +34,8 @@ pub fn missing_initial(
     })
 }
 
-/// Lists plausible initial values: what the offending operation read, and what earlier compare-and-sets expected.
+/// Guesses which initial values could make a failed history linearizable. They are the value that the offending
+/// operation read, and the values that earlier compare-and-sets expected.
 fn candidates(history: &[Operation], breach: &Breach) -> Vec<Arc<str>> {
     let bad = &history[breach.first_bad];
     let observed_value = match &bad.outcome {

@@ -1,5 +1,6 @@
-//! Remembers the configurations that the linearizability search has visited, so that none is explored twice. A
-//! configuration is the set of operations that are already ordered ("placed"), and the state after them.
+//! Remembers the search states that the linearizability search has visited, so that none is explored twice. A search
+//! state, or configuration, is the set of operations that are already ordered ("placed"), and the object's value after
+//! them.
 //!
 //! An entry has three parts: the placed operations among those that must be placed, the state, and
 //! the placed operations among the optional ones. Suppose that the search comes to an equal first
@@ -7,33 +8,36 @@
 //! follow that was not tried before. So the third part is compared as a set with its subsets, and
 //! is not in the hash. The rest is compared word by word: a hash alone decides nothing.
 
-/// The index that stands for no entry.
+/// The index that marks an empty bucket of the hash table, or the end of a bucket's chain.
 const NONE: u32 = u32::MAX;
 
-/// The number of header words in a memo entry: its hash, the next entry of its bucket, and its lengths.
+/// The number of `u64` words at the start of each entry of the hash table. They hold its hash, the link to the next
+/// entry in its bucket, and the lengths of its two parts.
 const HEADER: usize = 3;
 
 /// The initial number of hash buckets.
 const BUCKETS_MIN: usize = 64;
 
-/// A size-limited hash set of the configurations (linearized operations and state) that the search has visited.
+/// A hash set of the states that the linearizability search has visited, with a memory limit. Each state is a set of
+/// already ordered operations, with the values that result from them.
 pub(super) struct Memo {
-    /// The storage of all entries, which have variable lengths and lie back to back.
+    /// The entries of the hash table, stored back to back in one array. They vary in length.
     words: Vec<u64>,
-    /// Each bucket's newest entry, as an index into `words`.
+    /// For each bucket of the hash table, the index in `words` of the first (newest) entry of its chain.
     buckets: Vec<u32>,
     entries: usize,
     bytes_max: usize,
 }
 
-/// The result of looking up a search configuration in the `Memo`.
+/// The result of asking the `Memo` whether the linearizability search has been in a state before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Lookup {
-    /// The configuration was not visited before, and has now been added.
+    /// The search has not been in this state before, and the memo has now recorded it.
     New,
-    /// The search has already visited this configuration, or one that makes it redundant.
+    /// The search has already explored this state, or one that allows everything that this one allows. So it can
+    /// backtrack.
     Known,
-    /// The configuration may be new, but the memo has no room for it.
+    /// The search state was not found, and cannot be recorded because the memo has reached its memory limit.
     Full,
 }
 
@@ -42,9 +46,10 @@ impl Memo {
         Self { words: Vec::new(), buckets: vec![NONE; BUCKETS_MIN], entries: 0, bytes_max }
     }
 
-    /// Looks up a search configuration, and adds it if it is new. `must` encodes the ordered operations that have
-    /// returned, and the state; `may` is the bit set of those that never returned. An entry matches if its `must` is
-    /// equal and its `may` is a subset. Trailing zero words of `may` do not count.
+    /// Looks up a state of the linearizability search, and records it if it is new. `must` encodes which completed
+    /// operations are already ordered, and the resulting values. `may` is the bit set of the ordered operations that
+    /// never returned; its trailing zero words do not count. An entry matches if its `must` is equal and its `may` is a
+    /// subset of this one.
     pub(super) fn visit(&mut self, hash: u64, must: &[u64], may: &[u64]) -> Lookup {
         let mut at = self.buckets[self.bucket(hash)];
         while at != NONE {
@@ -74,7 +79,7 @@ impl Memo {
         Lookup::New
     }
 
-    /// Returns the number of configurations in the memo.
+    /// Returns the number of visited search states that the memo holds.
     pub(super) fn entries(&self) -> usize {
         self.entries
     }
@@ -84,7 +89,8 @@ impl Memo {
         self.words.capacity() * size_of::<u64>() + self.buckets.capacity() * size_of::<u32>()
     }
 
-    /// Makes room for an entry of `more` words. Returns false if that would exceed the memory limit.
+    /// Grows the hash table so that an entry of `more` `u64` words fits. Returns false if that would exceed the memory
+    /// limit.
     fn make_room(&mut self, more: usize) -> bool {
         let needed = self.words.len() + more;
         if needed > NONE as usize {

@@ -22,12 +22,13 @@ use super::history::{Call, Model, Operation, Outcome};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Object<'a> {
     pub(super) model: Model,
-    /// The initial value of each object, if it differs from the model's.
+    /// The value that each register or key has before the history begins, or `None` for the default (nil, "" or a free
+    /// mutex).
     pub(super) initial: Option<&'a str>,
 }
 
 impl<'a> Object<'a> {
-    /// Returns the initial value or text of each object.
+    /// Returns the value that each register, key or mutex has before the history begins.
     pub(super) fn initial(self) -> &'a str {
         self.initial.unwrap_or(match self.model {
             Model::Register => NIL,
@@ -37,7 +38,8 @@ impl<'a> Object<'a> {
     }
 }
 
-/// The number that stands for an object's state: a register's value, or a prefix of a string that a get returned.
+/// The value of a register, mutex or key, encoded as a small number that the search can compare cheaply. For a key,
+/// only the prefixes of strings that some get returned have numbers of their own.
 pub(super) type State = u32;
 
 /// The value of a register before any write.
@@ -47,23 +49,25 @@ pub(super) const NIL: &str = "nil";
 const FREE: &str = "free";
 const HELD: &str = "held";
 
-/// The state of a key whose text is empty.
+/// The state number that stands for a key whose value is the empty string.
 const EMPTY: State = 0;
 
-/// The dead-end state of a key whose string is not a prefix of any get's result. Appends cannot leave it, and no get
-/// matches it.
+/// The one state number for all values of a key that no get can have seen, because they are not a prefix of any get's
+/// result. An append keeps the key in this state, so only a put can leave it.
 pub(super) const NOWHERE: State = State::MAX;
 
-/// The state that an operation needs, and the state that it leads to.
+/// What an operation does to a register, mutex or key: which value it requires, and which value it leaves. Values are
+/// given as `State` numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Effect {
-    /// A read, which requires this state and changes nothing.
+    /// A read, which is possible only if the object has this value, and which changes nothing.
     Expect(State),
-    /// A write, which is possible in any state and leads to this one.
+    /// A write or a put, which replaces any value of the object with this one.
     Set(State),
-    /// A compare-and-set, which requires the state `from` and leads to `to`.
+    /// A compare-and-set, which is possible only if the object has the value `from`, and changes it to `to`.
     Swap { from: State, to: State },
-    /// An append of the interned string with this number, which is possible in any state.
+    /// An append to a key, which is possible whatever its value. The number identifies the appended string in the table
+    /// of interned strings.
     Append(u32),
 }
 
@@ -73,7 +77,8 @@ impl Effect {
     }
 }
 
-/// Returns the value that a register or mutex operation requires, and the value that it stores. Either may be `None`.
+/// Returns the value that an operation expects to find in a register or mutex, and the value that it writes there. A
+/// plain write has no first value, and a read has no second.
 pub(super) fn step(operation: &Operation) -> (Option<&str>, Option<&str>) {
     match (operation.call.plain(), &operation.outcome) {
         (Call::Read, Outcome::Value(value)) => (Some(value.as_deref().unwrap_or(NIL)), None),
@@ -91,7 +96,8 @@ pub fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
     !matches!((outcome, call.is_read()), (Outcome::Value(_), false) | (Outcome::Done, true))
 }
 
-/// A common prefix of some of the gets' results. It is the first `length` bytes of the sorted results `low..high`.
+/// A value of a key, represented without a copy as a prefix of strings that gets returned. It is the first `length`
+/// bytes of the strings at `low..high` in their sorted list.
 #[derive(Clone, Copy)]
 struct Prefix {
     low: u32,
@@ -99,17 +105,20 @@ struct Prefix {
     length: usize,
 }
 
-/// The sequential model for one history, which numbers its states and applies operations to them.
+/// Simulates a register, mutex or key/value store for the linearizability search. It encodes the values in one history
+/// as small numbers (`State`), and applies operations to them.
 pub(super) struct StateMachine {
     model: Model,
-    /// The initial state of each object.
+    /// The encoded value that each register, mutex or key has before the history begins.
     pub(super) initial: State,
-    /// The interned register values or appended strings, indexed by their numbers.
+    /// The distinct register values or appended strings of the history. The search refers to each by its index in this
+    /// list.
     pieces: Vec<Arc<str>>,
     numbers: Table<Arc<str>, u32>,
 
     // For keys only.
-    /// The distinct strings that the history's gets returned, sorted.
+    /// The distinct strings that the history's gets returned, sorted. A key's value is represented as a prefix of
+    /// these.
     texts: Vec<Arc<str>>,
     prefixes: Vec<Prefix>,
     prefix_numbers: Table<(u32, usize), State>,
@@ -146,12 +155,13 @@ impl StateMachine {
         machine
     }
 
-    /// Returns the state number of an object that holds `value`.
+    /// Returns the small number (`State`) that encodes `value` as the content of a register, mutex or key.
     fn state(&mut self, value: &str) -> State {
         if self.model == Model::KeyValue { self.grow(EMPTY, value) } else { self.number(value) }
     }
 
-    /// Interns a register value or an appended string, and returns its number.
+    /// Returns the number that identifies a register value or an appended string, and assigns a new number if it has
+    /// none yet.
     fn number(&mut self, piece: impl AsRef<str> + Into<Arc<str>>) -> u32 {
         if let Some(number) = self.numbers.get(piece.as_ref()) {
             return *number;
@@ -163,7 +173,8 @@ impl StateMachine {
         number
     }
 
-    /// Translates an operation to its `Effect`. Returns `None` if it neither changes nor reveals the state.
+    /// Converts an operation of the history to its `Effect`: the value that it requires, and the value that it leaves.
+    /// Returns `None` if it neither changes nor reveals a value, as with a failed call.
     ///
     /// # Panics
     ///
@@ -191,7 +202,8 @@ impl StateMachine {
         })
     }
 
-    /// Returns the state after `effect`, or `None` if the effect is not possible in `state`.
+    /// Applies an operation's `effect` to the object's value `state`, and returns the new value. Returns `None` if the
+    /// operation requires another value.
     pub(super) fn apply(&mut self, state: State, effect: Effect) -> Option<State> {
         match effect {
             Effect::Expect(expected) => (state == expected).then_some(state),
@@ -202,8 +214,8 @@ impl StateMachine {
         }
     }
 
-    /// Returns true if appends alone may turn state `from` into `to`, because the first string is a prefix of the
-    /// second.
+    /// Returns true if the key's value `from` is a prefix of its value `to`, so that appends alone could turn the one
+    /// into the other.
     pub(super) fn may_grow(&self, from: State, to: State) -> bool {
         if from == NOWHERE || to == NOWHERE {
             return false;
@@ -212,8 +224,8 @@ impl StateMachine {
         from.length <= to.length && (from.low..from.high).contains(&to.low)
     }
 
-    /// Returns the range of the gets' sorted results that begin with the string of `state`. It is `None` for a register
-    /// and for `NOWHERE`.
+    /// Returns which gets' results begin with the key's value `state`, as a range in the sorted list of all results. It
+    /// is `None` for a register, and for `NOWHERE`, a value that begins no result.
     pub(super) fn range(&self, state: State) -> Option<Range<u32>> {
         let prefix = self.prefixes.get(state as usize).filter(|_| self.model == Model::KeyValue)?;
         Some(prefix.low..prefix.high)
@@ -229,7 +241,8 @@ impl StateMachine {
         to
     }
 
-    /// Returns the state that results from appending `piece` to the string of `state`.
+    /// Returns the encoded value of a key after `piece` is appended to its value `state`. It is `NOWHERE` if no get's
+    /// result begins with the new string.
     fn grow(&mut self, state: State, piece: &str) -> State {
         let Prefix { low, high, length } = self.prefixes[state as usize];
         let range = &self.texts[low as usize..high as usize];
@@ -254,7 +267,8 @@ impl StateMachine {
 /// A hash map with a fixed hasher, so that its iteration order is the same in every run.
 pub(super) type Table<K, V> = HashMap<K, V, BuildHasherDefault<Mixer>>;
 
-/// A cheap hash of a few words. Its keys come from the user's own history, so it need not resist attacks.
+/// A fast, deterministic hasher for the checker's hash maps. Their keys come from the user's own history, so it need
+/// not resist attacks.
 #[derive(Default)]
 pub(super) struct Mixer(u64);
 

@@ -3,19 +3,21 @@
 use super::history::Operation;
 use super::model::{Effect, Object, State, StateMachine, Table};
 
-/// The number that stands for no operation.
+/// The index that means "none" in the fields that refer to an operation or a queue.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// The event position that stands for the return of an operation that never returns.
+/// The value that stands in for the position of a return, if an operation never returns. It is later than every real
+/// event.
 pub(super) const NEVER: u32 = u32::MAX;
 
-/// The call or the return of an operation. Events sort by time.
+/// One of the two ends of an operation in a history: its call or its return. Events sort by time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Event {
     pub(super) at: u64,
-    /// True for a return. At equal times, calls sort before returns, so that such operations overlap.
+    /// True if the event is an operation's return, and false if it is its call. At equal times calls sort first, so
+    /// that such operations count as concurrent.
     pub(super) is_return: bool,
-    /// The operation's index in the history.
+    /// The index in the history of the operation that is called or returns in this event.
     pub(super) index: usize,
 }
 
@@ -38,27 +40,32 @@ pub(super) fn events(history: &[Operation], indexes: &[usize]) -> Vec<Event> {
     events
 }
 
-/// An operation, as the search sees it.
+/// An operation of the history, prepared for the linearizability search: its key and effect as numbers, and the
+/// positions of its call and return.
 #[derive(Clone, Copy)]
 pub(super) struct Op {
     pub(super) key: u32,
     pub(super) effect: Effect,
-    /// The position of the operation's call among the events.
+    /// The index of the operation's call in the time-ordered list of all calls and returns.
     pub(super) call: u32,
     pub(super) returned: u32,
-    /// The same client's previous operation, if that returned at the very time of this call; otherwise `NONE`. It must
-    /// come first, although the times are equal.
+    /// The same client's previous operation, if it returned at exactly the time of this call; otherwise `NONE`. The
+    /// search must order it before this one, which the equal timestamps alone would not require.
     pub(super) after: u32,
-    /// True if the same client's next call began at the very time of this return, and so must be ordered after it.
+    /// True if the same client made its next call at exactly the time at which this operation returned. The search must
+    /// order that call after this one, despite the equal timestamps.
     pub(super) leads: bool,
-    /// Whether another operation that returned has the same effect.
+    /// True if another completed operation does exactly the same to the same key. The search then has to try only one
+    /// of them at a time.
     pub(super) has_twins: bool,
-    /// For an operation that never returned, its group of equal operations in `Plan::optional`; otherwise `NONE`.
+    /// If the operation never returned, the index in `Plan::optional` of the queue of all such operations with the same
+    /// key and effect. It is `NONE` for a completed operation.
     pub(super) class: u32,
-    /// The index of the operation's [`OpQueue`], or [`NONE`] if it is in no queue. `rank` is its position there.
+    /// The index in `Plan::queues` of the [`OpQueue`] of reads or puts that lists this operation, or [`NONE`] if there
+    /// is none. The field `rank` is its position in that queue.
     pub(super) queue: u32,
     pub(super) rank: u32,
-    /// The operation's index in the history.
+    /// The index of this operation in the original history, by which a result refers to it.
     pub(super) index: usize,
 }
 
@@ -75,42 +82,49 @@ impl OpQueue {
         self.rest().first().copied()
     }
 
-    /// Returns the queue's operations from the first one that the search has not placed yet.
+    /// Returns the rest of the queue, starting at the first operation that the search has not yet added to its
+    /// candidate order.
     pub(super) fn rest(&self) -> &[u32] {
         &self.ops[self.next..]
     }
 
-    /// Moves the cursor past the operations that the search has placed.
+    /// Skips the operations at the front of the queue that the search has already added to its candidate order, as
+    /// `is_placed` tells.
     pub(super) fn advance(&mut self, is_placed: impl Fn(u32) -> bool) {
         while self.first().is_some_and(&is_placed) {
             self.next += 1;
         }
     }
 
-    /// Moves the cursor back to position `rank`, after the search has undone that operation.
+    /// Moves the front of the queue back to position `rank`, because the search has backtracked and removed the
+    /// operation there from its candidate order.
     pub(super) fn retreat(&mut self, rank: u32) {
         self.next = self.next.min(rank as usize);
     }
 }
 
-/// Maps a key and a get's result to the puts that may have written its beginning, as indexes of their queues.
+/// A table of the puts from which a get's result may stem, because their value is a prefix of it. It maps a key and a
+/// result to indexes in `Plan::queues`.
 pub(super) type Origins = Table<(u32, State), Vec<u32>>;
 
 /// The operations and lookup tables that a linearizability search works on.
 pub(super) struct Plan {
     pub(super) machine: StateMachine,
-    /// All operations: first those that returned, in call order, then those that never returned, grouped by effect.
+    /// All operations that the search has to consider. First come the completed ones, in call order, and then those
+    /// that never returned, grouped by key and effect.
     pub(super) ops: Vec<Op>,
     pub(super) returned_count: u32,
-    /// The operations that never returned, which the search may leave out. Each queue has one effect, in call order.
+    /// The operations that never returned, and so may or may not have taken effect. There is one queue for each key and
+    /// effect, sorted by call time.
     pub(super) optional: Vec<OpQueue>,
     pub(super) key_count: usize,
-    /// The queues of reads and puts. First comes one of reads per key, in return order, then one of puts per key and
-    /// value, in call order.
+    /// Lists of the reads and puts, with which the search detects dead ends early. First comes one queue of reads per
+    /// key, sorted by return time; then one queue of puts per key and value, sorted by call time.
     pub(super) queues: Vec<OpQueue>,
-    /// For each result of a get, the queues of the puts that may have written its beginning.
+    /// For each key and result of a get, the puts whose value is a prefix of that result, as indexes in `queues`.
     pub(super) origins: Origins,
-    /// For each event position, the index of its operation in `ops`, or [`NONE`] if that never returned or is ignored.
+    /// Maps each call and return, by its position in time order, to the index of its operation in `ops`. It has
+    /// [`NONE`] for an operation that never returned, or that the search ignores.
     pub(super) owner: Vec<u32>,
 }
 
@@ -176,7 +190,8 @@ fn count(length: usize) -> u32 {
     u32::try_from(length).ok().filter(|count| *count < u32::MAX).expect("a history has fewer than 2^31 operations")
 }
 
-/// Appends the operations that never returned to `ops`, and returns one queue for each key and effect.
+/// Appends `open`, the operations that never returned, to `ops`. Returns them grouped into queues of interchangeable
+/// operations, which have the same key and effect.
 fn add_optional(ops: &mut Vec<Op>, mut open: Vec<Op>) -> Vec<OpQueue> {
     let mut classes: Table<(u32, Effect), u32> = Table::default();
     for op in &mut open {
@@ -203,7 +218,8 @@ fn mark_twins(ops: &mut [Op]) {
     }
 }
 
-/// Builds the queues of reads and of puts, and the table of the puts that each read's result may stem from.
+/// Builds the tables with which the search detects dead ends: the queues of reads and of puts, and for each get's
+/// result the puts whose value is a prefix of it.
 fn queues(machine: &StateMachine, ops: &mut [Op], key_count: usize) -> (Vec<OpQueue>, Origins) {
     let mut queues: Vec<OpQueue> = vec![OpQueue::default(); key_count];
     let mut numbers: Table<(u32, State), u32> = Table::default();

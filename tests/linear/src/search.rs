@@ -33,7 +33,7 @@ use super::plan::{Event, NONE, Op, Plan};
 /// The number of search steps between two checks of the deadline.
 const STEPS_PER_CHECK: u64 = 4096;
 
-/// The limits of a search.
+/// The limits on the steps, memory and time of one linearizability search.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     pub(super) steps: u64,
@@ -41,29 +41,29 @@ pub(super) struct Budget {
     pub(super) deadline: Option<Instant>,
 }
 
-/// How a search ended.
+/// The outcome of a linearizability search: it found an order, proved that there is none, or hit a limit.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum SearchEnd {
-    /// The search found this order, which lists indexes into the history.
+    /// The search found this valid sequential order of the operations, given as indexes into the history.
     Found(Vec<usize>),
-    /// The search has tried everything, and no valid order exists.
+    /// The search has ruled out every order of the operations, so they are not linearizable.
     Exhausted,
-    /// The search has used up its steps.
+    /// The search gave up because it reached its limit on the number of steps (operations tried).
     Steps,
-    /// The table of visited configurations has reached its memory limit.
+    /// The search gave up because its table of visited states reached the memory limit.
     Memory,
-    /// The deadline has passed.
+    /// The search gave up because its wall-clock deadline passed.
     Deadline,
 }
 
-/// The resources that a search has used.
+/// The steps, visited states and memory that a linearizability search has used, and how far it got.
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Usage {
     pub(super) steps: u64,
     pub(super) states: u64,
     pub(super) bytes: usize,
-    /// How far a failed search got: the event position of the furthest return up to which it ordered all operations.
-    /// The history may be linearizable beyond it.
+    /// How far a failed search got into the history: the position of the latest return before which it had ordered all
+    /// completed operations. The history may be linearizable beyond it.
     pub(super) reached: u32,
 }
 
@@ -85,16 +85,18 @@ pub(super) fn search(
     (ended, used)
 }
 
-/// The search's position among the candidates for the next operation. It resumes there after backtracking.
+/// Marks which candidate for the next operation the search tried last. After backtracking, it continues from there with
+/// the next candidate.
 #[derive(Clone, Copy)]
 enum Cursor {
-    /// The search tries operations that have returned and whose effect a read may see. It resumes after this event
-    /// position.
+    /// The first group of candidates for the next operation: completed operations whose effect a read may see. The
+    /// number is the position of the call that was tried last.
     Returned(u32),
-    /// The search tries operations that never returned. It resumes at the queue with this index.
+    /// The second group of candidates for the next operation: those that never returned. The number is the index of the
+    /// next queue in `Plan::optional` to try.
     Optional(u32),
-    /// The search tries operations that have returned and whose effect no read sees. It resumes after this event
-    /// position.
+    /// The last group of candidates for the next operation: completed operations that leave a value which no get sees.
+    /// The number is the position of the call that was tried last.
     Nowhere(u32),
 }
 
@@ -113,7 +115,8 @@ struct Search {
     must_count: u32,
     may: Vec<u64>,
     states: Vec<State>,
-    /// The incremental hash of the current configuration (`must` and `states`), for the memo.
+    /// The hash of the current search state, for lookups in the memo of visited states. It covers the ordered completed
+    /// operations (`must`) and the keys' values (`states`), and is updated with each change.
     hash: u64,
 
     memo: Memo,
@@ -193,13 +196,15 @@ impl Search {
         }
     }
 
-    /// Returns the sentinel position of the circular event list, which precedes the first event and follows the last.
+    /// Returns the index of the sentinel node of the circular linked list that holds the calls and returns not yet
+    /// ordered. It precedes the first of them and follows the last.
     fn end(&self) -> u32 {
         // There are as many positions as events, and events are counted in 32 bits.
         self.plan.owner.len() as u32
     }
 
-    /// Advances `cursor` to the next operation that is worth trying, and returns it with the state that it leads to.
+    /// Returns the next candidate operation that the search should add to its order, with the value that its key then
+    /// has. `cursor` marks the candidates that were already tried, and is advanced.
     fn next_move(&mut self, cursor: &mut Cursor) -> Option<(u32, State)> {
         let dangling = self.dangling();
         loop {
@@ -249,32 +254,38 @@ impl Search {
         }
     }
 
-    /// Returns the operation whose call follows `position` in the event list, or `None` if no call follows directly.
+    /// Returns the operation whose call comes right after `position` in the list of calls and returns not yet ordered.
+    /// Returns `None` if a return or the end of the list comes there.
     fn call_after(&self, position: u32) -> Option<u32> {
         let next = self.next[position as usize];
         let op = *self.plan.owner.get(next as usize)?;
         (self.plan.ops[op as usize].call == next).then_some(op)
     }
 
-    /// Returns the operations that may be linearized next: those called before the first return in the event list.
+    /// Returns the completed operations that may come next in the order. They are those that were called before any of
+    /// the not yet ordered operations returned.
     fn calls(&self) -> impl Iterator<Item = &Op> {
         let op = |position| Some(&self.plan.ops[self.call_after(position)? as usize]);
         std::iter::successors(op(self.end()), move |last| op(last.call))
     }
 
-    /// Returns the position of the earliest return that is still in the event list.
+    /// Returns the position of the earliest return among the operations that are not ordered yet. Only an operation
+    /// that was called before it may come next.
     fn first_return(&self) -> u32 {
         self.next[self.calls().last().map_or(self.end(), |op| op.call) as usize]
     }
 
-    /// If the last operation in the order so far is one that never returned, returns its key and the state before it.
+    /// If the operation that the search ordered last is one that never returned, returns its key and that key's
+    /// previous value. The search uses such an operation only if the next one depends on it.
     fn dangling(&self) -> Option<(u32, State)> {
         let &(op, from) = self.placed.last()?;
         let Op { key, class, .. } = self.plan.ops[op as usize];
         (class != NONE).then_some((key, from))
     }
 
-    /// Returns the state after `op`, or `None` if `op` cannot come next or need not be tried.
+    /// Returns the value that the key of `op` has if `op` comes next in the order, or `None` if `op` cannot come next
+    /// or need not be tried. `dangling` has the key and its earlier value if the previous operation never returned;
+    /// `op` must then depend on that operation.
     fn result(&mut self, op: u32, dangling: Option<(u32, State)>) -> Option<State> {
         let Op { key, effect, has_twins, .. } = self.plan.ops[op as usize];
         if !self.is_free(op) {
@@ -289,7 +300,8 @@ impl Search {
         (!has_twins || !self.has_better_twin(op)).then_some(to)
     }
 
-    /// Returns true if `op` need not be tried, because an equal operation that returned earlier may also come next.
+    /// Returns true if the search can skip `op` as the next operation, because another candidate has the same key and
+    /// effect and returned earlier.
     fn has_better_twin(&self, op: u32) -> bool {
         let this = &self.plan.ops[op as usize];
         let is_better = |twin: &Op| {
@@ -301,7 +313,8 @@ impl Search {
         !this.leads && self.calls().any(is_better)
     }
 
-    /// Adds to the order all reads that may come next and match the current state.
+    /// Adds to the candidate order every read that may come next and that returned its key's current value. A read
+    /// changes nothing, so this never loses a valid order.
     fn place_reads(&mut self) {
         let mut at = self.end();
         while let Some(op) = self.call_after(at) {
@@ -315,7 +328,8 @@ impl Search {
         }
     }
 
-    /// Returns true if the next read of `key` can no longer get its result, whichever operations are put before it.
+    /// Returns true if the search is at a dead end, because no remaining puts and appends can give `key` the value that
+    /// its next get returned.
     fn is_doomed(&self, key: u32) -> bool {
         let Some(read) = self.plan.queues[key as usize].first() else { return false };
         let Op { effect: Effect::Expect(text), returned, .. } = self.plan.ops[read as usize] else { return false };
@@ -329,7 +343,8 @@ impl Search {
         !self.plan.origins.get(&(key, text)).is_some_and(|queues| queues.iter().any(may_come))
     }
 
-    /// Looks up the search's current configuration in the memo of visited ones, and adds it if it is new.
+    /// Checks whether the search has been in its current state before (the same operations ordered, with the same
+    /// values), and records the state if it is new.
     fn visit(&mut self) -> Lookup {
         self.scratch.clear();
         // All operations before the list's first are placed, so only the words from there on
@@ -352,7 +367,8 @@ impl Search {
         self.memo.visit(self.hash, &self.scratch, &self.may)
     }
 
-    /// Returns true unless `op` must wait for its client's previous operation, which is not in the order yet.
+    /// Returns true if its client's own order of calls allows `op` to come next. It does not if that client's previous
+    /// operation returned at the very time of this call, and is not ordered yet.
     fn is_free(&self, op: u32) -> bool {
         self.may_follow(self.plan.ops[op as usize].after)
     }
@@ -406,21 +422,24 @@ impl Search {
         }
     }
 
-    /// Unlinks an event from the list. The event keeps its own links, so that `unlift` can restore it.
+    /// Removes the call or return at `position` from the linked list of those not yet ordered. It keeps its own links,
+    /// so that `unlift` can put it back when the search backtracks.
     fn lift(&mut self, position: u32) {
         let (previous, next) = (self.previous[position as usize], self.next[position as usize]);
         self.next[previous as usize] = next;
         self.previous[next as usize] = previous;
     }
 
-    /// Undoes the latest `lift`, by linking the event back between its neighbours.
+    /// Puts the call or return at `position` back into the linked list of those not yet ordered. This undoes the latest
+    /// `lift` when the search backtracks.
     fn unlift(&mut self, position: u32) {
         let (previous, next) = (self.previous[position as usize], self.next[position as usize]);
         self.next[previous as usize] = position;
         self.previous[next as usize] = position;
     }
 
-    /// Toggles the bit that marks `op` as placed in the order, and updates the hash.
+    /// Adds `op` to the bit set of the operations that the search has ordered, or removes it if it is there. Updates
+    /// the hash of the search state to match.
     fn flip(&mut self, op: u32) {
         match op.checked_sub(self.plan.returned_count) {
             None => {
@@ -431,7 +450,8 @@ impl Search {
         }
     }
 
-    /// Sets the state of `key`, updates the hash, and returns the previous state.
+    /// Gives `key` the value `to` in the search's current state, and returns its previous value. Updates the hash of
+    /// the search state to match.
     fn enter(&mut self, key: u32, to: State) -> State {
         let from = std::mem::replace(&mut self.states[key as usize], to);
         // No operation has such a number, and no other key such a state.
@@ -441,8 +461,8 @@ impl Search {
     }
 }
 
-/// Returns true if the search has placed `op` in its order. The bit set `must` covers the operations that returned, and
-/// `may` the others.
+/// Returns true if the search has already added `op` to its candidate order. The bit set `must` marks the ordered ones
+/// among the `returned_count` completed operations, and `may` among those that never returned.
 fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     let (words, bit) = match op.checked_sub(returned_count) {
         None => (must, op),
@@ -451,7 +471,8 @@ fn has(must: &[u64], may: &[u64], returned_count: u32, op: u32) -> bool {
     words[bit as usize / 64] >> (bit % 64) & 1 == 1
 }
 
-/// Links the events that belong to a returned operation into a circular list. Returns its `next` and `previous` arrays.
+/// Builds a circular doubly linked list of the calls and returns of all completed operations, and returns its `next`
+/// and `previous` arrays. `owner` gives the operation of each call and return.
 fn linked(owner: &[u32]) -> (Vec<u32>, Vec<u32>) {
     let end = owner.len();
     let (mut next, mut previous) = (vec![0; end + 1], vec![0; end + 1]);

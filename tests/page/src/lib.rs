@@ -46,8 +46,9 @@ const SCRIPTS: [&str; 14] = [
     include_str!("scripts/main.js"),
 ];
 
-/// Writes the HTML page that shows a recorded run. `header` must have a `story` field with the report's steps to the
-/// failure. The `record` of a cluster's events must have the fields that `story::labelled` adds.
+/// Writes the HTML page that shows a recorded run. `header` must have a `story` field, with the steps that led to the
+/// failure. If the run is of a cluster, the events in `record` must first have gone through `story::labelled`, which
+/// adds fields that the page needs.
 ///
 /// # Errors
 ///

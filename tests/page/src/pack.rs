@@ -51,13 +51,15 @@ const SHOWN: [&str; 39] = [
     "vote",
     "warning",
 ];
-/// The most events that a page shows in full; a browser loads so many in a second. Of a longer run's earlier events,
-/// the page keeps only the `ALWAYS_SHOWN` kinds and those that the failure report cites.
+/// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
+/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, and those that the
+/// failure report cites.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 13] = [
     "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
 ];
-/// The event fields that the page omits. A finding's `kind` field would clash with the kind of its event.
+/// The names of the event fields that are not written to the HTML page. `kind` is among them because a finding's field
+/// of that name would clash with the kind of its event.
 const LEFT_OUT: [&str; 5] = ["kind", "place", "delivery", "threads", "cycle"];
 
 /// A run in the compact form that is embedded in the HTML page as JSON.
@@ -69,7 +71,8 @@ pub(crate) struct Packed<'a> {
     fields: BTreeMap<&'a str, BTreeMap<&'a str, Column<'a>>>,
 }
 
-/// The fields that every event has, each as a column with one element per event.
+/// The data that all events have (number, time, kind, causes, node, thread), stored as one array per field with an
+/// element for each event.
 #[derive(Default, Serialize)]
 struct Columns {
     number: Vec<u64>,
@@ -83,12 +86,14 @@ struct Columns {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Causes {
-    /// The distance back to the event's only cause, in event numbers, or 0 if it has no cause.
+    /// The event has at most one cause. The value is the event's number minus that of the event that caused it, or 0 if
+    /// there is none.
     One(u64),
     Several(Vec<u64>),
 }
 
-/// The values of one field for all events of one kind.
+/// An array with the value of one field for each event of one kind. If all values are strings, it holds their indexes
+/// in the string table.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Column<'a> {
@@ -96,7 +101,7 @@ enum Column<'a> {
     Values(Vec<Option<&'a Value>>),
 }
 
-/// A table of interned strings, in which each string has an index.
+/// The page's string table, which stores each distinct string once, so that events can refer to it by its index.
 #[derive(Default)]
 struct Strings<'a> {
     all: Vec<&'a str>,
@@ -156,8 +161,9 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     Ok(Packed { header, strings: strings.all, columns, fields })
 }
 
-/// Returns the event from which on the page shows a long run in full, or `None` if the whole run fits. It prefers a
-/// point at which all servers' states were recorded.
+/// Returns the first event of the final part of a long run, which the page shows in full; earlier events are thinned
+/// out. Returns `None` if `shown` has at most `events_max` events. It prefers a point at which all servers' states were
+/// recorded.
 fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> {
     let wanted = shown.len().checked_sub(events_max).filter(|wanted| *wanted > 0)?;
     let is_first = |at: usize| shown[at].kind == "state" && shown[at - 1].kind != "state";
@@ -165,8 +171,9 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     Some(shown[first])
 }
 
-/// Returns the causes of an event, as the page shows them. An omitted cause is replaced by its nearest shown ancestor.
-/// That search stops at a timer, because what a thread did before it slept is no cause.
+/// Returns the earlier events that the page shows as the causes of `event`. A cause of a kind that the page omits is
+/// replaced by the nearest shown event in its own chain of causes. That chain ends at a timer, because what a thread
+/// did before it slept is no cause.
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;
@@ -178,7 +185,8 @@ fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a 
     event.causes.iter().filter_map(shown)
 }
 
-/// Builds one column per field for `events`, which are all of one kind.
+/// Converts `events`, which are all of one kind, to a table with one array of values for each field name. String values
+/// are replaced by their indexes in `strings`.
 fn table<'a>(record: &'a Record, events: &[&'a Event], strings: &mut Strings<'a>) -> BTreeMap<&'a str, Column<'a>> {
     let mut table: BTreeMap<&str, Vec<Option<&Value>>> = BTreeMap::new();
     for (row, event) in events.iter().enumerate() {

@@ -39,7 +39,7 @@ pub(crate) enum Event {
     InstallSnapshot(InstallSnapshotArgs, Sender<InstallSnapshotReply>),
     /// An RPC that this server sent to the given peer has returned or failed.
     Answered(ServerId, Answer),
-    /// The disk thread has synced all write batches up to the one with this number.
+    /// The disk thread reports that all batches of writes up to the one with this sequence number are now durable.
     Synced(u64),
     Start(Bytes, Sender<Result<EntryId, StartError>>),
     Snapshot(Index, Bytes, Sender<()>),
@@ -63,14 +63,15 @@ struct Campaign {
     ask_at: Option<Instant>,
 }
 
-/// What a follower has learned from its current leader: how far their logs match, and the leader's commit index.
+/// What a follower has learned from the leader of its term: the index up to which their logs match, and the leader's
+/// commit index. It may commit up to the lower of the two.
 #[derive(Debug, Default)]
 struct Agreed {
     up_to: Index,
     leader_commit: Index,
 }
 
-/// An action that is deferred until the current state is on disk.
+/// A closure that the actor runs once its writes so far are synced to disk, such as one that sends a reply.
 type Promise = Box<dyn FnOnce(&mut Actor) + Send>;
 
 /// The actor's outputs: the threads that make RPCs, the disk thread, and the service.
@@ -97,12 +98,14 @@ pub(crate) struct Actor {
     commit: Index,
     /// The last index that was queued for delivery to the service.
     told: Index,
-    /// The disk writes that are collected for the next batch.
+    /// The changes to the persistent state that the actor has made in this iteration of its event loop. They go to the
+    /// disk thread as one batch at its end.
     writes: Vec<Write>,
-    /// The number of the last write batch that was sent to the disk thread.
+    /// The sequence number of the last batch of writes that the actor has sent to the disk thread.
     given: u64,
     synced: u64,
-    /// The actions that wait for a sync, each with the number of the write batch that it needs, in ascending order.
+    /// The actions, such as replies, that must wait until the disk is synced. Each has the sequence number of the batch
+    /// of writes that it waits for, and they are in that order.
     promises: VecDeque<(u64, Promise)>,
 }
 
@@ -220,7 +223,8 @@ impl Actor {
 
     // What leaves, and when.
 
-    /// Ends a round of the event loop by sending new entries to the peers, and the collected writes to the disk thread.
+    /// Sends the actor's pending output at the end of an iteration of its event loop: new entries to the peers, and the
+    /// collected writes to the disk thread.
     fn let_go(&mut self) {
         if let Some((office, mut desk)) = self.office() {
             office.stream(&mut desk);
@@ -263,8 +267,8 @@ impl Actor {
 
     // Terms and elections (§5.1, §5.2).
 
-    /// Becomes a follower in `term`. If the server has not voted in that term, it records a vote for `leader`, if
-    /// given.
+    /// Becomes a follower in `term`. If `leader` is given and the server has not voted in that term, it records the
+    /// leader as its vote.
     fn follow(&mut self, term: Term, leader: Option<ServerId>) {
         let before = (self.term, self.vote);
         if term > self.term {
@@ -432,7 +436,8 @@ impl Actor {
 
     // Leading.
 
-    /// Returns the leader's state and the context for sending its requests, or `None` if this server does not lead.
+    /// If this server leads, returns its leader-only state (`Office`), and the other parts of its state that it needs
+    /// to send requests (`Desk`).
     fn office(&mut self) -> Option<(&mut Office, Desk<'_>)> {
         let Role::Leader(office) = &mut self.role else { return None };
         let desk = Desk {
@@ -455,7 +460,8 @@ impl Actor {
         Ok(id)
     }
 
-    /// Counts the leader's own copy of the entry `id` towards a majority, now that it is on disk.
+    /// Counts the leader's own copy of the entry `id` towards the majority that commits it. Called once that entry is
+    /// on the leader's disk.
     fn count_own(&mut self, id: EntryId) {
         if id.term == self.term
             && let Role::Leader(office) = &mut self.role

@@ -16,7 +16,7 @@ use crate::message::{
 };
 use crate::office::Sent;
 
-/// An RPC request for a caller thread to send.
+/// An outgoing RPC request, which the actor hands to a thread of its pool to send.
 #[derive(Debug)]
 pub(crate) enum Call {
     Vote(RequestVoteArgs),
@@ -30,7 +30,8 @@ pub(crate) enum Answer {
     Vote(RequestVoteReply),
     Append(Sent, Option<AppendEntriesReply>),
     Install(Sent, Option<InstallSnapshotReply>),
-    /// A RequestVote call was lost. This needs no handling, because the candidate resends it anyway.
+    /// The result of a RequestVote call that got no reply. The actor ignores it, because a candidate resends its
+    /// requests anyway.
     None,
 }
 
@@ -70,7 +71,7 @@ impl Callers {
         self.calls_tx.send((to, call)).expect("the actor has the other end, too");
     }
 
-    /// Notes that a caller thread has finished its RPC and is idle again.
+    /// Counts a thread of the pool as idle again, after it has finished its RPC.
     pub(crate) fn note_idle(&mut self) {
         self.idle += 1;
     }

@@ -33,7 +33,8 @@ pub(crate) enum Write {
     Snapshot { base: EntryId, data: Bytes, keeps_rest: bool },
 }
 
-/// The disk writes of one round of the actor's event loop. Batches are synced in the order of their `ticket` numbers.
+/// The writes that the actor sends to the disk thread together, after one iteration of its event loop. `ticket` is the
+/// batch's sequence number, and batches are synced in that order.
 #[derive(Debug)]
 pub(crate) struct Batch {
     pub(crate) ticket: u64,

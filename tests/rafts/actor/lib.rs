@@ -72,9 +72,10 @@ impl std::error::Error for StartError {}
 pub enum ReadError {
     /// This server does not lead.
     NotLeader,
-    /// The server cannot tell which entries are committed.
+    /// The server cannot be sure that its commit index is current, so it cannot serve a read without the log. This
+    /// Raft's `read_index` always returns this error.
     NothingCommitted,
-    /// No majority has confirmed the leader before the deadline.
+    /// The server could not confirm with a majority, before the deadline, that it is still the leader.
     TimedOut,
     /// This server was killed.
     Killed,
@@ -220,8 +221,8 @@ impl Raft {
         reply.recv().ok()
     }
 
-    /// Passes an RPC to the actor and returns its reply. Blocks for ever if the server was killed, so that no reply
-    /// leaves.
+    /// Passes an incoming RPC to the actor thread, and returns the actor's reply. If the server was killed, it blocks
+    /// for ever, so that the caller gets no reply.
     fn answer<R>(&self, event: impl FnOnce(Sender<R>) -> Event) -> R {
         self.ask(event).unwrap_or_else(|| {
             let _ = channel::never::<Instant>().recv();

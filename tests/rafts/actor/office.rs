@@ -29,13 +29,14 @@ const SILENCE_MAX: Duration = Duration::from_millis(2 * ELECTION_TIMEOUT.end.as_
 pub(crate) struct Sent {
     pub(crate) term: Term,
     epoch: u64,
-    /// The index just before the first entry of the request. `end` is the last index that the peer has if it accepts
-    /// the request.
+    /// The log index just before the request's first entry (`prevLogIndex`). The field `end` is the last index that the
+    /// peer has if it accepts the request.
     prev: Index,
     end: Index,
 }
 
-/// The parts of a server's state that a leader borrows to build and send requests.
+/// A borrowed view of the server's term, log, snapshot and RPC threads, which the leader's code needs to build and send
+/// requests.
 pub(crate) struct Desk<'a> {
     pub(crate) term: Term,
     pub(crate) me: ServerId,
@@ -83,7 +84,8 @@ struct Peer {
 }
 
 impl Peer {
-    /// Pipelines new entries to the peer, until `WINDOW` requests are in flight.
+    /// Sends the peer new entries without waiting for replies, until `WINDOW` requests are in flight. Does nothing
+    /// while the leader is still finding out where their logs match.
     fn stream(&mut self, desk: &mut Desk<'_>) {
         while self.is_stream && self.next <= desk.log.last().index && self.on_the_way.len() < WINDOW {
             if self.next <= desk.log.base().index {
@@ -95,8 +97,9 @@ impl Peer {
         }
     }
 
-    /// Stops pipelining to the peer, and sends it a single request. The request has the entries from `next` on, or the
-    /// snapshot if they are compacted.
+    /// Sends the peer a single request to find out where their logs match, and holds back further entries until a
+    /// request succeeds. The request has the entries from the peer's next index on, or the snapshot if they are
+    /// compacted.
     fn probe(&mut self, desk: &mut Desk<'_>) {
         self.is_stream = false;
         self.on_the_way.clear();
@@ -174,7 +177,8 @@ impl Office {
         }
     }
 
-    /// Sends new entries to each peer that is in pipelining mode.
+    /// Sends new entries to the peers without waiting for earlier replies. It skips a peer for which the leader is
+    /// still finding out where their logs match.
     pub(crate) fn stream(&mut self, desk: &mut Desk<'_>) {
         self.peers.iter_mut().for_each(|peer| peer.stream(desk));
     }
@@ -196,7 +200,8 @@ impl Office {
         self.peer(from).misses(sent, desk);
     }
 
-    /// Notes that the InstallSnapshot call to a peer has ended, so that the next one need not wait.
+    /// Notes that the InstallSnapshot call to the peer `from` has ended, with or without a reply. The leader may then
+    /// send it a snapshot again at once.
     pub(crate) fn misses_snapshot(&mut self, from: ServerId) {
         self.peer(from).snapshot_sent = None;
     }

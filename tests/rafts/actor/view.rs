@@ -36,7 +36,7 @@ pub struct Shown {
     pub digest: u64,
 }
 
-/// The state of a server at one moment.
+/// A copy of a server's state at one moment, in the form in which a Raft can show it to the tests.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct View {
     /// The server whose state this is.

@@ -39,8 +39,8 @@ pub use self::types::{
 pub use self::view::{PeerProgress, RoleName, Shown, View};
 pub use bytes::Bytes;
 
-/// How long a server waits for a leader before it becomes a candidate. The upper
-/// end leaves room for the ticker, which checks the deadline only at each tick.
+/// The bounds on how long a server waits for a leader before it becomes a candidate. The upper bound is above the
+/// longest timeout that is drawn, because the ticker thread checks the deadline only periodically.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(600);
 
 /// The range from which each election timeout is drawn.
@@ -52,7 +52,8 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the ticker thread checks whether an election or a heartbeat is due.
 const TICK: Duration = Duration::from_millis(10);
 
-/// How long the applier waits for the service before it checks whether the server was killed.
+/// How long the applier thread blocks while it sends a message to the service, before it checks whether the server was
+/// killed and tries again.
 const APPLY_PATIENCE: Duration = Duration::from_millis(500);
 
 /// One Raft server.

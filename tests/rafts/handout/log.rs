@@ -72,8 +72,9 @@ impl Log {
         self.base = base;
     }
 
-    /// Returns the first index at which this log may differ from the leader's, after a conflict at `prev`. The result
-    /// is above `floor`.
+    /// Returns the index from which the leader should resend entries, after this log's term at `prev.index` did not
+    /// match. It skips back over all entries of the conflicting term, and of terms above `prev.term`, but stays above
+    /// `floor`.
     pub(crate) fn first_in_doubt(&self, prev: EntryId, floor: Index) -> Index {
         let ours = self.term(prev.index);
         let mut first = prev.index;
@@ -92,7 +93,8 @@ impl Log {
         index
     }
 
-    /// Returns the first index that has changed since the last call, so that a `View` can list only the changes.
+    /// Returns the first log index that has changed since the last call, and resets that mark. The state that is
+    /// published to the tests (`View`) lists only the entries from there on.
     pub(crate) fn take_touched(&self) -> Index {
         self.touched.replace(Index::MAX).clamp(self.base.index + 1, self.last().index + 1)
     }

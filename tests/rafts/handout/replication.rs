@@ -23,7 +23,8 @@ enum Message {
     Snapshot(InstallSnapshotArgs),
 }
 
-/// A leader's request that is ready to be sent, with its receiver and its call number.
+/// A request that the leader has built and is about to send. It has the receiving peer, and a sequence number by which
+/// its reply is recognized.
 #[derive(Debug)]
 struct Request {
     peer: usize,
@@ -32,8 +33,8 @@ struct Request {
 }
 
 impl State {
-    /// Builds the requests that a leader has to send now. They go to followers whose heartbeat is due (Leaders.1), and
-    /// to followers that lack entries and have no open call (Leaders.3).
+    /// Builds the requests that a leader has to send now. They go to followers that need a heartbeat (Leaders.1), and
+    /// to followers that lack entries and from which no reply is awaited (Leaders.3).
     fn requests(&mut self) -> Vec<Request> {
         if self.role != Role::Leader {
             return Vec::new();
@@ -97,8 +98,8 @@ impl State {
 }
 
 impl Raft {
-    /// Runs the sender thread, which starts a thread for each request that is due. `start` cannot do that itself,
-    /// because its caller may not be a thread of this node.
+    /// Runs the sender thread, which waits until the leader has requests to send, and starts a thread for each.
+    /// `Raft::start` cannot start those threads itself, because its caller may not be a thread of this node.
     pub(crate) fn send(self: &Arc<Self>) {
         loop {
             let mut state = self.state.lock();
@@ -140,8 +141,8 @@ impl Raft {
         }
     }
 
-    /// Handles a follower's reply: adopts a higher term, and lets `learn` update the follower's progress. `learn` runs
-    /// only if this server still leads the request's term (StaleReply).
+    /// Handles a follower's reply, and steps down if it has a higher term. If this server still leads the term
+    /// `asked_in` of the request (StaleReply), it calls `learn` to update the follower's next and match index.
     fn answered(
         &self,
         peer: usize,

@@ -23,13 +23,14 @@ pub(crate) struct Peer {
     pub(crate) voted: bool,
     pub(crate) next: Index,
     pub(crate) matched: Index,
-    /// The number of the call whose reply has to come before the server is sent more entries.
+    /// The sequence number of the leader's request to this peer whose reply is still awaited, if any. Until it comes,
+    /// the peer gets more entries only with the next heartbeat.
     pub(crate) waits_for: Option<u64>,
-    /// When the server's next heartbeat is due.
+    /// When the leader has to send this peer its next heartbeat.
     pub(crate) due: Instant,
 }
 
-/// The state of a server.
+/// All persistent and volatile state of one Raft server (the paper's Figure 2), which one lock guards.
 #[derive(Debug)]
 pub(crate) struct State {
     pub(crate) me: ServerId,
@@ -87,8 +88,8 @@ impl State {
         }
     }
 
-    /// Saves the persistent state if it has changed (Persistent). Call this before a message
-    /// leaves that tells of the change, and before a leader counts its own log.
+    /// Writes the term, vote, log and snapshot to disk if they have changed (rule Persistent). Call this before sending
+    /// a message that reveals the change, and before a leader counts its own log towards a majority.
     pub(crate) fn save(&mut self) {
         if self.unsaved {
             let state = encode(&(self.term, self.voted_for, self.log.base(), self.log.entries()));

@@ -128,9 +128,10 @@ impl Error for StartError {}
 pub enum ReadError {
     /// This server does not lead.
     NotLeader,
-    /// The server cannot tell which entries are committed.
+    /// The server cannot be sure that its commit index is current, so it cannot serve a read without the log. This
+    /// Raft's `read_index` always returns this error.
     NothingCommitted,
-    /// No majority has confirmed the leader before the deadline.
+    /// The server could not confirm with a majority, before the deadline, that it is still the leader.
     TimedOut,
     /// This server was killed.
     Killed,

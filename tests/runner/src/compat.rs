@@ -34,8 +34,8 @@ use crate::run::{
 };
 use crate::worker;
 
-/// A test and a seed, in the API of earlier releases. A test that [`LabTest::only`] limits to one scenario counts as a
-/// test of its own.
+/// One run to execute, given by its test and its seed, in the API of earlier releases. For a single scenario of an
+/// adversary test, the test is the one that [`LabTest::only`] returns.
 #[derive(Clone, Copy, Debug)]
 pub struct Job {
     pub test: &'static LabTest,
@@ -54,7 +54,7 @@ impl From<run::Job> for Job {
     }
 }
 
-/// A list of jobs in the API of earlier releases, which wraps [`run::Jobs`].
+/// A list of runs to execute, each a test and a seed, in the API of earlier releases. It wraps [`run::Jobs`].
 #[derive(Clone, Debug, Default)]
 pub struct Jobs(run::Jobs);
 
@@ -159,7 +159,8 @@ impl RunResult {
     }
 }
 
-/// A [`RunResult`] together with the run's error and warnings as `Finding`s, in the API of earlier releases.
+/// The result of a run in the API of earlier releases: a [`RunResult`], together with the run's failure and warnings as
+/// structured `Finding`s.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Run {
@@ -282,8 +283,8 @@ impl From<Run> for RunResult {
     }
 }
 
-/// Wraps a `RunResult` in a `Run`. Its `Finding` is rebuilt from the violation, and so has only a rule, a kind, a
-/// message and a place.
+/// Converts a flat `RunResult` to a `Run`, which also has the failure as a `Finding`. That is rebuilt from the result's
+/// violation, and so has only a rule, a kind, a message and a source location.
 impl From<RunResult> for Run {
     fn from(result: RunResult) -> Self {
         let mut finding = result.broken.as_ref().map(Finding::from);

@@ -20,8 +20,8 @@ use crate::report::store_page;
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, once, trace_diff};
 
-/// How long a worker waits for the lock of standard output after a run. If it is still held then, a thread of that run
-/// has died or sleeps with it.
+/// How long a worker waits for the lock of stdout after a run, to check that it can still print. If the lock is still
+/// held then, a dead or stuck thread of that run has it, and the worker exits.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Runs the main loop of a worker process, which reads requests from standard input and replies on standard output.

@@ -7,7 +7,8 @@ use labsim::{rand, thread};
 use crate::interface::ClerkError;
 use crate::store::{Command, Operation};
 
-/// How long a clerk waits after it has tried all servers without success, since an election may be under way.
+/// How long a clerk waits before it retries, after all servers have failed to answer its request. An election may be
+/// under way.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// One client of the service. It makes one call at a time.

@@ -50,8 +50,8 @@ impl Store {
         self.numbers.get(&command.clerk).is_some_and(|last| command.number <= *last)
     }
 
-    /// Returns the result of an executed command. A get may also see later writes, which is safe while its clerk still
-    /// waits.
+    /// Returns the reply to a command that was already executed: the key's current value for a get, and an empty string
+    /// for a write. A get may so see later writes, which is linearizable because its clerk is still waiting.
     pub(crate) fn answer(&self, command: &Command) -> String {
         match command.operation {
             Operation::Get => self.values.get(&command.key).cloned().unwrap_or_default(),

@@ -37,7 +37,8 @@ struct Served<'a> {
     accepted: Option<u64>,
     /// The snapshots that servers have installed, or have started from, since the call began.
     restored: Vec<Restored<'a>>,
-    /// The log entries that delayed requests of the client's earlier calls have created since this call began.
+    /// The log entries that stale requests of this client have created since this call began, each with its append
+    /// event and its index. Those requests belong to earlier calls, and the network delayed them.
     late_copies: Vec<(Event<'a>, Index)>,
 }
 
@@ -68,10 +69,11 @@ type Reader<'a> = Option<(ServerId, Event<'a>)>;
 enum Verdict {
     /// The server replied to the call although the call's log entry had been overwritten.
     Replaced,
-    /// The log has the call twice, with a delayed duplicate of an earlier call of the same client between the two.
+    /// The call was appended to the log twice, and between the two entries lies a delayed duplicate of the same
+    /// client's earlier call. That duplicate may have reset the service's duplicate detection.
     TwiceAroundLateCopy,
-    /// The log has the call twice, and the server that replied wrongly loaded a snapshot that ends between the two
-    /// entries.
+    /// The call was appended to the log twice, and the server that gave the wrong reply had loaded a snapshot that ends
+    /// between the two entries. The snapshot may lack the state for duplicate detection.
     TwiceBesideSnapshot,
     /// The log has two entries for the same client call.
     Twice,
@@ -164,8 +166,8 @@ pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
 }
 
-/// Merges the explanation steps of all client calls in time order, and drops the least important beyond `STEPS_MAX`.
-/// Each call's first step and the very last step stay.
+/// Merges the story lines of several client calls in time order, and drops the least important until at most
+/// `STEPS_MAX` remain. The line that introduces each call is kept, and so is the last line.
 fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, Step)>) -> Vec<Step> {
     let of_call = |(call, served)| describe(served).into_iter().map(move |(weight, step)| (call, weight, step));
     let mut all: Vec<(usize, Weight, Step)> = calls.iter().enumerate().flat_map(of_call).collect();
@@ -188,8 +190,8 @@ fn takes_over((event, to): Restored<'_>) -> Option<Step> {
     Some(step(event, format!("{} takes over a snapshot that ends with entry {to}", event.node?)))
 }
 
-/// Changes the explanation `story` to report a stale read, if there was one. That is so if `read` began after `write`
-/// returned, and its server had not applied that write.
+/// Detects a stale read, and if there is one, rewrites the headline, hint and facts of `story` to say so. A read is
+/// stale if `read` began after `write` returned, but its server had not yet applied that write.
 fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
@@ -266,7 +268,8 @@ impl<'a> Served<'a> {
         })
     }
 
-    /// True if the client's last request is still with a server that appended it, and then stopped leading.
+    /// True if the client is left waiting for a deposed leader: the server appended the call's last request, lost its
+    /// leadership, and has neither replied nor crashed.
     fn is_left_waiting(&self) -> bool {
         let is_left = |last: &Try<'_>| last.entry.is_some() && last.deposed.is_some() && last.crashed.is_none();
         self.tries.last().is_some_and(|last| last.answer.is_none() && is_left(last))
@@ -277,7 +280,8 @@ impl<'a> Served<'a> {
         self.tries.iter().filter(|one| one.replaced.is_none()).filter_map(|one| one.entry)
     }
 
-    /// True if the call has one log entry at or before `index`, and another one after it.
+    /// True if this call was appended to the log more than once, with one entry at or before `index` and another after
+    /// it.
     fn is_parted_at(&self, index: Index) -> bool {
         self.kept().any(|(_, entry)| entry.index <= index) && self.kept().any(|(_, entry)| entry.index > index)
     }
@@ -311,8 +315,8 @@ impl<'a> Served<'a> {
         }
     }
 
-    /// Returns the two facts that contradict each other: what the client saw of its call, and what became of it in the
-    /// log.
+    /// Returns the two contradictory facts that a report shows for the mistake `verdict`: what the client saw of its
+    /// call, and what happened to the call in the log.
     fn facts(&self, verdict: Verdict) -> Option<Vec<Fact>> {
         let ((answered, reply, _), mut kept) = (self.answered()?, self.kept());
         let both = match verdict {
@@ -331,8 +335,8 @@ impl<'a> Served<'a> {
         Some(both.map(|(event, text)| fact(event, Field::Message, text)).into())
     }
 
-    /// Describes the client call as explanation steps, each with its importance. There is one for the call, and one for
-    /// each event that matters to the mistake.
+    /// Returns the story lines for this client call, each with its importance: the call, and what the servers did with
+    /// it. `reader` is the server that gave a wrong reply, and `wrong` is the kind of mistake, if they are known.
     fn describe(&self, failed: &FailedRun<'_>, reader: Reader<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
         let (mut steps, mut silent) = (Vec::new(), Vec::new());
         let answered = self.answered().map(|(one, ..)| one.arrival.number);
@@ -405,8 +409,9 @@ impl<'a> Served<'a> {
 }
 
 impl<'a> Try<'a> {
-    /// Reconstructs what became of one request, from its `arrival` at a server and the log `append` that it caused, if
-    /// any. It reads only nearby events, since a call may have thousands of attempts.
+    /// Reconstructs what a server did with one client request: whether it appended it, replied, was deposed or crashed.
+    /// `arrival` is the request's delivery, and `append` the log append that it caused. Only nearby events are read,
+    /// since a call may have thousands of attempts.
     fn find(failed: &FailedRun<'a>, arrival: Event<'a>, append: Option<Event<'a>>) -> Option<Self> {
         let server = arrival.arrived()?.to;
         let after = |since: Event<'_>| {
@@ -444,7 +449,7 @@ fn applied_before(failed: &FailedRun<'_>, event: Event<'_>) -> Option<Index> {
     })
 }
 
-/// The first entry that an `append` adds.
+/// Returns the index and the term of the first entry that an append event adds to a log, or `None` for any other event.
 fn first_entry(event: Event<'_>) -> Option<EntryId> {
     let Append { from, entries } = &event.what else { return None };
     Some(EntryId { index: *from, term: entries.first()?.term })

@@ -12,9 +12,11 @@ use super::sentences;
 use crate::events::format::{exactly, node, seconds, source_line, thread, words};
 use crate::events::{TypedEvent, node_of};
 
-/// The kinds of events that the recording of a run always keeps, even when a long run makes it drop others.
+/// The kinds of events that are never dropped from a run's record. The recorder drops early events of other kinds when
+/// a run gets long.
 const LASTING: [&str; 7] = ["boot", "term", "role", "vote", "members", "result", "violation"];
-/// The kinds of events, besides those in `LASTING`, that are compared to see whether a server acts differently.
+/// The kinds of events that show what a server does, such as appending or committing. Together with those in `LASTING`,
+/// they are compared to find where a server first acts differently in two runs.
 const CHANGES: [&str; 7] = ["truncate", "append", "snapshot", "commit", "apply", "installed", "fail"];
 
 /// The first differing event of each of two runs, or `None` for a run that has no further event.
@@ -62,8 +64,8 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
-/// Returns the events of both runs that can be compared. A long recording drops early events, so those are left out of
-/// both.
+/// Returns the events of each of two runs, without those that cannot be compared. The recorder drops early events of a
+/// long run, so such events are left out of both runs.
 fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
     let last_gap =
         |run: &Record| run.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1).map(|pair| pair[1].at);

@@ -11,8 +11,8 @@ use grading::check::Code;
 
 type Explainer = fn(&FailedRun<'_>) -> Option<Story>;
 
-/// Explains a failure with the first function for its finding code that fits the recorded events. If none fits, it
-/// follows the chain of causes.
+/// Builds the story of a failure. It tries the explainer functions for the finding's code in order, and takes the first
+/// that recognizes the recorded events. If none does, it traces the failure back from cause to cause.
 pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     let finding = failed.finding;
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.

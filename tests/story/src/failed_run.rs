@@ -10,11 +10,11 @@ use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
 use grading::topology::GroupLayout;
 
-/// The maximum length, in characters, of a finding's fact that an explanation shows. With a longer one, no facts are
-/// shown.
+/// The length limit, in characters, for each of the two contradictory facts that a story takes from its finding. If one
+/// is longer, the story shows neither.
 const FACT_CHARS_MAX: usize = 100;
 
-/// An event of a failed run.
+/// A reference to one decoded event in the record of a failed run.
 pub(super) type Event<'a> = &'a TypedEvent<'a>;
 
 /// The recorded events and the state of one server group, up to a finding.
@@ -32,7 +32,8 @@ pub(super) struct FailedRun<'a> {
 }
 
 impl<'a> FailedRun<'a> {
-    /// Locates a finding in the trace, and replays the events before it. Returns `None` if nothing was recorded.
+    /// Prepares a run for explanation: finds the event at which `finding` was raised, and replays the earlier events to
+    /// get the servers' state there. Returns `None` if no event was recorded.
     pub(super) fn new(trace: &'a Trace<'a>, group: &'a GroupLayout, finding: &'a Finding) -> Option<Self> {
         let (events, servers) = (&trace.events, group.servers as usize);
         let is_its_warning = |event: Event<'_>| {
@@ -45,8 +46,8 @@ impl<'a> FailedRun<'a> {
         Some(Self { trace, group, servers, finding, before, end, cluster: folded(servers, before) })
     }
 
-    /// Returns the server at fault: the one that the finding names, or else the one whose thread was running. The
-    /// running thread is not blamed for an omission.
+    /// Returns the server to blame for the finding: the one that it names, or else the one whose thread was running. If
+    /// the finding is that something did not happen, the running thread only noticed that, and is not blamed.
     pub(super) fn server(&self) -> Option<ServerId> {
         let running = self.end.node.filter(|_| !self.finding.is_omission);
         self.finding.node.map(ServerId).or(running).filter(|node| self.cluster.is_server(*node))
@@ -77,8 +78,8 @@ impl<'a> FailedRun<'a> {
         self.last(server, |event| event.number < until.number && is_it(event))
     }
 
-    /// Returns the last event of `server` that matches the predicate `is_it`, but only if it has the finding's
-    /// timestamp.
+    /// Returns the last event of `server` that matches the predicate `is_it`, provided that it happened at the same
+    /// instant as the finding. An older event gives `None`.
     pub(super) fn just(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.last(server, is_it).filter(|event| event.at == self.end.at)
     }
@@ -110,7 +111,8 @@ impl<'a> FailedRun<'a> {
         self.cluster_after(|other| other.number <= event.number).server(server).cloned()
     }
 
-    /// The state of a server before the critical section that made `change`.
+    /// Returns the state that a server had just before the event `change` altered it. All other changes of the same
+    /// critical section are left out too.
     pub(super) fn state_before(&self, change: Event<'_>) -> Option<ServerState> {
         self.cluster_after(|other| other.at < change.at).server(change.node?).cloned()
     }
@@ -126,8 +128,8 @@ impl<'a> FailedRun<'a> {
         self.cluster.server(server)
     }
 
-    /// Returns an explanation step for when `server` lost its role as leader or candidate after `since`. The step's
-    /// text is `gives_up`, or "crashes" if it crashed.
+    /// Returns a story line for the first time after the event `since` that `server` stepped down or crashed. The line
+    /// is the server's name followed by the text `gives_up`, or by "crashes".
     pub(super) fn end_of_office(&self, server: ServerId, since: Event<'_>, gives_up: &str) -> Option<Step> {
         let mut later = self.events_of(server).filter(|event| event.number > since.number);
         let end = later
@@ -188,8 +190,8 @@ impl<'a> FailedRun<'a> {
         }
     }
 
-    /// Builds the failure's explanation from `steps`. It adds a final step for the finding, and its two contradictory
-    /// facts.
+    /// Builds the story of the failure from the lines in `steps`, and skips those that are `None`. It adds a last line
+    /// that states the finding, and the finding's two contradictory facts if it has them.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
         let gives_up = |since| {
             format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
@@ -200,8 +202,8 @@ impl<'a> FailedRun<'a> {
         )
     }
 
-    /// Builds the failure's explanation from `steps` and the final step `last`. It adds the finding's two contradictory
-    /// facts.
+    /// Builds the story of the failure from the lines in `steps`, with `last` as its last line. It adds the finding's
+    /// two contradictory facts if it has them.
     pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
         let texts =
             self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
@@ -209,8 +211,8 @@ impl<'a> FailedRun<'a> {
         Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
     }
 
-    /// Turns two texts into the explanation's contradictory facts about the server at fault, at the time of the
-    /// finding.
+    /// Turns `texts` into the two contradictory facts that a story shows. Both are attached to the part `field` of the
+    /// blamed server's state, at the event of the finding.
     pub(super) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
         let server = self.server().map_or(0, |server| server.0.into());
         texts.map(|text| Fact { event: self.end.number, server, field, index: None, text }).into()

@@ -36,8 +36,8 @@ pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
     last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
 }
 
-/// Returns timed lines to print between a run's faults: the repairs, the new leaders, and the steps to the failure
-/// (`story`).
+/// Returns the comments that a `.run` file has between its faults, each with its time. They tell of repaired faults, of
+/// new leaders, and of the events in `story` that led to the failure.
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
@@ -56,7 +56,8 @@ pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     of_all_groups(record, servers, repairs_in_group)
 }
 
-/// Calls `lines_of` with the record and the size of each server group, and merges the lines in time order.
+/// Collects timed lines of text from all server groups of a run, sorted by time. `lines_of` makes the lines of one
+/// group from its record and its number of servers.
 fn of_all_groups(
     record: &Record,
     servers: usize,

@@ -99,8 +99,8 @@ fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {
     odd
 }
 
-/// Returns explanation steps for the last changes of a leader's next or match index for `peer`, each with the reply
-/// that caused it. `index` selects which of the two.
+/// Returns story lines for the last changes of the next index or the match index that the leader `server` keeps for
+/// `peer`, each with the reply that caused it. `index` reads the wanted index, and `name` is what the lines call it.
 fn changes(
     failed: &FailedRun<'_>,
     server: ServerId,

@@ -24,10 +24,12 @@ use crate::events::complete::add_fields;
 use crate::events::{Body, ClusterState, GroupRecord, Trace};
 use grading::check::Finding;
 
-/// The time within which the commands that a leader receives share one mark in the diagram.
+/// The time window within which a leader's appends of new commands are merged into one labelled mark in the HTML page's
+/// diagram.
 const AT_ONCE: Duration = Duration::from_millis(20);
 
-/// One mark in the diagram: the changes of a server in one critical section, and its role and term after them.
+/// One labelled point on a server's timeline in the HTML page's diagram. It has all that the server changed in one
+/// critical section, and its role and term afterwards.
 struct Mark<'a> {
     changes: Vec<Event<'a>>,
     role: RoleName,
@@ -42,7 +44,8 @@ pub fn labelled(record: &Record, servers: usize) -> Record {
     copy
 }
 
-/// Computes the label fields for the events of one server group, each with the number of its event.
+/// Computes the extra event fields that the HTML page needs to draw one server group: text labels, and which servers
+/// are cut off from a majority. Each field is paired with the number of its event.
 fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     let (trace, mut cluster) = (Trace::new(&group.record), ClusterState::new(group.servers()));
     let (mut fields, mut isolated): (Vec<(u64, Field)>, _) = (Vec::new(), Vec::new());
@@ -94,8 +97,8 @@ fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     fields
 }
 
-/// Returns the fields that draw a warning in its server's column. A warning without a server is labelled as one for the
-/// run.
+/// Returns the extra fields with which the HTML page draws a warning event: its server, its labels and its sentence. A
+/// warning that names no server is labelled `warning for the run`.
 fn warning(event: Event<'_>, group: &GroupRecord<'_>) -> Vec<Field> {
     let Some(finding) = event.structure::<Finding>("finding") else { return Vec::new() };
     if finding.group.is_some() && finding.group != group.layout.name {
@@ -129,20 +132,23 @@ fn saying(body: Body<'_>) -> Option<&'static str> {
 }
 
 impl Mark<'_> {
-    /// True if this diagram mark shows only that a leader appends new commands.
+    /// True if this mark (a point on a server's timeline in the HTML page) shows only a leader appending new commands.
+    /// Such marks are merged if they are close in time.
     fn is_receipt(&self) -> bool {
         self.role == RoleName::Leader && self.changes.iter().all(is!(Append { .. }))
     }
 
-    /// Returns alternative labels for this diagram mark, from longest to shortest. They name all its changes, then
-    /// fewer, and then abbreviate the first.
+    /// Returns the possible labels of this mark (a point on a server's timeline in the HTML page), longest first, so
+    /// that the page can pick one that fits. The longest names all changes, the next ones drop changes from the end,
+    /// and the shortest abbreviate the first change.
     fn labels(&self) -> Vec<String> {
         let parts: Vec<Vec<String>> = self.election().into_iter().chain(self.others()).collect();
         let joined = |count: usize| parts[..count].iter().map(|forms| &*forms[0]).collect::<Vec<_>>().join(", ");
         (2..=parts.len()).rev().map(joined).chain(parts.first().into_iter().flatten().cloned()).collect()
     }
 
-    /// Returns the labels for the mark's change of role, term or vote, from longest to shortest.
+    /// Returns the possible labels for the change of role, term or vote at this point of a server's timeline, longest
+    /// first: `leads term 2`, `leads 2`, `leads`. Returns `None` if there is no such change.
     fn election(&self) -> Option<Vec<String>> {
         let (term, owned) = (self.term, str::to_owned);
         let (has_role, has_term) =
@@ -169,8 +175,8 @@ impl Mark<'_> {
         })
     }
 
-    /// Returns the labels of each change in this diagram mark, from longest to shortest. Changes of role, term and vote
-    /// are left out.
+    /// Returns a list of possible labels, longest first, for each change at this point of a server's timeline, such as
+    /// an append or a commit. Changes of role, term and vote are left to `election`.
     fn others(&self) -> Vec<Vec<String>> {
         let end = |event: &Event<'_>| {
             if let Append { from, entries } = &event.what { Some(from + entries.len() as Index) } else { None }

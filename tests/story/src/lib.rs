@@ -102,26 +102,34 @@ pub struct Story {
     pub rule: Option<String>,
     /// A hint at the likely bug, if the recorded events support one.
     pub hint: Option<String>,
-    /// Two facts that show the failure by contradicting each other, or an empty list.
+    /// Two statements that cannot both hold in a correct run, such as `S0 leads term 2` and `S1 leads term 2`. The list
+    /// is empty if the failure has no such pair.
     pub facts: Vec<Fact>,
     /// How the two facts contradict each other.
     pub relation: Relation,
-    /// The events that led to the failure, in order. The last one violates the rule.
+    /// The few events that led to the failure, in order, each described in a line of text. The last one breaks the
+    /// rule.
     pub steps: Vec<Step>,
-    /// The time at which a lasting failure, such as a wait for a leader, began, in microseconds.
+    /// If the failure is that something took too long, such as electing a leader: when the waiting began, in
+    /// microseconds from the start of the run.
     pub since_us: Option<u64>,
-    /// Further facts about the server that has panicked, one per line.
+    /// Extra lines that a report prints with a panic's message. They describe the snapshot, the log and any
+    /// inconsistent indexes of the server that panicked.
     pub beside: Vec<String>,
     /// The state of the servers at the failure: a heading, and a line for each.
     pub servers: Vec<String>,
-    /// The last crashes and link faults, one per line. They are listed only if something did not happen in time.
+    /// The last crashes and link faults before the failure, one per line. They are listed only for a timeout or another
+    /// failure to make progress.
     pub faults: Vec<String>,
-    /// The name of the service's mistake, if the events show one. The same bug gives the same name.
+    /// A fixed name for the way in which the key-value service mishandled a client's call, such as `Twice` or
+    /// `NotInLog`, if the events show one. The same bug gives the same name.
     pub mistake: Option<String>,
-    /// The lock order of each thread in a deadlock. The HTML page draws these in place of the facts.
+    /// For each thread in a deadlock, the lock that it holds and the lock that it wants next. The HTML page draws these
+    /// in place of `facts`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_orders: Vec<LockOrder>,
-    /// The random decision, such as a fault, without which the run passes. Only a shrunk run has one.
+    /// A fault or preemption that the failure depends on: the run passes if just this one is left out. Only a shrunk
+    /// run has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
     /// A deprecated copy of the headline. Only `tell` fills it in, as it does `events` and `count`.
@@ -156,7 +164,7 @@ pub struct NamedLock {
     pub place: String,
 }
 
-/// How two facts contradict each other.
+/// Why the two facts of a story show a failure: they differ although they should be the same, or the reverse.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Relation {
@@ -176,9 +184,9 @@ pub struct Fact {
     pub server: u64,
     /// The part of the server's state that the fact is about.
     pub field: Field,
-    /// The log index, if the fact is about a log entry.
+    /// The index of the log entry that this fact is about, or `None` if it is not about an entry.
     pub index: Option<u64>,
-    /// The fact in words.
+    /// The text of this fact as a report shows it, such as `S0 leads term 2`.
     pub text: String,
 }
 
@@ -215,9 +223,9 @@ pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
 }
 
 impl Story {
-    /// Explains a recorded run up to `finding`, which is a failure or a warning. It covers the server group that the
-    /// finding is about. Without a finding, it lists the highlights of all groups. `servers` is the number of servers
-    /// in the test's setup.
+    /// Builds the story of a recorded run: the events that led to `finding`, a failure or a warning, within the server
+    /// group that it is about. Without a finding, the story lists the highlights of all groups, such as elections and
+    /// crashes. `servers` is the number of servers that the test starts with.
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         let Some(finding) = finding else {
             let of_group = |group: &GroupRecord<'_>| {
@@ -239,8 +247,8 @@ impl Story {
         story
     }
 
-    /// Adds the server group's name to the lines of this explanation, and converts its server numbers to those of the
-    /// whole run.
+    /// Adapts a story about one server group to a run with several groups. It prefixes each line with the group's name,
+    /// and converts the group's server numbers to the run's node numbers.
     fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
         self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
         self.beside.iter_mut().for_each(|line| *line = group.named(line));

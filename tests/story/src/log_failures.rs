@@ -74,7 +74,8 @@ pub(super) fn sent_twice(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps.concat()))
 }
 
-/// Explains a failure in which a new leader lacks a committed entry, or a server that lacks it could be elected.
+/// Explains a violation of Leader Completeness: a new leader lacks a committed entry, or a server that lacks one could
+/// be elected.
 pub(super) fn incomplete(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, peer, index) = (failed.server()?, failed.peer()?, failed.finding.index?);
     let (by, lacking) =

@@ -20,7 +20,8 @@ enum Part {
 }
 
 impl Part {
-    /// Returns the part of the persistent state that a finding with this code is about.
+    /// Returns which part of the persistent state (term, vote or log) was unsaved or lost, according to the finding's
+    /// `code`. Returns `None` for other findings.
     fn of(code: Code) -> Option<Self> {
         use Code::*;
         match code {
@@ -112,7 +113,7 @@ pub(super) fn synced_wrongly(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline, ..failed.story(writes.chain([sync]).map(on_disk)) })
 }
 
-/// Describes a disk write or a sync as a step of the explanation.
+/// Returns a story line for an event in which a server writes a file or syncs its disk, or `None` for any other event.
 pub(super) fn on_disk(event: Event<'_>) -> Option<Step> {
     Some(step(event, format!("{} {}", event.node?, disk_words(event)?)))
 }

@@ -23,11 +23,12 @@ const HEADING: [&str; 11] =
     ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
 /// The table columns that are about the log. They are hidden if all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
-/// The table columns about timers and refusals. They are shown only if something did not happen in time.
+/// The columns of the server table that show the election timer, when a leader was last heard, and the last refused
+/// request. They appear only for a timeout or another failure to make progress.
 const OF_TIME: Range<usize> = 8..11;
 
-/// Formats the table of the servers at a failure: their Raft state, and the values that a test's custom watcher has
-/// seen.
+/// Formats the table of the servers' states at a failure: their Raft state, and any values that a test's own watcher
+/// has recorded. `is_late` adds the columns about timers, for a failure to make progress.
 pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
     let line = |server| {
@@ -76,7 +77,8 @@ fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     lines
 }
 
-/// Formats the match index and the next index of each peer, as the leader with the highest term has them.
+/// Formats the line below the server table that lists the leader's match index and next index for each peer. Of several
+/// leaders, it takes the one with the highest term.
 fn progress(cluster: &ClusterState) -> Option<String> {
     let leaders = cluster.states().filter(|(_, state)| !state.progress.is_empty());
     let (leader, state) = leaders.max_by_key(|(_, state)| state.term)?;
@@ -139,8 +141,8 @@ fn log_in_short(log: &Log) -> String {
     format!("{first}-{last}, terms {more}{}", terms.join(" "))
 }
 
-/// Describes a server's election timer for the table. `settings` are the events that set it since the server started,
-/// newest first.
+/// Returns a server's `election timer` cell in the server table: when the timer fires, or that it is off or unknown.
+/// `settings` are the events that set the timer since the server started, newest first.
 fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Option<String> {
     let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| due(setting).is_some())) else {
         return Some("not shown".to_owned());

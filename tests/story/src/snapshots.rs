@@ -33,7 +33,8 @@ pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
     ]))
 }
 
-/// Explains an exceeded disk or memory limit. It shows the longest log, and the last snapshot of its server.
+/// Explains a failure in which a log grew past a disk or memory limit. It shows the log and the last snapshot of the
+/// blamed server, or else of the server with the longest log.
 pub(super) fn longest_log(failed: &FailedRun<'_>) -> Option<Story> {
     let (longest, _) = failed.cluster.states().max_by_key(|(_, state)| state.log.entries.len())?;
     let server = failed.server().unwrap_or(longest);

@@ -108,7 +108,8 @@ pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
 }
 
-/// Explains why a committed entry is not applied. It shows what became of the thread that applied the previous one.
+/// Explains why a committed entry was not applied. It shows whether the thread that applied the previous entry has
+/// ended, or what it is waiting for.
 pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
     let (server, all) = (failed.server()?, listed(failed, "threads"));
     let applied = failed.last(server, is!(Applied { .. }));
@@ -137,8 +138,8 @@ pub(super) fn blamed_wait(failed: &FailedRun<'_>) -> Option<Step> {
     all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
 }
 
-/// Explains the failure of a running thread: what woke it, the lock that it holds, and a thread that waits for that
-/// lock.
+/// Explains a failure of a thread that was running and not blocked, such as a busy loop or a wait with a lock held. It
+/// shows what woke the thread, the lock that it holds, and a thread that waits for that lock.
 pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {
     let (record, end, rule) = (failed.trace.record, failed.end, failed.finding.rule);
     let (all, name) = (listed(failed, "threads"), thread(record, end.raw));
@@ -209,8 +210,9 @@ impl Thread {
         all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
     }
 
-    /// Creates an explanation step for an action of this thread, which the text `does` describes. Locking and waiting
-    /// are not recorded, so the step refers to the node's last event before that.
+    /// Returns a story line that says what this thread does: its name, followed by the text `does`, at the source line
+    /// `place`. Locking and waiting have no recorded events, so the line links to the last earlier event of the
+    /// thread's node.
     fn step(&self, failed: &FailedRun<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
         let event = until()

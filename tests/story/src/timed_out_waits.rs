@@ -16,7 +16,8 @@ use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
 use crate::events::format::listed;
 use grading::check::{Code, figures};
 
-/// How many election terms an explanation shows from the start of a test's timed-out wait. It also shows the last term.
+/// How many of the first elections a story lists if a test timed out while waiting. The last election is listed as
+/// well.
 const FIRST_TERMS_SHOWN: usize = 2;
 
 /// Explains a lack of progress that a blocked thread causes. It shows when the thread blocked, and what happened
@@ -38,8 +39,8 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline, since_us: micros(since), ..failed.story(steps) })
 }
 
-/// Explains why a test timed out while waiting. It shows the elections during the wait and the fault before it, or the
-/// last entry of a stable leader.
+/// Explains why a test timed out while waiting for a leader or for progress. It shows the elections during the wait,
+/// and the fault before it. If there was a stable leader, it shows what became of that leader's last entry instead.
 pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
     if finding.code == Code::NoProgress && finding.term.is_some() {
@@ -97,7 +98,8 @@ fn fault(failed: &FailedRun<'_>) -> Option<Step> {
     }
 }
 
-/// Explains a finding about waste, such as too many leaders or disk writes, by the events that were counted.
+/// Explains a finding that a run used more of something than it needs, such as leaders, snapshots or disk writes. It
+/// shows the last events of that kind, or the slowest client call.
 pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
     match failed.finding.figure.as_deref()? {
         figures::LEADERS => {

@@ -80,8 +80,8 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     Some(story)
 }
 
-/// True if an event should reset the election timer: a request of the current leader, a granted vote, or a new
-/// candidacy.
+/// True if Raft's rules call for a reset of the election timer at this event: a request arrives from the current
+/// leader, the server grants a vote, or it starts an election.
 fn is_reason_to_wait(failed: &FailedRun<'_>, event: Event<'_>) -> bool {
     let is_heeded = |request: Message<'_>| {
         let reply = request.is_request.then(|| failed.reply_to(event)).flatten();
@@ -106,7 +106,8 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
     }
 }
 
-/// Describes the arrival of a message, and adds a remark if it is a vote request that the server refuses.
+/// Returns a sentence that says which message a server receives in the event `arrival`. If it is a vote request that
+/// the server denies, the sentence ends with `which it refuses`.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
     Some(heard(arrival.arrived()?) + if is_refused_vote(failed, arrival) { ", which it refuses" } else { "" })
 }

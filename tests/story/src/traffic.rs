@@ -21,8 +21,8 @@ const STORM: usize = 500;
 /// A message, and the event with which it leaves.
 type Sent<'a> = (Event<'a>, Message<'a>);
 
-/// Explains an exceeded limit by summarizing the messages that it counted. Returns `None` if the limit is not on
-/// messages.
+/// Explains a failure in which servers sent more messages or bytes than a test allows, by summarizing the requests in
+/// the measured period. Returns `None` if the exceeded limit is not about messages.
 pub(super) fn too_much(failed: &FailedRun<'_>) -> Option<Story> {
     summed_up(failed, failed.finding.sent_since?..Duration::MAX)
 }
@@ -67,8 +67,9 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     })
 }
 
-/// Explains why a follower does not catch up. It shows what became of the last request with the missing entry, or else
-/// how the leader began to replicate. Then it shows their last messages.
+/// Explains why a follower does not catch up with its leader. It shows whether the last request with the missing entry
+/// was answered or lost, or else how the leader began to replicate. It ends with the last request and reply between the
+/// two.
 pub(super) fn exchange(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer, finding) = (failed.server()?, failed.peer()?, failed.finding);
     let won = failed.last(leader, |event| event.won_term().is_some())?;
@@ -114,8 +115,9 @@ fn reply<'a>(failed: &FailedRun<'a>, request: Message<'_>) -> Option<Event<'a>> 
     failed.last(request.from, is!(Deliver(reply) if reply.call == request.call && !reply.is_request))
 }
 
-/// Explains too much traffic by summarizing the requests within `time`. For the heaviest senders, it gives the count,
-/// how many a reply triggered, and the largest one.
+/// Builds a story that summarizes the requests sent during `time`, for a failure of too much traffic. Each of the
+/// busiest pairs of sender and receiver gets a line: the number of requests, how many were sent in reaction to a reply,
+/// and the largest one.
 fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
     let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
     for (event, sent) in requests(failed).filter(|(event, _)| time.contains(&event.at)) {

@@ -7,8 +7,8 @@ use super::{FailedRun, STEPS_MAX, Story};
 use crate::events::RaftEvent::{Crash, Restart, Values};
 use grading::check::Code;
 
-/// Explains a failure by showing the last change of the values that a test watches on a server. It adds the trigger,
-/// the earlier changes and the last crash.
+/// Explains a failure in state outside Raft, which a test's own watcher records as named values. It shows the last
+/// change of those values on a server, the event that triggered it, earlier changes, and the last crash.
 pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
     let is_of_own_watcher = failed.finding.code == Code::TestFindsViolation && failed.finding.figure.is_some();
     if failed.group.is_raft && !is_of_own_watcher {
@@ -27,8 +27,8 @@ pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story(steps.flatten().take(STEPS_MAX - 1).map(Some)))
 }
 
-/// Formats a server's watched values at the finding as `name value, name value`. Returns `None` if it has shown none
-/// since it started.
+/// Formats the values that a test's own watcher last recorded for `server`, as `name value, name value`. Returns `None`
+/// if it has recorded none since the server started.
 pub(super) fn of_server(failed: &FailedRun<'_>, server: ServerId) -> Option<String> {
     let Values { names, values, .. } = &failed.last(server, is!(Values { .. } | Crash | Restart))?.what else {
         return None;

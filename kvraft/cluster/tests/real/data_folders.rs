@@ -83,8 +83,9 @@ fn a_full_disk_stops_promises_and_not_the_process() {
     eventually("the log", || machines.log(leader).contains("has room again").then_some(()));
 }
 
-/// A server still opens a data folder in the first storage format. The fixture, which is never regenerated, has a
-/// snapshot in a blob, entries after it, and a configuration in each.
+/// The current server can still open a data folder that was written in version 1 of the storage format. The stored test
+/// folder, which is never regenerated, has a snapshot in a separate file, log entries after it, and a cluster
+/// configuration in both.
 #[test]
 fn a_folder_of_the_first_format_opens() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,5 @@
-//! Injects one fault per round into a real cluster while 16 clients run, and checks that their calls are linearizable.
+//! Tests that a real cluster stays linearizable under faults. Each round injects one fault while 16 clients make calls,
+//! and their recorded calls are then checked.
 //!
 //! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
 //! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
@@ -15,8 +16,8 @@ use crate::{eventually, run};
 /// A function that injects a fault into the given machine, and then repairs it.
 type Fault = fn(&mut Machines, usize);
 
-/// The faults to inject. Each has a name, and the seconds for which the clients run, about one more than the fault
-/// lasts.
+/// The faults that the test injects, one per round. Each row has the fault's name, the seconds for which the clients
+/// run, and the function that injects it. The clients run about a second longer than the fault lasts.
 const FAULTS: [(&str, u32, Fault); 9] = [
     ("kill -9", 3, kill),
     ("SIGSTOP", 4, stop),
@@ -60,8 +61,9 @@ fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
     machines.cut(|_, _| false);
 }
 
-/// Slows the victim's clock, speeds up the other clocks, and cuts the victim off. A leader lease would then outlast the
-/// others' election. The clocks stay skewed.
+/// Injects clock skew: slows the clock of machine `victim`, speeds up the others, and cuts `victim` off for a while. A
+/// leader that served reads on a time-based lease would then still do so after the others had elected a new one. The
+/// clocks stay skewed afterwards.
 fn clocks_apart(machines: &mut Machines, victim: usize) {
     for machine in machines.running() {
         machines.rates[machine] = if machine == victim { 70 } else { 115 + 5 * machine as u64 };
@@ -71,7 +73,8 @@ fn clocks_apart(machines: &mut Machines, victim: usize) {
     cut(machines, |from, to| from == victim || to == victim);
 }
 
-/// Fills the victim's disk and then all disks, kills the victim in the middle of its write, and frees the space again.
+/// Injects full disks, first on machine `victim` and then on all machines. It kills `victim` while its write is
+/// blocked, frees the space again, and restarts it.
 fn full_disks(machines: &mut Machines, victim: usize) {
     machines.set_disk(victim, "full", true);
     pause();

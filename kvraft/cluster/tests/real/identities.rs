@@ -207,7 +207,8 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     machines.kill(&[3]);
 }
 
-/// A server logs an upgrade hint when a peer runs an earlier release. A mock that sends no identity plays that peer.
+/// A server logs the advice to upgrade a peer that runs an earlier release of the program. That peer is a mock server
+/// that sends no identity in its handshake.
 #[test]
 fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
@@ -219,8 +220,8 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     serving.stop();
 }
 
-/// A server that founded a cluster alone exits if it restarts with a wiped folder after others have joined. It alone
-/// would be a majority, so a long election timeout gives the others time to call it first.
+/// The sole initial server of a cluster exits if it restarts with a wiped data folder after other servers have joined.
+/// It could elect itself, so the test gives it a long election timeout, and the others reach it first.
 #[test]
 fn the_emptied_founder_of_a_grown_cluster_ends() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());

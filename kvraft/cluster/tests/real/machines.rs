@@ -14,7 +14,8 @@ use crate::{PROGRAM, eventually, ports, run};
 
 pub(crate) const MACHINES: usize = 4;
 
-/// The path of the `LD_PRELOAD` library, compiled from `machine.c`, that injects faults into a server process.
+/// The path of a shared library that injects disk, clock and network faults into a server process through `LD_PRELOAD`.
+/// It is compiled from `machine.c` on first use.
 static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     // Another process of tests may be using the library, so it is replaced in one step.
@@ -49,7 +50,8 @@ impl Machines {
         Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() }
     }
 
-    /// Cuts each link for which `is_cut(from, to)` is true, and repairs all others.
+    /// Cuts the network link from machine `from` to machine `to` wherever `is_cut(from, to)` is true, and repairs all
+    /// other links.
     pub(crate) fn cut(&self, is_cut: impl Fn(usize, usize) -> bool) {
         for (from, links) in self.links.iter().enumerate() {
             links.iter().enumerate().for_each(|(to, link)| link.set_cut(is_cut(from, to)));
@@ -60,7 +62,8 @@ impl Machines {
         format!("127.0.0.1:{}", self.port + machine as u16)
     }
 
-    /// Returns the `--cluster` flag with the addresses of the first `count` machines.
+    /// Returns the command-line argument `--cluster=A,B,C` that lists the server addresses of the first `count` test
+    /// machines.
     pub(crate) fn cluster(&self, count: usize) -> String {
         format!("--cluster={}", (0..count).map(|machine| self.address(machine)).collect::<Vec<_>>().join(","))
     }
@@ -73,7 +76,7 @@ impl Machines {
         fs::read_to_string(self.path(machine, "log")).unwrap_or_default()
     }
 
-    /// Starts a server, and waits until it listens.
+    /// Starts the server process of `machine` with these `serve` flags, and waits until it listens.
     pub(crate) fn start(&mut self, machine: usize, flags: &[&str]) {
         self.try_start(machine, flags).unwrap();
     }
@@ -156,7 +159,8 @@ impl Machines {
         run(&words.split(' ').chain([&*cluster]).chain(patience).collect::<Vec<_>>(), "")
     }
 
-    /// Runs `status --json`, and returns each machine's line, or null for a machine that has none.
+    /// Runs `status --json`, and returns the JSON object that it prints for each machine's server, or null if it prints
+    /// none.
     pub(crate) fn status(&self) -> [Value; MACHINES] {
         let (Ok(text) | Err(text)) = self.ask("status --json");
         let lines: Vec<Value> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -178,8 +182,8 @@ impl Machines {
         })
     }
 
-    /// Removes the killed server of machine `old` from the cluster, and adds a new server on machine `new`, which may
-    /// be the same.
+    /// Replaces a dead cluster member: removes the killed server of machine `old` and its data, then starts and adds a
+    /// new server on machine `new`. The two machines may be the same.
     pub(crate) fn replace(&mut self, old: usize, new: usize) {
         let id = eventually("its number", || self.status()[old]["id"].as_u64());
         eventually("a removal", || self.ask(&format!("member remove S{id}")).ok());

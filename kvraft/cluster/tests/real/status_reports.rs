@@ -21,7 +21,8 @@ fn status_names_a_leader_that_takes_no_connections() {
     eventually("no leader", || machines.ask("status").err().filter(|said| said.contains("there is no leader")));
 }
 
-/// Runs `status` against three mock servers that report these `figures`, and returns its output.
+/// Runs the `status` subcommand against three mock servers, and returns its output. `figures` has the term and role
+/// that each server reports, as JSON.
 fn status_of(figures: [Value; 3]) -> Result<String, String> {
     let servers = [(); 3].map(|()| tcp::Server::bind("127.0.0.1:0").unwrap());
     let first = servers.each_ref().map(|server| server.address().to_string());

@@ -24,8 +24,8 @@ mod built {
     use crate::single_server::SingleServer;
     use crate::{eventually, has, ports, run};
 
-    /// Creates a temporary folder with a certificate authority in `ours` and an extra client certificate in `user`.
-    /// Also returns a function that builds paths in the folder.
+    /// Creates a temporary folder of test certificates, with a certificate authority in the subfolder `ours` and an
+    /// extra client certificate in `user`. Returns the folder, and a function that turns a name into a path inside it.
     fn certificates() -> (TempDir, impl Fn(&str) -> String) {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().to_owned();

@@ -35,7 +35,8 @@ pub(super) struct Spending {
     used: Duration,
     /// The part of `used` in which the run's OS thread slept, which a simulation has no reason to do.
     asleep: Duration,
-    /// The CPU time (a value of `used`) at which the watchdog takes the next sample of the run's stack.
+    /// How much CPU time the run must have used (see `used`) before the watchdog next samples its stack, to find out
+    /// where it is slow.
     next_ask: Duration,
     samples: Vec<Catch>,
     /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.

@@ -77,9 +77,9 @@ fn watch() {
 }
 
 impl Pulse {
-    /// Checks one run for a fatal signal, a stall or too much CPU time. `passed` is the time since the last check, as
-    /// far as it counts towards a waiting thread's limits. The caller locks the list of runs, so the run's OS thread
-    /// exists.
+    /// Does the watchdog's periodic check of one run, for a fatal signal, a stall or too much CPU time. `passed` is the
+    /// time since the last check, less any time in which the process waited for a processor. The caller must hold the
+    /// lock on the list of runs, which keeps the run's OS thread alive.
     fn check(&self, load: &Load, passed: Duration) {
         if self.is_over() {
             return;
@@ -101,8 +101,8 @@ impl Pulse {
         }
     }
 
-    /// Detects a stall: a run that takes no step for longer than its limit. If so, returns the CPU time since its last
-    /// step.
+    /// Checks whether the run has stalled, which means that it has taken no step for longer than `Config::stall_limit`.
+    /// If so, returns the CPU time that it has used since its last step.
     fn stall(&self, usage: Option<&Usage>, passed: Duration) -> Option<Duration> {
         let mut progress = self.progress.lock();
         // A run that had no processor since the last check keeps its last count.
@@ -193,7 +193,8 @@ mod tests {
     /// The number of rounds in `restless`, which makes the run last about a second.
     const ROUNDS: usize = 4000;
 
-    /// Runs a simulation that switches threads at every step and keeps spawning new ones. Sends its `Pulse` to `begun`.
+    /// Runs a test simulation that switches threads at every step and keeps spawning new ones. It sends its `Pulse`,
+    /// the state that it shares with the watchdog, to `begun`, so that the test can sample its stack.
     fn restless(begun: mpsc::Sender<Arc<Pulse>>) -> Outcome<u64> {
         let config = Config { busy_limit: u64::MAX, ..Config::seed(7) };
         let place = Location::caller();

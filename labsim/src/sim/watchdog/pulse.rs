@@ -23,7 +23,7 @@ use crate::sim::signals::OsThread;
 use crate::sim::{exit, statics_lease};
 use crate::world::World;
 
-/// How long the watchdog waits for a signalled thread to deliver its stack trace.
+/// How long the watchdog waits for a stack trace after it has sent a run's OS thread the signal that asks for one.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 
 pub(in crate::sim) struct Pulse {
@@ -36,13 +36,15 @@ pub(in crate::sim) struct Pulse {
     // Published by its signal handlers and at its end, when it is known exactly.
     pub(super) nanos: AtomicU64,
     pub(super) hash: AtomicU64,
-    /// The run's virtual time, step count and hash at its end, before its remaining threads were unwound.
+    /// The run's virtual time, step count and hash, saved at its end for the outcome. They are saved before the
+    /// remaining threads are unwound, since that is not part of the run.
     pub(in crate::sim) last_position: OnceLock<(u64, u64, u64)>,
     /// Whether the run was abandoned and its outcome sent, so that it must not continue.
     over: AtomicBool,
     /// Whether the watchdog has ordered the run to fail. A run gets at most one such order.
     has_order: AtomicBool,
-    /// The watchdog's order to fail the run, until the run or the watchdog takes it to carry it out.
+    /// The watchdog's pending request that the run fail, for using too much CPU time or memory. The run removes it when
+    /// it obeys, and the watchdog does if the run does not react.
     order: Mutex<Option<Order>>,
     pub(in crate::sim) trap: Trap,
     /// Whether the outcome has been claimed. Whichever thread sets this flag sends the outcome.
@@ -50,14 +52,16 @@ pub(in crate::sim) struct Pulse {
     ended: Ended,
     /// The run's OS thread, which the watchdog may signal for a stack trace. It is `None` once the run has ended.
     thread: Mutex<Option<OsThread>>,
-    /// Whether the run is waiting for another simulation, such as one that it has started.
+    /// Whether the run is blocked on another simulation: a nested one, or one that is using the statics. Meanwhile the
+    /// watchdog does not take it for stalled.
     pub(in crate::sim) waits_for_another: AtomicBool,
     /// The total CPU time of the finished simulations nested in this run, and whether any was abandoned or fatal.
     others: Mutex<Others>,
     // Results of the watchdog's earlier checks.
     pub(super) progress: Mutex<Progress>,
     pub(super) spending: Mutex<Spending>,
-    /// The bytes of memory that the process used at the watchdog's first check of this run, or 0 before that.
+    /// The process's memory use in bytes at the watchdog's first check of this run, or 0 before that check. The run's
+    /// memory limit applies to the growth from there.
     pub(super) memory_before: AtomicU64,
 }
 
@@ -75,7 +79,7 @@ struct Others {
 pub(super) enum Order {
     /// The run has used up the process's memory.
     OutOfMemory,
-    /// The run has used up its CPU time.
+    /// The run must fail because it has used up its limit of CPU time. The closure builds the failure.
     TooSlow(TooSlow),
 }
 
@@ -85,16 +89,16 @@ pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
 /// What becomes of a run's OS thread after the run's outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sim) enum Fate {
-    /// The OS thread ends.
+    /// The run is over, and its OS thread exits normally.
     Ends,
-    /// The OS thread sleeps or spins for as long as the process lives.
+    /// The run's OS thread cannot be stopped, and is left to sleep or spin for as long as the process lives.
     Abandoned,
-    /// The OS thread is abandoned, and the process must end soon.
+    /// The run's OS thread cannot be stopped, and the process cannot safely go on either, so it must exit soon.
     Fatal,
 }
 
-/// What the watchdog measured when it last saw a run take a step, and the time and page faults since. It reveals
-/// stalls.
+/// The watchdog's measurements for detecting that a run has stalled: the run's step count, CPU time and memory when it
+/// was last seen to advance, and the time and page faults since.
 #[derive(Default)]
 pub(super) struct Progress {
     pub(super) steps: u64,
@@ -110,7 +114,8 @@ pub(super) struct Progress {
     pub(super) page_faults: u64,
     /// The page faults of the run's OS thread since the watchdog's last check.
     pub(super) new_page_faults: u64,
-    /// The page faults since the run last took a step.
+    /// How many page faults the run's OS thread has caused since its last step. Many of them show that a stalled run
+    /// keeps allocating.
     pub(super) still_page_faults: u64,
     /// The bytes of memory that the process used when the watchdog last saw the run take a step.
     pub(super) memory: u64,
@@ -166,9 +171,9 @@ impl Pulse {
         *self.thread.lock() = None;
     }
 
-    /// Builds the run's outcome, or returns `None` if that was done already: the run and the watchdog may both call
-    /// this. Unless `fate` is `Ends`, the run must not continue. `failure` is reported only if the run has not failed
-    /// before.
+    /// Builds the run's final outcome. Both the run and the watchdog may call this, and the second caller gets `None`.
+    /// `fate` says what becomes of the run's OS thread: unless it is `Ends`, the run must not continue. `failure` is
+    /// reported only if the run has not failed before.
     pub(in crate::sim) fn take_outcome(&self, fate: Fate, failure: Option<Failure>) -> Option<Outcome<()>> {
         if self.is_taken.swap(true, Ordering::SeqCst) {
             return None;
@@ -222,7 +227,8 @@ impl Pulse {
         true
     }
 
-    /// Takes the pending order to fail. The run calls this to obey it, and the watchdog does if the run does not.
+    /// Removes and returns the watchdog's pending request that the run fail. The run calls this to obey the request,
+    /// and the watchdog calls it if the run does not react.
     pub(super) fn take_order(&self) -> Option<Order> {
         self.order.lock().take()
     }
@@ -244,7 +250,8 @@ impl Pulse {
         self.thread.lock().as_ref().map(|thread| thread.id)
     }
 
-    /// Signals the run's OS thread to store its stack trace in `self.trap`.
+    /// Sends a signal to the run's OS thread, whose handler then stores the thread's stack trace in the mailbox
+    /// `self.trap`.
     pub(super) fn ask(&self) {
         if let Some(thread) = &*self.thread.lock() {
             thread.ask();
@@ -267,7 +274,8 @@ impl Pulse {
         None
     }
 
-    /// Builds a `Failure` that names the thread, node and source location that a signal handler has recorded.
+    /// Builds the `Failure` for a problem that the watchdog has found. The thread's name and node come from `catch`,
+    /// which a signal handler has recorded, and the source location comes from `stack`.
     pub(super) fn failure(
         &self,
         kind: FailureKind,
@@ -290,7 +298,8 @@ pub(super) fn name_of(catch: Option<&Catch>) -> &str {
     catch.map(|catch| &*catch.thread).filter(|name| !name.is_empty()).unwrap_or("unknown")
 }
 
-/// Returns true if `catch` records a fatal signal, which the thread never returns from, and not just a stack sample.
+/// Returns true if a signal handler recorded `catch` for a fatal signal, from which the thread never returns. Returns
+/// false if the watchdog had only asked for a stack trace.
 pub(super) fn is_fatal(catch: &Catch) -> bool {
     catch.caught != Caught::Sampled
 }

@@ -15,13 +15,15 @@ use crate::sim::signal_mailbox::{Catch, Caught};
 /// How long a run that is over its memory limit may go without a step before it is abandoned.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
 
-/// How many bytes a stalled run must have allocated to count as growing without end, so that the process must exit. The
-/// run must also reach `GROWS_PAGE_FAULTS`, which is low because pages may be large.
+/// How much the process's memory must grow while a run takes no step, for the watchdog to conclude that the run
+/// allocates without end, so that the process must exit. The run must also have caused `GROWS_PAGE_FAULTS` page faults,
+/// a low number because pages may be large.
 const GROWS_BYTES: u64 = 64 << 20;
 const GROWS_PAGE_FAULTS: u64 = 64;
 
 impl Pulse {
-    /// Abandons a run that cannot end by itself, and sends its outcome with `failure`.
+    /// Gives up on a run whose OS thread cannot end it, and sends the outcome with `failure` in its place. `is_fatal`
+    /// says that the process must exit too, and `threads_cpu` is the CPU time to report for that OS thread.
     pub(super) fn give_up(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
         let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
         if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
@@ -58,8 +60,9 @@ impl Pulse {
         self.give_up(self.failure(kind, message, Some(catch), Some(&stack)), is_fatal, Duration::ZERO);
     }
 
-    /// Handles a run that has stopped taking steps. Asks for its stack trace, and fails the run once that has arrived.
-    /// Until then the run may still take a step.
+    /// Fails a run that has stopped taking steps, with a message that says where it hangs. If `answer` has no stack
+    /// trace yet, it asks the run's OS thread for one and leaves the failure to a later call. Until then the run may
+    /// still recover by taking a step.
     #[cold]
     pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, passed: Duration) {
         let limit = self.stall_limit;
@@ -97,7 +100,8 @@ impl Pulse {
         self.give_up(self.failure(kind, message, Some(&catch), Some(&stack)), is_fatal, used);
     }
 
-    /// Asks the run for a stack trace again. Returns false instead if the time for an answer is up.
+    /// Signals a stalled run for its stack trace once more, and returns true. Returns false, without a signal, if the
+    /// watchdog has already been asking for `ANSWER_WITHIN`.
     fn ask_again(&self, passed: Duration) -> bool {
         let mut progress = self.progress.lock();
         progress.unanswered_for += passed;
@@ -118,7 +122,8 @@ impl Pulse {
         grown >= GROWS_BYTES && progress.still_page_faults >= GROWS_PAGE_FAULTS
     }
 
-    /// Returns the bytes by which the process has grown during this run, so that earlier runs' leftovers do not count.
+    /// Returns by how many bytes the process's memory has grown during this run, given its current size `used`. So
+    /// memory that earlier runs have left allocated does not count.
     pub(super) fn grown(&self, used: u64) -> u64 {
         match self.memory_before.load(Ordering::Relaxed) {
             0 => {

@@ -21,7 +21,8 @@ pub struct Edit {
 }
 
 impl Edit {
-    /// Parses a sequence of `in`, `replace` and `with` lines into edits. Leading comment lines are skipped.
+    /// Parses the search-and-replace edits in the text of a bug or habit file. They are written as lines that begin
+    /// with `in` (the file), `replace` (the old text) and `with` (the new text). Leading comment lines are skipped.
     ///
     /// # Errors
     ///

@@ -11,7 +11,8 @@
 use std::fs;
 use std::path::Path;
 
-/// Parses a file's header comment into its title and the values of `keys`, which must appear in this order.
+/// Parses the `#` comment at the top of a bug or habit file. Returns the title, which follows `label` on the first
+/// line, and the value after each of `keys`, which must appear in this order.
 pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
     let mut output = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
     let title = output.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));

@@ -20,12 +20,14 @@ use ::tests::watch::Strictness;
 /// How many extra runs of the random-fault tests search for a safety violation, if grading a planted bug found none.
 const ADVERSARY_RUNS: u64 = 500;
 
-/// The result of grading a planted bug: its points, its worst failures or warnings, and the outcome of any extra runs.
+/// The result of grading the solution with one bug planted in it: the points earned, and the most severe failures or
+/// warnings. It also says whether extra runs found a safety violation that grading missed.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Harm {
-    /// The highest severity, such as safety or warning, among the problems that grading the bug reported.
+    /// The highest severity, such as safety violation or warning, among the findings from grading the solution with the
+    /// planted bug. `None` if there were no findings.
     class: Option<Class>,
-    /// The codes of the most severe problems that grading the bug reported.
+    /// The codes of the most severe findings (failures or warnings) from grading the solution with the planted bug.
     codes: BTreeSet<Code>,
     points: f64,
     of: u64,
@@ -64,8 +66,9 @@ impl Harm {
         Ok(harm)
     }
 
-    /// Returns whether the bug's grade matches the harm that it does. After a safety violation the points must be
-    /// capped. Otherwise the extra runs must have found no safety violation either.
+    /// Returns whether grading treated the planted bug as severely as it deserves. If grading found a safety violation,
+    /// the points must not exceed the cap for such violations. If it found none, the extra adversary runs made
+    /// afterwards must have found none either.
     pub fn holds(&self) -> bool {
         match self.class {
             Some(Class::Safety) => 100.0 * self.points <= Weights::default().safety_cap_percent * self.of as f64,
@@ -74,8 +77,9 @@ impl Harm {
     }
 }
 
-/// Lists the extra runs of random-fault (adversary) tests for a bug of the lab part `part`. A bug of an early lab part
-/// may do harm only with logs, crashes and snapshots, so every second run then uses the adversary of 2D.
+/// Lists the extra adversary runs (test and seed) that search for a safety violation caused by a planted bug of the lab
+/// part `part`. For parts before 2D, every second run uses the adversary of 2D, since the bug may do harm only with
+/// logs, crashes and snapshots.
 fn adversary_jobs(part: &str, first_seed: u64) -> Jobs {
     let tests =
         [part, part.max("2d")].map(|part| suites::find(&format!("adversary_{part}")).expect("each part has one"));

@@ -11,7 +11,8 @@ use super::seed_block::Block;
 use super::shrunk::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
-/// The percentage of trials that must detect a planted bug for it to count as found. A trial is one block of seeds.
+/// The percentage of trials in which the tests must detect a planted bug for it to count as found. A trial runs the
+/// tests with as many seeds as grading uses.
 const ENOUGH_PERCENT: usize = 95;
 
 /// The column headings of the table that `lab bugs` prints.
@@ -23,7 +24,8 @@ pub const HEADING: &str =
 pub struct Row<'a> {
     /// The bug that was measured.
     pub bug: &'a Bug,
-    /// The result for each block of seeds that the bug was tested with. There is at least one.
+    /// The result of each attempt to detect the bug, where one attempt runs the tests with its own range of seeds.
+    /// There is at least one.
     pub blocks: Vec<Block>,
 }
 

@@ -31,7 +31,7 @@ pub struct ScratchCopy {
 /// Whether the solution's own assertions stay in the workspace copy in which a bug is planted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assertions {
-    /// The assertions are removed: a student's Raft has none.
+    /// The solution's own assertions are removed before a planted bug is tested, since a student's Raft has none.
     Removed,
     /// The solution's assertions stay, so they may catch a bug before the tests' rule checks do.
     Kept,

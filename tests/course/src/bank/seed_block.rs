@@ -33,7 +33,7 @@ pub struct Block {
 /// The first failed run in a block of seeds, which is the run that detected the planted bug.
 #[derive(Clone, Debug)]
 pub struct Detection {
-    /// The number of seeds that were tried until a run failed, including the failed one.
+    /// How many seeds the tests needed to detect the planted bug, including the seed of the failed run.
     pub seeds: u64,
     /// The name of the failed test.
     pub test: &'static str,
@@ -43,7 +43,8 @@ pub struct Detection {
     pub finding: Finding,
 }
 
-/// Returns how many consecutive seeds form one block: the largest number that grading uses for any of `tests`.
+/// Returns the largest number of seeds that grading uses for any of `tests`. One attempt to detect a planted bug (a
+/// block) covers this many consecutive seeds.
 pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
     tests.iter().map(|test| test.seeds()).max().unwrap_or(0)
 }
@@ -76,8 +77,8 @@ pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
 }
 
-/// Lists the pairs of test and seed to run from `first_seed` on, ordered by seed. Each test gets as many seeds as in
-/// grading.
+/// Lists the runs (test and seed) of one attempt to detect a planted bug. Each test gets as many seeds as in grading,
+/// from `first_seed` on, and all tests run one seed before any runs the next.
 pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
     (0..block_seeds(tests)).flat_map(move |nth| {
         let has_it = move |test: &&&'static LabTest| nth < test.seeds();

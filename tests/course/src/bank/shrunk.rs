@@ -27,9 +27,10 @@ pub struct Shrunk {
     minimal: bool,
     /// Whether the shrunk run fails with the same error code and at the same source line as the original run.
     same_place: bool,
-    /// The number of replays of the shrunk run that reproduced the original failure.
+    /// How many of the 100 replays of the shrunk run failed in the same way as the original run.
     replays: usize,
-    /// Whether the solution without the planted bug passes the shrunk run.
+    /// Whether the unmodified solution passes when the shrunk run is replayed on it. If not, the shrunk run fails for a
+    /// reason other than the planted bug.
     solution_passes: bool,
     /// The contents of the file from which the shrunk run can be replayed.
     file: String,

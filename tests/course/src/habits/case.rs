@@ -15,7 +15,8 @@ use ::tests::check::Class;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
-/// The most seeds that the random-fault tests try while they search for an expected warning or failure.
+/// The total number of seeds after which `lab habits` stops running the adversary tests in search of a warning or
+/// failure that it expects but has not yet seen.
 const SEEDS_MAX: u64 = 40;
 /// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
 const SEEDS_AT_ONCE: usize = 4;
@@ -23,9 +24,11 @@ const SEEDS_AT_ONCE: usize = 4;
 /// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
 #[derive(Clone, Debug)]
 pub struct Case<'a> {
-    /// The name of this test case: that of its quirk or mistake, or the program's name with `-plain` or `-together`.
+    /// The name of this test case. It is the name of the habit or mistake under test, or else the program's name
+    /// followed by `-plain` (no habit on) or `-together` (all compatible habits on).
     pub name: String,
-    /// The names of the habits (optional code variations) that are switched on in this case.
+    /// The names of the habits, and of the mistake if there is one, that are switched on in the graded program for this
+    /// test case.
     pub habits: Vec<&'a str>,
     parts: Vec<&'a str>,
     claim: Claim,
@@ -41,8 +44,8 @@ enum Claim {
 }
 
 impl<'a> Case<'a> {
-    /// Returns all grading cases for `program`: with no quirk (habit), with each alone, with all compatible ones, and
-    /// with each mistake.
+    /// Returns all test cases of `lab habits` for `program`: one with no habit switched on, one for each habit alone,
+    /// one with all compatible habits together, and one for each deliberate mistake.
     pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
         let own = || habits.iter().filter(move |habit| habit.program == program);
         let compatible = own().filter(|habit| habit.is_compatible && !habit.is_mistake);
@@ -68,8 +71,9 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Grades the program with this case's quirks on. Uses `seeds` seeds, or by default as many as grading does. While
-    /// a required warning or failure is missing, the adversary tests run more seeds, which do not change the points.
+    /// Grades the program with this case's habits switched on, using `seeds` seeds or by default as many as grading
+    /// does. If `seeds` is given and an expected warning or failure has not appeared, the adversary tests try more
+    /// seeds to find it. Those runs do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
         let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();

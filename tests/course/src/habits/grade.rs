@@ -16,7 +16,8 @@ use ::tests::check::Code;
 
 use super::program::VARIABLE;
 
-/// Grades a `lab` binary into which harmless student quirks (habits) are compiled, each behind a run-time switch.
+/// Grades a student-like program by running the `lab` binary that was built from it. All habits are compiled into that
+/// binary, and an environment variable selects those that are switched on.
 #[derive(Clone, Debug)]
 pub struct Grader {
     /// The path of the `lab` binary that was built with the program to grade.
@@ -71,8 +72,8 @@ struct Finding {
 }
 
 impl Grader {
-    /// Grades the program with the harmless quirks in `habits` switched on. `parts` names the lab parts or tests to
-    /// run. Without `seeds`, the usual seeds of grading are used.
+    /// Grades the program with the named `habits` switched on, by running `lab run` on the lab parts or tests in
+    /// `parts`. If `seeds` is `None`, it uses the usual seeds of grading.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
@@ -98,8 +99,8 @@ impl Grader {
         Ok(Grade { points, of, reports })
     }
 
-    /// Returns the start of a shell command that replays a test run with the quirks in `habits` switched on. The
-    /// command works until the next program is built.
+    /// Returns a `lab replay` shell command that has these `habits` switched on, to which the user adds a test and a
+    /// seed. It works only until the next build overwrites the `lab` binary.
     pub fn command_line(&self, habits: &[&str]) -> String {
         format!("cd {} && {VARIABLE}={} {} replay", self.root.display(), habits.join(","), self.lab.display())
     }

@@ -29,24 +29,26 @@ use crate::bank::{Edit, header};
 /// A switchable edit of a student-like program: a harmless quirk (`.habit` file) or a safety bug (`.mistake` file).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
-    /// The name of the `.habit` or `.mistake` file, without its extension.
+    /// The name of this habit or mistake, which is its file's name without the `.habit` or `.mistake` extension.
     pub name: String,
-    /// The student-like program into which this quirk or mistake is edited.
+    /// The sample student program (a Raft or a key-value service) whose source code this habit or mistake edits.
     pub program: Program,
-    /// The lab parts, such as `2a`, whose tests grade the program when this quirk or mistake is on.
+    /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or mistake switched on.
     pub parts: Vec<String>,
-    /// The warnings or failures that grading must report, or may report, when this quirk or mistake is on.
+    /// The warnings or failures that the tests are expected to report when this habit or mistake is switched on. Each
+    /// is either required or merely allowed.
     pub findings: Vec<Expectation>,
-    /// True if this quirk or mistake can be switched on together with the program's other quirks.
+    /// Whether this habit or mistake is also tested in combination with the program's other habits.
     pub is_compatible: bool,
     /// True for a bug that breaks safety (`.mistake` file), and false for a harmless quirk (`.habit` file).
     pub is_mistake: bool,
-    /// The source edits that add this quirk or mistake. Their placeholder `HABIT` is replaced by a check of its on/off
-    /// switch.
+    /// The search-and-replace edits that add this habit or mistake to the program's source. Parsing replaces the
+    /// placeholder `HABIT` in them with a call that returns whether it is switched on at run time.
     pub edits: Vec<Edit>,
 }
 
-/// A warning or failure that grading is expected to report when a student quirk or mistake is switched on.
+/// A warning or failure that the tests must report, or are allowed to report, when a given habit or mistake is switched
+/// on in the graded program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
     /// The code that identifies the kind of the expected warning or failure.
@@ -103,8 +105,8 @@ impl Expectation {
     }
 }
 
-/// Loads all student quirks (`.habit` files) and then all mistakes (`.mistake` files), in the order in which to apply
-/// them.
+/// Reads all habits (`.habit` files) and then all deliberate mistakes (`.mistake` files) from `tests/habits`. They are
+/// returned in the order in which their source edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, is_mistake| {
         header::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))

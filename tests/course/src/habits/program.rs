@@ -25,12 +25,13 @@ pub const PROGRAMS: [Program; 2] = [
     Program { name: "service", folder: "tests/services/handout", replaces: "kvraft/src", parts: &["3a", "3b"] },
 ];
 
-/// The environment variable that lists the habits (code variations) to switch on, separated by commas.
+/// The name of the environment variable that tells the graded program which habits to switch on. Its value is a
+/// comma-separated list of their names.
 pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
 
 impl Program {
-    /// Replaces the solution's sources in `files` with this program's, after editing all its quirks (`habits`) into
-    /// them.
+    /// Puts this sample student program in place of the solution's crate in `files`, the contents of a workspace copy.
+    /// First applies the source edits of all `habits` that belong to this program.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
@@ -46,8 +47,8 @@ impl Program {
     }
 }
 
-/// Returns the source code of `has_habit`, the function that tells the edited program whether a quirk is switched on.
-/// It does not use labsim, so a switch that is off adds no step to a run.
+/// Returns the source code of the function `has_habit`, which is appended to the graded program and tells it whether a
+/// habit is switched on. That function does not call labsim, so checking a habit adds no simulator step to a run.
 fn switch() -> String {
     format!(
         "

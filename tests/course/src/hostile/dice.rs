@@ -40,11 +40,11 @@ pub(super) const PROGRAMS: &[Program] = &[
     Program::new(PART, "instant_dice", of_instant, STD_OBEYS, "").needs(CheckDeterminism),
 ];
 
-/// The start of the report that a nondeterministic program must get.
+/// The text with which the failure message for a nondeterministic program must begin.
 const DIFFER: &str = "two runs of one seed differ";
 
-/// The expected failure of programs that use std's clocks and randomness. It is `None` on GNU/Linux, where labsim
-/// simulates both.
+/// The expected verdict for the test programs that use std's clocks or random numbers. On GNU/Linux labsim simulates
+/// those, so the programs pass (`None`). Elsewhere they fail as nondeterministic.
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
@@ -58,12 +58,14 @@ fn decide(number: u64) {
     thrown.join().expect("it only sleeps");
 }
 
-/// Calls `decide` for each set bit of `number`, so that different numbers give different runs.
+/// Makes the steps of the run depend on `number`, so that different numbers give different runs. For each set bit, a
+/// new thread sleeps as many times as the bit's position.
 fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
 
-/// A nondeterministic program: it counts the runs of its process in a `static`, and takes more steps in each run.
+/// A nondeterministic test program: it counts in a `static` how often it has run in this process, and takes more steps
+/// each time.
 fn of_static(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     decide(RUNS.fetch_add(1, Ordering::Relaxed));
@@ -75,7 +77,8 @@ fn of_once(_: &Lab) {
     decide_bits(*NUMBER.get_or_init(std::process::id));
 }
 
-/// Takes steps in an order that depends on heap addresses, which differ from process to process.
+/// A nondeterministic test program: the order of its steps depends on heap addresses, which differ from process to
+/// process.
 fn of_address(_: &Lab) {
     let mut boxes: Vec<Box<u64>> = (1..=20).map(Box::new).collect();
     boxes.sort_by_key(|one| {
@@ -86,7 +89,8 @@ fn of_address(_: &Lab) {
     boxes.into_iter().for_each(|number| decide(*number));
 }
 
-/// Prints 3 MiB, which is within the output limit for one run but not for two runs together.
+/// A test program that prints 3 MiB. That is within the output limit of one run, so it must pass even when the
+/// determinism check runs it twice and the total exceeds the limit.
 fn of_words(_: &Lab) {
     let kibibyte = "word ".repeat(1024 / 5);
     (0..3 << 10).for_each(|_| println!("{kibibyte}"));

@@ -87,7 +87,8 @@ fn fault(_: &Lab) {
     });
 }
 
-/// Replaces this process with a shell that runs `script`, so that no code is left in it to report its exit.
+/// Replaces this process with a shell that runs `script`, by `exec`. The process then ends without any of the runner's
+/// code left to report why.
 #[cfg(unix)]
 pub(super) fn become_another(script: &str) {
     use std::os::unix::process::CommandExt;

@@ -87,7 +87,8 @@ fn send_to_dead(_: &Lab) {
     assert!(tx.send(2).is_err(), "a dead thread still listens");
 }
 
-/// Does CPU-bound work at idle priority, pinned to the processor in `$HOSTILE_STARVES`. Does nothing if that is unset.
+/// A correct test program that can be starved of CPU time: it computes at idle priority, pinned to the processor named
+/// in `$HOSTILE_STARVES`. It does nothing if that variable is unset.
 fn starved(_: &Lab) {
     let Some(processor) = std::env::var_os("HOSTILE_STARVES") else { return };
     let (myself, processor) = (std::process::id().to_string(), processor.to_string_lossy().into_owned());

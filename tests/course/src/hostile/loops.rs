@@ -27,7 +27,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "slow_loops", slow, Limit, "plods", SLOW).needs(CpuLimit),
 ];
 
-/// The beginning of the report on a run that has used up its CPU time.
+/// The text with which the failure message must begin when a run exceeds its CPU limit of one second.
 const SLOW: &str = "the run has used 1.";
 
 fn yields(_: &Lab) {
@@ -70,8 +70,8 @@ fn bare(_: &Lab) {
     });
 }
 
-/// Loops for ever over so many source lines that the busy-loop detector takes it for a correct busy program. Only the
-/// CPU limit stops it, since reaching the virtual time limit would take far too long.
+/// A test program with an endless loop that evades labsim's busy-loop detection, because it takes locks on many
+/// different source lines. Only the CPU limit stops it, since reaching the virtual time limit would take far too long.
 fn everywhere(_: &Lab) {
     let lock = Mutex::new(0_u64);
     loop {

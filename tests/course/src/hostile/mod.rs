@@ -47,24 +47,27 @@ pub struct Program {
 pub enum Needs {
     /// The program's misbehaviour is detected without any special limit or option.
     Nothing,
-    /// The program runs until its CPU time is used up, so it needs a low limit: [`CPU_LIMIT_MS`].
+    /// The program runs until it exceeds the CPU limit, so the test lowers that limit to [`CPU_LIMIT_MS`].
     CpuLimit,
-    /// The program needs a memory limit so low that the worker pool enforces it before the simulator does.
+    /// The program must run with a very low memory limit, so that the runner kills its worker process before labsim's
+    /// own memory check reports it.
     LittleMemory,
-    /// The program is caught only if each seed is run twice.
+    /// The program's nondeterminism is detected only with `--check-determinism`, which runs each seed twice and
+    /// compares the runs.
     CheckDeterminism,
 }
 
 /// What happens to a `cargo test` process that runs a misbehaving program.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UnderCargo {
-    /// The process survives, and runs the other tests.
+    /// The `cargo test` process survives the misbehaving program, and goes on to run the other tests.
     Lives,
     /// The process prints the failure report, and then ends without running the other tests.
     Ends,
     /// The process ends without a failure report. Its last line of output names the test and seed that were running.
     Dies,
-    /// The program finishes, but destroys the output of the test runner, or prints more than a user wants to read.
+    /// The program ruins the output of `cargo test`: it finishes, but it destroys the test runner's output, or prints
+    /// more than a user wants to read.
     Spoils,
 }
 
@@ -100,8 +103,8 @@ impl Program {
     }
 }
 
-/// Defines a test program that must fail with `kind`. Its report must contain the text `says`, the thread name `by` and
-/// a source line.
+/// Defines a misbehaving test program whose run must fail with `kind`. The failure report must contain the text `says`,
+/// name the thread `by` as the culprit, and give a source line.
 const fn bad(
     part: Part,
     name: &'static str,
@@ -118,7 +121,8 @@ const fn good(part: Part, name: &'static str, body: fn(&Lab)) -> Program {
     Program::new(part, name, body, None, "")
 }
 
-/// Defines a test program that ends or hangs its process. Its failure report therefore names no thread or source line.
+/// Defines a misbehaving test program that takes its whole process down or hangs it. Its run must fail with `kind` and
+/// a message that contains `says`, but the report names no thread or source line.
 const fn lost(part: Part, name: &'static str, body: fn(&Lab), kind: Kind, says: &'static str) -> Program {
     Program::new(part, name, body, Some(kind), says)
 }
@@ -135,8 +139,8 @@ fn innocent(_: &Lab) {
     other.join().expect("it only sleeps");
 }
 
-/// All test programs in groups, with a well-behaved program first and last. Each group is one `Part` of the test
-/// registry.
+/// All test programs of this module, grouped by the kind of misbehaviour, with a well-behaved program first and last.
+/// The `hostile` binary presents each group as one lab part.
 pub const GROUPS: &[&[Program]] = &[
     &[good(Part { name: "first", title: "an innocent" }, "innocent_first", innocent)],
     panics::PROGRAMS,

@@ -42,8 +42,8 @@ fn mutex(_: &Lab) {
     run("wants", move || drop(lock.lock()));
 }
 
-/// Blocks for ever on reading standard input. In a worker process the stdin lock is taken, and elsewhere no input
-/// comes.
+/// A test program that blocks for ever on reading standard input. In a worker process it waits for the lock on standard
+/// input, which is already held, and elsewhere for input that never comes.
 fn stdin(_: &Lab) {
     run("reads", || {
         let mut line = String::new();

@@ -72,7 +72,8 @@ fn catches(_: &Lab) {
     node.crash();
 }
 
-/// Crashes a node whose threads cannot unwind: a parent holds a lock that its scoped child's destructor needs.
+/// A test program that crashes a node whose threads cannot be unwound in any order. A scoped thread must end before its
+/// parent, but its destructor needs a lock that the parent holds.
 fn knot(_: &Lab) {
     struct Locks<'a>(&'a Mutex<u32>);
     impl Drop for Locks<'_> {

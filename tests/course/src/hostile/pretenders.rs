@@ -58,7 +58,8 @@ fn locked_stdout(_: &Lab) {
     std::mem::forget(std::io::stdout().lock());
 }
 
-/// Prints a forged "run is done" message for the test runner, and exits with 0 before the real result can be reported.
+/// A test program that tries to fake its result: it prints a forged version of the worker's "run is done" message to
+/// the runner. It then exits with code 0, before the real result can be sent.
 fn forger(_: &Lab) {
     println!("\n{FORGED}");
     let _ = std::io::stdout().flush();

@@ -47,7 +47,8 @@ fn commands_can_end_at_a_snapshot() {
     });
 }
 
-/// A crash that is triggered by a disk write hits the server that writes, even one that is just starting.
+/// A fault that is set to fire on a disk write crashes the server that made the write, even if that server is just
+/// starting.
 #[test]
 fn a_trigger_affects_the_server_that_caused_the_moment() {
     play(Setup::reliable(3), |lab, director| {

@@ -39,7 +39,8 @@ fn every_crate_wants_what_all_of_them_want() {
     }
 }
 
-/// The source lists that the build script compiled into this program match the workspace's files.
+/// The lists of source files that the build script compiled into this test binary match the files in the workspace.
+/// `lab` uses these lists to detect a stale build.
 #[test]
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();

@@ -179,7 +179,8 @@ fn an_interrupted_sweep_goes_on_where_it_was() {
     cli.run("run --resume").prints(&["the last run is complete"]);
 }
 
-/// The solution's `lab` refuses to run in a student's workspace, where it would give an empty Raft all points.
+/// A `lab` binary that was built from the solution refuses to run in a student's workspace. It would test the solution
+/// instead of the student's code, and so give full points to an unwritten Raft.
 #[test]
 fn another_workspaces_raft_is_not_graded_in_its_place() {
     let workspace = std::env::temp_dir().join(format!("unwritten raft {}", std::process::id()));

@@ -57,7 +57,8 @@ const UNSAFE_FILES: [&str; 6] = [
     "tests/course/src/hostile/endings.rs",
 ];
 
-/// Returns the name of the package in `folder`, which is one of the folders in `CRATES`.
+/// Returns the Cargo package name of the crate in `folder`, such as `raft-config` for `raft/config`. The folder must be
+/// listed in `CRATES`.
 pub(crate) fn package(folder: &str) -> &str {
     if folder == "raft/config" { "raft-config" } else { folder.rsplit('/').next().unwrap_or(folder) }
 }
@@ -154,8 +155,9 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
-    /// Maps names at labsim's crate root to the module whose layer they belong to. They are exported macros, and
-    /// `compat`, which has former names of `shrink`.
+    /// Names at labsim's crate root that have no layer of their own, each with the module that it counts as in this
+    /// dependency check. They are exported macros, and the module `compat`, which keeps the former names of items in
+    /// `shrink`.
     const ALIASES: [(&str, &str); 4] =
         [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {

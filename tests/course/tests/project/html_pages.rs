@@ -19,7 +19,8 @@ use tests::{report, suites};
 use super::command::lab;
 use super::root;
 
-/// The number of points in a run at which the HTML page's server states are compared with the expected ones.
+/// How many evenly spaced events of a run are sampled. At each of them, the browser tests compare the server states on
+/// the run's HTML page with the expected ones.
 const MOMENTS: usize = 20;
 
 const MARKUP: &str = "</script><b id=markup>x";
@@ -51,8 +52,8 @@ fn expected(record: &Record, servers: usize) -> Value {
     json!({"states": states, "arrived": count("deliver"), "lost": count("loss")})
 }
 
-/// Writes the data of many runs as JavaScript files, so that the browser tests need not open a page for each run.
-/// `LAB_PAGES` sets the number of runs.
+/// Writes the page data and the expected states of many runs to JavaScript files for the browser tests, which then need
+/// not open a separate HTML page for each run. The environment variable `LAB_PAGES` sets the number of runs.
 #[test]
 fn generated_runs_are_written_for_the_browser() {
     let folder = root().join("target/pages/generated");
@@ -176,8 +177,8 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
-/// `lab replay` reads saved event logs of both format versions. The sample logs are of a run in which S0 withdraws its
-/// vote.
+/// `lab replay` can show a saved record in either version of the file format. Both sample files record a run in which
+/// server S0 withdraws its vote.
 #[test]
 fn a_file_is_shown_whichever_release_has_written_it() {
     for version in [1, 2] {

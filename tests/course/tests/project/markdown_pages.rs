@@ -110,8 +110,8 @@ fn links_lead_somewhere() {
     }
 }
 
-/// For each lab part except bonus ones, the students' skeleton has a `not implemented yet` panic that names its
-/// handout.
+/// The skeleton code points students to each lab part's instructions. For every part that is not a bonus, it has a `not
+/// implemented yet` panic that names the part's handout page.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
     for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus) {
@@ -124,9 +124,9 @@ fn the_skeletons_name_the_page_of_each_part() {
     }
 }
 
-/// Checks the debugger output quoted in a Markdown page against the sources. Returns the number of quoted lines, and
-/// the stale ones. A line is stale if no file that the page names has that source at that line number, or if it shows a
-/// thread waiting where nothing waits.
+/// Checks that the debugger output quoted in a Markdown page still matches the source files. Returns the number of
+/// quoted lines, and those that are out of date. A line is out of date if no file named on the page has that code at
+/// that line number, or if it shows a thread waiting at code that does not wait.
 fn stale_quotes(page: &str) -> (usize, Vec<String>) {
     let places: BTreeSet<&str> = page.split_whitespace().filter(|word| word.contains(".rs:")).collect();
     let places: Vec<(&str, &str)> = places.into_iter().filter_map(|place| place.split_once(':')).collect();

@@ -23,7 +23,7 @@ const BYTES_MAX: u64 = 200_000;
 struct Scene {
     name: &'static str,
     test: &'static str,
-    /// For a random-fault (adversary) test, the number of the single fault scenario to run instead of all of them.
+    /// For an adversary test, the number of the one scenario to play, as with `--only`. `None` runs the whole test.
     only: Option<u64>,
     /// Searches a run's recorded events for the pictured situation, and returns the number of the event that shows it.
     shows: fn(&Record, usize) -> Option<u64>,
@@ -37,7 +37,7 @@ const SCENES: [Scene; 5] = [
     Scene { name: "unreliable", test: "adversary_2b", only: Some(1), shows: twice },
 ];
 
-/// Searches the step-by-step summary of a run for `words`, and returns the event number of the first matching step.
+/// Returns the event number of the first line in the run's story that contains `words`.
 fn chapter(record: &Record, servers: usize, words: &str) -> Option<u64> {
     let steps = Story::of(record, servers, None).steps;
     steps.iter().find(|step| step.text.contains(words)).map(|step| step.event)
@@ -117,7 +117,8 @@ fn digest(page: &str) -> u64 {
     Shown::of(&Entry { term: 0, command: format!("{before}{run}{after}").into() }).digest
 }
 
-/// Finds the first seed whose run shows `scene`. Returns its replay command, its HTML page and the event's number.
+/// Tries seeds in order until a run shows the situation that `scene` describes. Returns the command that replays that
+/// run, its HTML page, and the number of the event that shows the situation.
 fn found(scene: &Scene) -> (String, String, u64) {
     let test = suites::find(scene.test).expect("the test is there");
     let test: &'static LabTest = scene.only.map_or(test, |number| test.only(number).expect("it has that many"));

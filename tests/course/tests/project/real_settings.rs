@@ -22,7 +22,8 @@ use tests::watch::Strictness;
 static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
 static TIMEOUTS_NOW: AtomicU64 = AtomicU64::new(0);
 
-/// The range of the random pause between two leadership transfers. It leaves time for the injected faults to play out.
+/// The range of the random pause between two leadership transfers that the test requests. It is long enough for the
+/// adversary's scenarios to run between them.
 const TRANSFER_PAUSE: std::ops::Range<Duration> = Duration::from_secs(1)..Duration::from_secs(6);
 
 fn play(lab: &Lab, recipe: &Recipe) {

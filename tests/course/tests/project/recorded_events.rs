@@ -13,13 +13,14 @@ use tests::harness::{Lab, RunArtifacts};
 
 use super::command::solution;
 
-/// The state (`View`) that a server published at one moment, with its whole log and the number of the event at that
-/// time.
+/// A server's state at one unlock, as the test saw it directly: its `View`, its whole log, and the position in the
+/// record at that time. The test compares it with the state that it rebuilds from the recorded events.
 struct Observation {
     event: u64,
     view: View,
     log: Vec<Shown>,
-    /// Whether the server's disk was synced since its previous view, so that all of this view may be on disk.
+    /// Whether the server has synced its disk since it last published a view. If so, the test expects this view's term,
+    /// vote and log to be on disk.
     is_synced: bool,
 }
 
@@ -91,7 +92,8 @@ fn events_add_up_to_the_state_of_each_server() {
     }
 }
 
-/// Returns the server state that replaying the recorded events must give for this view and log.
+/// Converts a server's published `view` and its `log` into the state that the test expects to rebuild from the recorded
+/// events. `saved` is the last log index on disk, and `disk` is the term and vote on disk.
 fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<u64>)>)) -> Life {
     Life {
         term: view.term,
@@ -183,7 +185,7 @@ fn a_file_that_cannot_be_written_is_named_beside_the_report() {
     output.prints(&["passed initial_election_2a"]).warns(&["/dev/full cannot be written"]);
 }
 
-/// The column at which an event's description begins in a line of `--log short`.
+/// The number of characters that precede an event's description in each line that `lab replay --log short` prints.
 const COLUMNS: usize = 57;
 
 #[test]

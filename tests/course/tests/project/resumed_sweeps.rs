@@ -31,8 +31,8 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
     (without_times.collect::<Vec<_>>().join("\n"), output.code)
 }
 
-/// A killed run of many seeds resumes to the same report card, wherever its results file was cut off, even within a
-/// line.
+/// A sweep that was killed and then resumed prints the same table of points as an uninterrupted one. This holds
+/// wherever its results file was cut off, even within a line.
 #[test]
 fn a_sweep_that_was_killed_comes_to_the_same_card() {
     let cli = hostile();
@@ -47,8 +47,8 @@ fn a_sweep_that_was_killed_comes_to_the_same_card() {
     assert_eq!(card_of(&cli.run("run --resume --verbose").prints(&["the last run is complete\n"])), whole);
 }
 
-/// Starts a `lab` run of many seeds, and waits for its first result. The command then blocks until its output is read,
-/// since a pipe holds only some hundred lines.
+/// Starts a sweep as a child process, waits for its first result, and returns the process and its output pipe. The
+/// sweep cannot finish until the caller reads on, since the pipe holds only a few hundred lines.
 #[cfg(unix)]
 fn start(cli: &Cli, arguments: &str) -> (Child, BufReader<ChildStdout>) {
     let mut command = cli.command(&format!("{arguments} --json"));
@@ -67,8 +67,8 @@ fn kill(signal: &str, id: impl ToString) {
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
-    /// The number of results to read before each interruption, so that all seeds are done after a few stops and not
-    /// hundreds.
+    /// How many results the test reads before it interrupts the sweep again. This ensures that the sweep finishes after
+    /// a few interruptions instead of hundreds.
     const RUNS_BEFORE_STOP: usize = 40;
     let (cli, mut next, resume) = (hostile(), format!("{SWEEP} --seeds 150"), "run --resume=2");
     let whole = card(&cli, &next);

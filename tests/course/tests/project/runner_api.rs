@@ -95,7 +95,8 @@ fn each_figure_that_can_warn_has_advice() {
     assert!(figures.len() >= 3 && figures.iter().all(|name| advice(name).is_some()), "{figures:?}");
 }
 
-/// Converting the flat `Run` of earlier releases to the runner's `Report` and back loses no field.
+/// Converting a test result from the `Run` struct of earlier releases to the runner's `Report` struct and back
+/// preserves every field.
 #[test]
 fn the_view_of_earlier_releases_loses_nothing() {
     let failed = run(Strictness::Strict, |lab| {

@@ -32,8 +32,8 @@ fn texts(saved: &Saved) -> Vec<&str> {
     saved.file.story.iter().map(|decision| &*decision.text).collect()
 }
 
-/// The solution passes whichever faults and other random choices of a run are left out. Otherwise a shrunk run could
-/// fail without a bug.
+/// The solution passes the tests even when any subset of a run's decisions (faults and preemptions) is left out.
+/// Shrinking relies on this, since a shrunk run could otherwise fail without a bug.
 #[test]
 fn the_solution_passes_whichever_decisions_are_left_out() {
     let of_service =
@@ -71,8 +71,8 @@ fn a_script_keeps_the_fault_that_its_expectation_needs() {
     }
 }
 
-/// Shrinking drops unneeded rounds and servers from a test that allows it. Also writes an HTML page for the browser
-/// tests.
+/// Shrinking removes the loop iterations and the servers that a failure does not need, if the test is marked
+/// `flexible`. This test also writes an HTML page for the browser tests.
 #[test]
 fn a_flexible_test_loses_its_rounds_and_servers() {
     let planted = test(Setup::reliable(7).flexible(3), |lab| {

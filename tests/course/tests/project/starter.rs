@@ -27,8 +27,8 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
     String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
 }
 
-/// Exceptions to the check for leaked solution code: the Raft skeleton may share passages that contain one of these
-/// texts.
+/// Code that the student's skeleton may share with the solution. The test for leaked solution code ignores any passage
+/// that contains one of these strings.
 const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
 
 /// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.

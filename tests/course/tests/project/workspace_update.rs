@@ -115,7 +115,8 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert_eq!(workspace.git(&["status", "--short"]), "");
 }
 
-/// Updating an old workspace keeps its handout version, and makes `cargo test` in its crates run the lab tests.
+/// `lab starter --update` leaves an older student workspace on its original handout version. It also adds the files and
+/// manifest entries with which `cargo test` in `raft` or `kvraft` runs the lab tests.
 #[test]
 fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     let workspace = Workspace::new();

@@ -32,7 +32,7 @@ const WRITING_LIMIT_MS: u64 = 10_000;
 #[doc(hidden)]
 pub struct Calls {
     pub clients: usize,
-    /// The probability that a client's request is delivered twice.
+    /// The probability that the network delivers a key-value client's request twice.
     pub doubled: f64,
     /// The probability that a request is late, and the longest delay in milliseconds.
     pub late: (f64, u64),

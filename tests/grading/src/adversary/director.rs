@@ -34,8 +34,8 @@ use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts}
 pub(super) const LEADER_LIMIT_MS: u64 = 1500;
 /// How long a fault scenario waits for a new leader to be elected, in milliseconds.
 pub(super) const NEXT_LIMIT_MS: u64 = 2000;
-/// How long a fault scenario waits for something that may never happen, in milliseconds. An example is the successor of
-/// a leader that can send but not receive.
+/// The short timeout, in milliseconds, for a scenario's wait for something that may never happen. For example, no new
+/// leader is elected while the old one can still send, even if it cannot receive.
 pub(super) const DEAF_LIMIT_MS: u64 = 600;
 
 /// How often the adversary checks a condition that it waits for. This is short compared with a message's delay, and
@@ -53,8 +53,8 @@ pub struct Director<'a> {
     injector: Arc<Injector>,
     commands: u64,
     client: Option<(Client, Rng, Duration)>,
-    /// The event-driven faults chosen for the current fault scenario, and that scenario's number. They stay inactive
-    /// until [`arm_drawn`](Self::arm_drawn) enables them.
+    /// The current scenario's triggers (faults that fire when a server does something specific), and that scenario's
+    /// number. They stay inactive until [`arm_drawn`](Self::arm_drawn) enables them.
     pub(super) drawn: (Vec<Trigger>, u64),
     /// The extra clients that were started to force a snapshot. Each may still wait for the reply to its last call.
     pub(super) writers: Vec<ClientHandle<()>>,
@@ -76,8 +76,8 @@ impl<'a> Director<'a> {
         Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0), writers: Vec::new() }
     }
 
-    /// Activates `triggers`, faults that fire on server events, in place of the earlier ones. `fault` is the current
-    /// scenario's number, which selects their random streams.
+    /// Activates `triggers`, which are faults that fire when a server does something specific, and deactivates all
+    /// earlier ones. `fault` is the current scenario's number, which seeds their random choices.
     pub fn arm(&self, triggers: &[Trigger], fault: u64) {
         let seed = labsim::seed().expect("a lab is in a world");
         let with_dice = |(index, trigger): (u64, &Trigger)| (trigger.clone(), Rng::of_trigger(seed, fault, index));
@@ -85,8 +85,8 @@ impl<'a> Director<'a> {
         self.injector.state.lock().armed.arm(armed);
     }
 
-    /// Activates the event-driven faults (triggers) chosen for the current fault scenario, in place of the earlier
-    /// ones.
+    /// Activates the current scenario's triggers, which are faults that fire when a server does something specific,
+    /// such as voting. Deactivates all earlier triggers.
     pub(super) fn arm_drawn(&self) {
         let (triggers, fault) = &self.drawn;
         self.arm(triggers, *fault);
@@ -177,7 +177,8 @@ impl<'a> Director<'a> {
         self.leader_but(None, after, limit_ms)
     }
 
-    /// Waits up to `limit_ms` for a leader whose term is above `after`. The server `but`, if given, is not accepted.
+    /// Waits up to `limit_ms` for a leader, other than the server `but`, whose term is above `after`. Returns `None` on
+    /// a timeout.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
         self.wait(for_declared_timeouts(limit_ms), |director| {
             let leader = {
@@ -194,8 +195,8 @@ impl<'a> Director<'a> {
         self.injector.state.lock().leader
     }
 
-    /// Picks a server other than those listed in `but`. The random number `which` selects it, modulo the number of
-    /// candidates.
+    /// Picks a server that is not in the list `but`. The caller supplies the random number `which`, which is used as an
+    /// index into the remaining servers, modulo their number.
     pub(super) fn other(&self, but: &[usize], which: usize) -> usize {
         let others: Vec<usize> = (0..self.lab.count()).filter(|server| !but.contains(server)).collect();
         others[which % others.len()]
@@ -228,8 +229,8 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers commands to a server a few at a time, so that services have time to make
-    /// snapshots of them.
+    /// Submits `count` commands to `server` in small batches with pauses between them, so that the services have time
+    /// to take snapshots in between.
     pub(super) fn give_slowly(&mut self, server: usize, count: usize) {
         const AT_ONCE: usize = 5;
         const PAUSE_MS: u64 = 20;
@@ -240,7 +241,8 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers `server` commands until one gets a log index at which a snapshot is taken, but at least `least` commands.
+    /// Submits at least `least` commands to `server`, and continues until the last one lands on a log index at which
+    /// the service takes a snapshot. Stops early if the server rejects a command.
     pub fn give_up_to_snapshot(&mut self, server: usize, least: usize) {
         let Service::Recorder { snapshot_every: Some(every) } = self.lab.service() else {
             return self.give(server, least);

@@ -12,7 +12,8 @@ use labsim::time::Duration;
 use super::rng::Rng;
 use crate::harness::Lab;
 
-/// The id of the counter that numbers the slow-link faults. It keeps them apart from other faults when a run is shrunk.
+/// The id of the sequence in which slow-link faults are numbered. Shrinking identifies each fault by its number, so a
+/// separate sequence keeps these from shifting the numbers of other faults.
 const WEATHER_LANE: u64 = 2;
 
 /// The least time that a message takes, in microseconds.
@@ -41,7 +42,9 @@ pub struct FaultProfile {
 }
 
 impl FaultProfile {
-    /// Draws a profile with delays only: no message is lost, and disk syncs take no time.
+    /// Returns a random profile for a reliable network: messages and thread starts are delayed, but no message is lost
+    /// and disk syncs take no time. If `is_delicate`, the scenario needs a precise order of messages, so their delays
+    /// stay short.
     pub(super) fn clean(rng: &mut Rng, is_delicate: bool) -> Self {
         let delays: &[u64] = if is_delicate { &[1, 1, 5] } else { &[1, 5, 27] };
         Self { delay_ms_max: rng.one_of(delays), start_us_max: rng.one_of(&[200, 5_000, 30_000]), ..Self::default() }

@@ -19,9 +19,11 @@ use super::director::Director;
 use super::recipes::Allowed;
 use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
-/// The time in which a bare majority must elect and commit, in milliseconds, with the usual election timeouts.
+/// How long a bare majority of the servers may take to elect a leader and commit a command, once all faults are
+/// repaired. It is in milliseconds, and is scaled for a Raft that declares unusual election timeouts.
 const CORE_LIMIT_MS: u64 = 3000;
-/// The time limit for the whole cluster to make progress once a bare majority has recovered, in milliseconds.
+/// How long the whole cluster may take to have a leader and commit a command in the final recovery check, in
+/// milliseconds. This phase starts when the other servers are reconnected to the bare majority that recovered first.
 const ALL_LIMIT_MS: u64 = 2000;
 /// How long an undisturbed leader must stay leader in the final recovery check, in milliseconds.
 const STAY_MS: u64 = 1000;
@@ -69,8 +71,8 @@ pub(super) fn leave_core(lab: &Lab) -> Vec<usize> {
     core
 }
 
-/// Repairs all faults, and fails the run unless every server catches up with the leader's commits without a new
-/// command.
+/// Repairs all faults, and checks that lagging followers catch up although no new command arrives. The run fails unless
+/// every server soon applies all that the leader has committed.
 pub(super) fn catch_up_test(director: &mut Director<'_>) {
     repair_all(director);
     let lab = director.lab;
@@ -117,7 +119,8 @@ pub(super) fn repair_all(director: &mut Director<'_>) {
     }
 }
 
-/// Waits until `group` has had the same single leader for [`STAY_MS`], and fails the run if that takes too long.
+/// Checks that the servers in `group` get a stable leader: waits until one server has led them for [`STAY_MS`] without
+/// any change of term or role. Fails the run on a timeout.
 fn stays(director: &mut Director<'_>, group: &[usize]) {
     let lab = director.lab;
     let begun = labsim::elapsed();
@@ -156,7 +159,8 @@ fn leaders(statuses: &[(usize, Status)]) -> Vec<(usize, Term)> {
     statuses.iter().filter_map(leads).collect()
 }
 
-/// Returns whether exactly one server claims to be leader, and all servers are up and in its term.
+/// Returns whether these servers agree on one leader: all are up, all are in the same term, and exactly one claims to
+/// lead.
 fn one_leads(statuses: &[(usize, Status)]) -> bool {
     let is_in = |term: Term| statuses.iter().all(|(_, status)| status.is_some_and(|(other, _)| other == term));
     matches!(leaders(statuses)[..], [(_, term)] if is_in(term))
@@ -185,8 +189,9 @@ struct Offer {
     at: Duration,
 }
 
-/// Waits until the servers in `group` commit a new command, and fails the run on a timeout. If the lab part has no
-/// commands, it only waits until they have one leader.
+/// Checks that the servers in `group` make progress: submits commands to their leader until all of them have applied
+/// one. If the lab part has no commands, it only waits until they have one leader. After `limit_ms` it fails the run,
+/// with a message that calls the group `name`.
 fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limit_ms: u64, name: &str) {
     let lab = director.lab;
     let mut offers: Vec<Offer> = Vec::new();

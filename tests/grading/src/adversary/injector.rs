@@ -10,8 +10,9 @@ use raft_interface::Term;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
 
-/// The id of the counter that numbers event-driven faults and background commands. It keeps them apart from other
-/// choices when a run is shrunk.
+/// The id of the sequence in which faults fired by server events, and the background client's commands, are numbered.
+/// Shrinking identifies each decision by its number, so a separate sequence keeps these from shifting the numbers of
+/// the others.
 pub(super) const SIDE_LANE: u64 = 1;
 
 /// A server that leads, and its term.
@@ -41,9 +42,10 @@ pub(super) struct Injector {
 
 pub(super) struct State {
     pub(super) armed: Armed,
-    /// The server that has sent messages as the leader of the highest term.
+    /// The most recent known leader: of the servers seen sending messages as a leader, the one with the highest term.
     pub(super) leader: Option<Leader>,
-    /// For each server, whether it is fully isolated. A server that rejoins is not connected to the isolated ones.
+    /// For each server, whether it is currently cut off from all others. When another server is reconnected, its links
+    /// to these servers stay cut.
     pub(super) apart: Vec<bool>,
     pub(super) later: BTreeMap<(Duration, u64), (usize, Later)>,
     pub(super) listed: u64,
@@ -76,8 +78,8 @@ impl Injector {
         }
     }
 
-    /// Causes the fault `deed` on `server`, and schedules its repair. Does not return if it crashes the calling
-    /// thread's server.
+    /// Injects the fault `deed` (such as a crash or an isolation) on `server`, and schedules its later repair. If this
+    /// crashes the server that the calling thread belongs to, the call does not return.
     pub(super) fn inject(&self, lab: &Lab, server: usize, deed: FaultAction) {
         let (after_ms, repair) = match deed {
             FaultAction::Crash(ms) => (ms, Later::Restart),

@@ -17,14 +17,16 @@ use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
 
-/// The settings of a background client, which periodically offers extra commands to every server that claims to lead.
+/// The settings of an episode's background client, which periodically submits an extra command to every server. Only
+/// servers that claim to lead accept it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Client {
-    /// The shortest and the longest pause between two commands, in milliseconds.
+    /// The shortest and the longest pause between two commands of the background client, in milliseconds.
     pub every_ms: (u64, u64),
     /// How long the background client offers commands before the scenario's faults begin, in milliseconds.
     pub before_ms: u64,
-    /// Whether the background client keeps offering commands once the scenario's faults have begun.
+    /// Whether the background client keeps submitting commands while the scenario's faults are injected. If false, it
+    /// stops just before the scenario begins.
     pub stays: bool,
 }
 
@@ -32,18 +34,20 @@ pub struct Client {
 /// client.
 #[derive(Clone, Debug)]
 pub struct Episode {
-    /// The position of this stage's fault scenario in the lab part's list of scenarios. It also selects its random
-    /// stream.
+    /// The number that identifies this episode's scenario: its position in the lab part's list of scenarios, before
+    /// they are shuffled. It also seeds the episode's random choices.
     pub number: u64,
-    /// The kind of fault scenario that this stage of the run plays, such as Figure 8.
+    /// The kind of scenario that this episode plays, such as the paper's Figure 8.
     pub kind: ScenarioKind,
     /// The script of faults and commands to play, with its randomly drawn parameters.
     pub(super) scenario: Scenario,
-    /// The background faults, such as message loss and slow disks, during this stage of the run.
+    /// The background faults that are in effect during this episode, such as message loss and slow disks.
     pub network: FaultProfile,
-    /// The faults that are injected when a server does something specific, such as sending a vote.
+    /// The faults that this episode injects at the moment when a server does something specific, such as sending a
+    /// vote.
     pub triggers: Vec<Trigger>,
-    /// The background client that offers extra commands in this stage of the run, if there is one.
+    /// The settings of a client that periodically submits extra commands during this episode, or `None` if there is no
+    /// such client.
     pub client: Option<Client>,
 }
 
@@ -56,7 +60,8 @@ pub struct Plan {
     pub batch_entries: usize,
     /// The number of log entries between two snapshots of a service, or `None` if services take no snapshots.
     pub snapshot_every: Option<Index>,
-    /// The stages of the run in the order in which they are played, each a fault scenario with its network conditions.
+    /// The episodes of the run, in the order in which they are played. Each is one fault scenario with its network
+    /// conditions.
     pub episodes: Vec<Episode>,
 }
 

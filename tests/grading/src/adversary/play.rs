@@ -9,15 +9,16 @@ use super::recipes::Recipe;
 use super::rng::Rng;
 use crate::harness::{Lab, Service};
 
-/// The index of the background client's random stream. It is high, since event-driven faults use the low indices.
+/// The index that selects the random number generator for the pauses between the background client's commands. It is
+/// large so that it cannot collide with the indices of a scenario's event-triggered faults, which count from 0.
 const CLIENT_STREAM: u64 = 1 << 32;
 
-/// The virtual time after which no further fault scenario starts. With long election timeouts, the final recovery check
-/// needs the remaining time.
+/// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
+/// for the final recovery check, even with long election timeouts.
 const LAST_SCENARIO: std::time::Duration = std::time::Duration::from_secs(55);
 
-/// The number that identifies the final recovery check when a failed run is shrunk. It is above all fault scenarios'
-/// numbers.
+/// The number under which the final recovery check is listed beside the numbered scenarios, so that shrinking can tell
+/// its decisions from theirs. It is larger than any scenario's number.
 const HEAL_ROUND: u64 = 0xfe;
 
 /// Plays the random fault scenarios of `recipe` on the cluster `lab`, and then checks that the cluster recovers. `lab`

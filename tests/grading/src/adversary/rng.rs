@@ -22,8 +22,9 @@ impl Rng {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
-    /// Creates the generator that decides whether an event-driven fault fires. `fault` is the number of its scenario,
-    /// and `index` its position among that scenario's triggers.
+    /// Creates the random number generator for one trigger, a fault that may fire when a server does something
+    /// specific. `fault` is the number of the trigger's scenario, and `index` its position among that scenario's
+    /// triggers.
     pub(super) fn of_trigger(seed: u64, fault: u64, index: u64) -> Self {
         Self(Stream::new(seed, "trigger", fault, index))
     }

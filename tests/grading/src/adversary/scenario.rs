@@ -18,14 +18,15 @@ use super::triggers::Trigger;
 pub(super) struct Scenario {
     /// A one-line description of the scenario's actions and parameters, for reports.
     pub(super) text: String,
-    /// The faults of this scenario that fire on server events, such as a crash after a vote. The plan may add random
-    /// ones.
+    /// The faults that this scenario injects when a server does something specific, such as a crash right after it
+    /// votes. The episode that plays the scenario may add random ones.
     pub(super) triggers: Vec<Trigger>,
     pub(super) play: Arc<Play>,
 }
 
-/// The function that injects a scenario's faults. It gets the initial leader, which descriptions call L1. If a wait
-/// times out, `?` ends the scenario, but not the run.
+/// The function that plays a scenario by injecting its faults. Its `Leader` argument is the leader at the start, called
+/// L1 in scenario descriptions. It returns `None` if one of its waits times out, which ends the scenario but does not
+/// fail the run.
 type Play = dyn Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync;
 
 impl Scenario {
@@ -49,12 +50,13 @@ impl fmt::Debug for Scenario {
 pub(super) struct ScenarioContext {
     pub(super) allowed: Allowed,
     pub(super) servers: usize,
-    /// How many commands there are from one snapshot to the next.
+    /// The number of log entries after which the service takes its next snapshot.
     pub(super) snapshot_every: usize,
 }
 
 impl ScenarioContext {
-    /// Draws a number of commands from `low` to `high`, or returns 0 if the lab part allows no commands.
+    /// Returns a random number of commands for a scenario to submit, from `low` to `high`. Returns 0 in a lab part
+    /// whose adversary submits no commands.
     pub(super) fn commands(&self, rng: &mut Rng, low: usize, high: usize) -> usize {
         if self.allowed.commands { rng.count(low, high) } else { 0 }
     }

@@ -25,7 +25,7 @@ use crate::watch::{MessageEvent, RaftMessage};
 pub enum Moment {
     /// The server is about to send a reply that grants its vote.
     VoteLeaves,
-    /// The server's granted vote has reached the candidate.
+    /// The moment at which a reply that grants this server's vote has reached the candidate.
     VoteLeft,
     /// The candidate has sent its vote request to the last of the other servers.
     AsksForVotes,
@@ -35,13 +35,13 @@ pub enum Moment {
     Takes,
     /// The server is about to confirm that it has stored entries.
     AckLeaves,
-    /// The server's confirmation that it has stored entries has reached the leader.
+    /// The moment at which this server's successful reply to a non-empty AppendEntries has reached the leader.
     AckLeft,
     /// The server has written to its disk, or synced it.
     Writes,
     /// The server applies a log index that no other server has applied yet.
     Commits,
-    /// The server is the first to send a message in a term.
+    /// The server sends a message whose term is higher than that of any message sent so far in the cluster.
     TermRises,
     /// The server sends its snapshot.
     SnapshotLeaves,
@@ -77,7 +77,7 @@ impl Moment {
 /// A fault to inject into a server, with its duration in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FaultAction {
-    /// The server crashes, and is started again.
+    /// The server crashes, and restarts after this many milliseconds.
     Crash(u64),
     /// The server crashes after a delay (first field), and stays down for a time (second field), both in ms.
     CrashLater(u64, u64),
@@ -260,7 +260,8 @@ impl Armed {
         deeds
     }
 
-    /// Classifies a server event as up to three `Moment`s at which a trigger can fire, each with its server.
+    /// Returns the trigger conditions (`Moment`s) that a server event meets, each with the server that caused it. One
+    /// event can meet up to three, as when a leader's first message also has a new term.
     fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];

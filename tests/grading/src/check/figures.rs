@@ -1,6 +1,7 @@
-//! Defines the phrases by which a failure report names an efficiency measure. `Finding::figure` holds one of them.
+//! Defines the labels of the efficiency measurements that have soft limits, such as disk bytes per command. A warning
+//! prints the label after the measured number, and `Finding::figure` holds it.
 //!
-//! `harness/soft_limits.rs` measures the figures.
+//! `harness/soft_limits.rs` takes the measurements.
 
 #![allow(missing_docs, reason = "each text describes its figure")]
 

@@ -42,7 +42,8 @@ pub struct Finding {
     pub actual: Option<u64>,
     /// The value that the check expected, or the limit that was exceeded.
     pub expected: Option<u64>,
-    /// The name of the quantity in the `actual` field, if the same check reports several quantities.
+    /// A label that says what the number in `actual` measures, such as `bytes written to one disk for each command`. It
+    /// is set if the same check covers several quantities.
     pub figure: Option<String>,
     /// The simulated time at which the finding was reported.
     pub at: Duration,

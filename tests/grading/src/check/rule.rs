@@ -10,9 +10,11 @@ pub(super) const PAGE: &str = include_str!("../../../docs/rules.md");
 /// The part of the Raft paper that a rule comes from.
 #[derive(Clone, Copy)]
 pub(crate) enum Group {
-    /// The rules of the algorithm in Figures 2 and 13, and those that the figures take for granted.
+    /// The rules of the algorithm in the paper's Figures 2 and 13, and those that it assumes there, such as ignoring
+    /// stale replies.
     Algorithm,
-    /// The properties in Figure 3, and those that follow from them.
+    /// The safety properties in the paper's Figure 3, and the other properties that a run must have, such as
+    /// linearizability.
     Property,
     /// The rules for membership changes in section 6.
     Membership,

@@ -15,8 +15,8 @@ use crate::model::Log;
 use crate::student::Contents;
 use crate::topology::GroupLayout;
 
-/// The minimum number of events between two dumps of all servers' full state. Large states are dumped less often, so
-/// that the dumps cost less than the events in between.
+/// The minimum number of events between two dumps of all servers' full state into a run's record. With long logs the
+/// dumps are rarer still, so that they cost less than the events in between.
 const STATE_EVERY_MIN: u64 = 500;
 /// The most characters that an event keeps of a non-Raft message or value.
 const SAYS_CHARS_MAX: usize = 160;
@@ -208,7 +208,8 @@ fn entries(from: Index, entries: &[Shown]) -> Vec<Field> {
     ]
 }
 
-/// Shortens a digest to 53 bits, because a web page reads numbers as floats, which are exact only up to that size.
+/// Shortens the hash of a log entry's command to 53 bits. The HTML page of a run reads numbers as floats, which are
+/// exact only up to that size.
 pub fn short_digest(digest: u64) -> u64 {
     digest >> 11
 }

@@ -26,7 +26,8 @@ const WAIT_MAX: Duration = Duration::from_millis(1280);
 pub enum Retry {
     /// Offers the command again, perhaps to another server.
     Yes,
-    /// Fails the test, because no fault has happened that would excuse the delay.
+    /// Does not resubmit an accepted command that is slow to commit, and fails the test. It is for tests in which no
+    /// fault could excuse the delay.
     No,
 }
 

@@ -6,8 +6,8 @@ use labsim::time::Duration;
 use super::Client;
 use crate::testbed::LANES;
 
-/// The id that tags client 0's calls for the shrinker, which minimises a failing run. Other clients add their number.
-/// It is above the ids used by all test rounds.
+/// The base of the ids under which the shrinker knows each client's calls, so that it can leave them out of a failing
+/// run. Client `n` has the id `CLIENT_OWNERS + n`, which is above the ids that the rounds of a test use.
 const CLIENT_OWNERS: u64 = 0xc00_0000;
 
 impl Client {
@@ -16,7 +16,8 @@ impl Client {
         decision::keeps(Name(Kind::Size, 1, self.number()), || format!("client C{} takes part", self.number()))
     }
 
-    /// Returns true unless this client's call number `count` was removed while a failing run was being minimised.
+    /// Returns whether this client should make its call number `count`. It is false only if shrinking has left that
+    /// call out of a failing run. `method` and `key` serve to describe the call.
     pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
         let name = Name(Kind::Operation, CLIENT_OWNERS + self.number(), count);
         decision::keeps(name, || self.describe_call(method, key))
@@ -27,8 +28,8 @@ impl Client {
     }
 }
 
-/// The call schedule of a client that calls as fast as it can. It identifies each call by its time, so that the call
-/// still meets the same fault when minimising a failing run has removed earlier calls.
+/// Keeps a key-value client's calls at their original times while a failing run is shrunk. The client calls as fast as
+/// it can, so leaving out a call would move all later ones, and they would miss the faults that they met before.
 pub(crate) struct Timetable {
     owner: u64,
     begun: Duration,
@@ -36,9 +37,11 @@ pub(crate) struct Timetable {
 }
 
 impl Timetable {
-    /// The factor that packs a call's number and its time in milliseconds into one id: `number * CALL + time`.
+    /// The multiplier that combines a client call's sequence number and its start time in milliseconds into one id for
+    /// the shrinker: `number * CALL + time`.
     const CALL: u64 = 1_000_000;
-    /// The approximate duration of a quick call in milliseconds, used to pace a client that nothing else slows down.
+    /// The least time per client call, in milliseconds, once shrinking has removed the thread delays that normally slow
+    /// a client down. It is about the duration of a quick call.
     const PACE_MS: u64 = 5;
 
     /// Creates the call schedule of a client for a test round that begins now.
@@ -51,8 +54,8 @@ impl Timetable {
         decision::keeps(Name(Kind::Size, self.owner, 0), || format!("client C{} takes part", client.number()))
     }
 
-    /// Waits until the client's next call is due, and returns whether to make it. Minimising a failing run may have
-    /// removed the call. Returns `None` if no call is left.
+    /// Sleeps until the scheduled start time of the client's next call, and returns whether to make that call. The
+    /// result is `Some(false)` if shrinking has left it out of a failing run, and `None` if no calls remain.
     pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;

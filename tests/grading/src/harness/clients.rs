@@ -95,8 +95,9 @@ impl RaftGroup {
         self.finish(self.client(&all, body))
     }
 
-    /// Waits for a client to finish, and returns its result. The servers must be healthy by now: one slow call ends the
-    /// run. The total time of the calls is left for the test to check.
+    /// Waits for a client's task to finish, and returns its result. The test must have healed the cluster first,
+    /// because one call that stays unanswered for `ANSWER_TIME` fails the run. The total time of the calls is left for
+    /// the test to check.
     pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         loop {

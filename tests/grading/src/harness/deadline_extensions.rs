@@ -10,10 +10,11 @@ use crate::student::student;
 
 /// The longest election timeout for which the time limits of the fault-injecting tests need no extension.
 const USUAL_TIMEOUT: Duration = Duration::from_millis(500);
-/// The election timeout above which time limits grow no further. With it, the Go course's tests can still find a
-/// leader.
+/// The cap on the student's election timeout when a test's time limits are scaled up by that timeout. At this value the
+/// Go course's tests can still find a leader.
 const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
-/// The least extra time that a test waits for each full batch of entries, however short the heartbeat interval is.
+/// The least extra time that a waiting test grants for each full-size AppendEntries batch that a lagging follower
+/// accepts. It grants one heartbeat interval if that is longer.
 const HEARTBEAT_MIN: Duration = Duration::from_millis(100);
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 

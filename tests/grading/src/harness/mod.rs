@@ -52,8 +52,9 @@ pub use crate::testbed::{ClientHandle, RunArtifacts, TIME_LIMIT, Watching};
 /// A generous allowance for one election (`RaftElectionTimeout` in the Go course).
 pub const ELECTION_TIME: Duration = Duration::from_millis(1000);
 
-/// The possible limits, in microseconds, on how late a new thread starts in the key-value labs. Each run draws one.
-/// Without a delay, a client would make thousands of calls a second, which is impossible over a real network.
+/// The choices for the longest start delay of a new thread in the key-value labs, in microseconds. Each run draws one.
+/// The delay slows clients down, which would otherwise make thousands of calls a second, more than a real network
+/// allows.
 const KV_THREAD_START_US: [u64; 3] = [3000, 6000, 10000];
 
 /// The file in which servers keep their snapshot; all other files have Raft's state.
@@ -84,7 +85,8 @@ struct Shared {
     /// A custom server constructor, which is used in place of that of the key-value service.
     constructor: Option<Constructor>,
     only: Option<u64>,
-    /// Whether the key-value service may answer reads without a log entry (ReadIndex), if it supports that.
+    /// True if the key-value service may answer a read without adding a log entry for it, by the ReadIndex protocol. A
+    /// service that does not support that ignores it.
     reads_by_index: bool,
     clients: Clients,
     snapshot_receivers: compaction::Receivers,
@@ -213,7 +215,8 @@ impl RaftGroup {
         }
     }
 
-    /// Tells the rule checks to tolerate delays of threads and disks of up to `slack`.
+    /// Makes the watchers' timing checks, such as those of heartbeats and elections, allow `slack` extra time for slow
+    /// threads and disks.
     pub fn allow_slack(&self, slack: Duration) {
         self.shared.watchers.lock().allow(slack);
     }

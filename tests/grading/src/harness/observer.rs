@@ -47,8 +47,8 @@ pub trait Events: 'static {
     fn report(event: &ServerEvent<'_>, callback: &dyn Fn(&Self::Event<'_>));
 }
 
-/// A marker trait that lets the compiler infer `E`, and so the argument type of an event callback. The code under test
-/// implements it once for [`Lab`].
+/// A marker trait that selects which `Events` conversion `observe` uses, so that the compiler can infer the argument
+/// type of a test's callback. The code under test implements it once for [`Lab`].
 pub trait Reports<E: Events> {}
 
 type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
@@ -64,7 +64,7 @@ impl Observer {
         }
     }
 
-    /// Reports a server's disk write or sync to the observer.
+    /// Passes a server's disk write or sync to the test's event callback, if one is set.
     pub(super) fn show_written(&self, server: ServerId, change: &Change<'_>) {
         let is_cut = matches!(change, Change::File { before, after, .. } if after < before);
         self.show(&ServerEvent::Writes { server: server.0 as usize, is_cut });

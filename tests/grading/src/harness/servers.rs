@@ -108,14 +108,14 @@ impl RaftGroup {
         }
     }
 
-    /// Loads the snapshot into the test's service on each restarted server that failed to deliver it. Such a server
-    /// counts the snapshot as applied, but never sent it to its service.
+    /// Loads the snapshot into the test's service on each server that has restarted from a snapshot but never sent it
+    /// on the apply channel. Such a server counts the snapshot as applied, and gets a warning.
     pub(crate) fn restore_snapshots(&self) {
         (0..self.count()).for_each(|server| self.restore_snapshot(server_id(server), None));
     }
 
-    /// Loads the snapshot into the test's service, with a warning, if the restarted server `me` goes on without
-    /// delivering it. If a command is being delivered, `before` is the index that precedes it.
+    /// Loads the snapshot into the test's service, with a warning, if server `me` has restarted from it but has not
+    /// sent it on the apply channel. `before` is the index that precedes the command that `me` is now applying, if any.
     fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
         if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
             return; // Nearly always.

@@ -5,8 +5,8 @@ use raft_interface::Index;
 
 use crate::testbed::Watching;
 
-/// The gap between the ids that tag each group's server count for the shrinker, which minimises a failing run. It is
-/// above all clients' ids.
+/// The multiplier that turns a group's number into the id under which the shrinker removes that group's servers from a
+/// failing run. It is large so that these ids do not collide with those of clients.
 const GROUP_OWNERS: u64 = 0x1000_0000;
 
 /// The description of the cluster that a test runs on, or of one Raft group in it.
@@ -75,8 +75,8 @@ impl Setup {
         Self { service: Service::Recorder { snapshot_every: Some(every) }, ..self }
     }
 
-    /// Allows a failing run to be minimised by dropping any of its faults, and servers down to `fewest_servers`. The
-    /// test's checks must stay valid then.
+    /// Lets the shrinker simplify a failing run of this test by leaving out any faults, and by reducing the cluster to
+    /// as few as `fewest_servers` servers. Use it only if the test's checks stay valid under such changes.
     pub const fn flexible(self, fewest_servers: usize) -> Self {
         Self { fewest_servers: Some(fewest_servers), ..self }
     }
@@ -86,8 +86,8 @@ impl Setup {
         self.kept_in_group(0)
     }
 
-    /// Returns the setup of group number `group`, without the servers that were removed to minimise a failing run.
-    /// Added groups are numbered from 1.
+    /// Returns this setup with only those servers that shrinking has kept in a failing run. `group` is the number of
+    /// the Raft group: 0 for the test's main group, and 1 or more for added groups.
     pub(super) fn kept_in_group(&self, group: u64) -> Self {
         let fewest = self.fewest_servers.unwrap_or(self.servers).min(self.servers);
         let mut servers = fewest;

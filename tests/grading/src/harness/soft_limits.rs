@@ -18,7 +18,8 @@ use crate::student::student;
 const LEADERS: u64 = 6;
 /// The soft limit on the mean duration of a call in milliseconds, with concurrent clients on a reliable network.
 const CALL_MS: u64 = 30;
-/// The soft limit on a server's snapshots per hundred commands, when its log has to stay short.
+/// The most snapshots that a key-value server may take per hundred commands without a warning. It applies to tests that
+/// set `max_raft_state`.
 const SNAPSHOTS: u64 = 10;
 /// The soft limit on the bytes that a server writes to its disk per command, when it takes snapshots.
 const DISK_BYTES: u64 = 2000;
@@ -26,7 +27,8 @@ const DISK_BYTES: u64 = 2000;
 /// The label under which reports count the entries by which an AppendEntries exceeded the batch limit.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
 
-/// Returns advice for a program that exceeds the soft limit on the measure named `what`, if there is any.
+/// Returns a hint on how to reduce the measurement with the label `what`, such as disk bytes per command, for a warning
+/// about its soft limit. Returns `None` if there is no hint.
 pub fn advice(what: &str) -> Option<String> {
     let helps = match what {
         figures::LEADERS => {
@@ -52,8 +54,8 @@ pub fn advice(what: &str) -> Option<String> {
 }
 
 impl RaftGroup {
-    /// Records the peak use (`most`) of a resource, and warns if it exceeds the soft limit `usual`. `what` names the
-    /// resource, and follows the number in the warning. Of several runs, the highest amount counts.
+    /// Records an efficiency measurement, `most`, and warns if it exceeds the soft limit `usual`. `what` is its label,
+    /// such as `bytes written`, which the warning prints after the number. Over several runs, the highest value counts.
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);

@@ -25,8 +25,8 @@ impl RaftGroup {
         self.end(self.waited_in_vain(rule == Rule::NoLeader.id(), since, servers, message, None))
     }
 
-    /// Builds the diagnosis of a timed-out wait that [`fail_waiting`](Self::fail_waiting) reports. `called_at` is the
-    /// start of a client's unanswered call, if any.
+    /// Builds the finding for a wait that has timed out, with a diagnosis of why the servers made no progress, for
+    /// [`fail_waiting`](Self::fail_waiting). `called_at` is the start time of a client's unanswered call, if any.
     pub(super) fn waited_in_vain(
         &self,
         for_leader: bool,
@@ -76,9 +76,9 @@ impl RaftGroup {
         finding
     }
 
-    /// Returns the threads of the servers in `among` that have long been blocked in a channel send or on a lock. It
-    /// lists one thread for each source line. If a client is waiting, RPC handlers that are blocked on anything count
-    /// too.
+    /// Returns the threads of the servers in `among` that have long been blocked on a channel send or a lock, one for
+    /// each source line. If `client_waits` is true, it also returns handlers of client RPCs that have long been blocked
+    /// on anything.
     ///
     /// The threads of the diagnosed server come first, and of those a thread in a send: others may be waiting for it.
     fn blocked_threads(

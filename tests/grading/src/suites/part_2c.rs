@@ -191,9 +191,9 @@ fn unreliable_agree(lab: &Lab) {
 /// 2C. Shows that no committed entry is replaced when leaders are cut off again and again, and replies come seconds
 /// late. It is `figure8` without crashes.
 fn figure8_unreliable(lab: &Lab) {
-    /// The time that the test allows for committing its last command. Two replies in three are 200 ms or more late,
-    /// which often deposes a leader that rightly steps down without a majority. With the course's 10 s, one such
-    /// cluster in a thousand would fail.
+    /// The time limit for committing the test's final command. It is long because two replies in three arrive at least
+    /// 200 ms late, so a correct leader that steps down when it hears from no majority is often replaced. With the Go
+    /// course's 10 s, such a Raft would fail one run in a thousand.
     const LAST_AGREEMENT: Duration = Duration::from_secs(30);
 
     let lose = |lab: &Lab, leader| {

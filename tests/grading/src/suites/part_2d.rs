@@ -7,14 +7,14 @@ use crate::check::Code;
 use crate::harness::{Lab, Retry};
 use crate::watch::Goal;
 
-/// The number of commands after which the test's service takes a snapshot.
+/// The interval, in log entries, at which the test's service takes snapshots.
 const SNAPSHOT_EVERY: u64 = 10;
 
 /// The limit in bytes on Raft's persistent state without the snapshot: the remaining log, the term and the vote.
 const STATE_BYTES_MAX: u64 = 1999;
 
-/// The most commands that may be in memory while all servers are healthy: those since the last snapshot, and as many
-/// again that are being discarded.
+/// The most commands that Raft may keep in memory without a warning, in a test with snapshots and no faults. It allows
+/// for those since the last snapshot, and as many again that are being discarded.
 const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 
 const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);

@@ -58,7 +58,8 @@ fn is_joint(configuration: &Configuration) -> bool {
     matches!(configuration, Configuration::Joint { .. })
 }
 
-/// Offers each server a command and waits, so that the rule checks catch any commit that should not happen.
+/// Gives the servers a chance to commit wrongly: offers each of them a command, and waits for `ELECTION_TIME`. The
+/// watchers report any commit that lacks the required majority.
 fn tempt(lab: &Lab) {
     (0..lab.count()).for_each(|server| _ = lab.start(server, lab.any_command()));
     lab.run_for(ELECTION_TIME);

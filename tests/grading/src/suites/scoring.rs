@@ -22,11 +22,14 @@ use super::course::{check_course, workspace};
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum Scoring {
-    /// Only failed runs cost points. This applies to version 1 of the course handout.
+    /// Only failed runs cost points, and warnings cost none. Workspaces that began with version 1 of the starter code
+    /// (`handout = 1`) are scored this way.
     FailuresOnly,
-    /// Each exceeded soft limit on resources costs a tenth of the test's points, in version 2 of the course handout.
+    /// Besides failed runs, each exceeded soft limit on resources costs a tenth of the test's points. Workspaces that
+    /// began with version 2 of the starter code (`handout = 2`) are scored this way.
     Thrift,
-    /// Warnings and safety violations cost points, by these weights. This applies to version 3 of the course handout.
+    /// Besides failed runs, warnings and safety violations cost points, by these weights from `tests/course.toml`.
+    /// Workspaces that began with version 3 of the starter code (`handout = 3`) are scored this way.
     ByHarm(Weights),
 }
 

@@ -86,8 +86,9 @@ pub(super) fn shared_keys(lab: &Lab) {
     workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
 }
 
-/// Runs one client for one round, and returns its number of writes. Returns `None` if the client was removed to
-/// minimise a failing run.
+/// Makes one client read and write at random until `is_over` is set, and returns its number of writes. It uses a key of
+/// its own unless `shared_keys` gives a number of keys that all clients share. Returns `None` if shrinking has left
+/// this client out of a failing run.
 fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
     let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
     let own = number.to_string();

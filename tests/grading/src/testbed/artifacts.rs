@@ -28,7 +28,8 @@ pub struct RunArtifacts {
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of servers that the test's setup has asked for. Groups that the test adds are not counted.
     pub servers: Arc<OnceLock<usize>>,
-    /// True if minimising a failing run has removed a fault that the test's own checks may rely on.
+    /// True if shrinking has left out a fault that the test's assertions may rely on, such as the partition before "no
+    /// leader is elected". A failed assertion then does not count as a failure.
     pub is_off_script: Arc<AtomicBool>,
     /// True if the run's failure does not count, because the failed check relies on a fault that was removed to
     /// minimise the run.

@@ -25,8 +25,8 @@ impl Testbed {
         Finding { group: finding.group.or_else(|| self.scope.clone()), ..finding }
     }
 
-    /// Ends the run because one of the test's own checks has failed. This does not count as a failure if a fault that
-    /// the test relies on was removed to minimise the run.
+    /// Ends the run because an assertion of the test has failed. If shrinking has left out a fault that the test's
+    /// assertions rely on, the run ends without counting as failed.
     pub(crate) fn end(&self, finding: Finding) -> ! {
         if self.artifacts().is_off_script.load(Ordering::Relaxed) {
             self.artifacts().is_excused.store(true, Ordering::Relaxed);
@@ -39,34 +39,38 @@ impl Testbed {
         self.end_in_any_case(finding)
     }
 
-    /// Fails the run, even if some of the test's faults were removed to minimise it. The finding must hold without
-    /// them.
+    /// Fails the run with `finding`, even if shrinking has left out some of the test's faults. Use it for a violation
+    /// that is wrong with or without those faults, such as a history that is not linearizable.
     pub(crate) fn end_in_any_case(&self, finding: Finding) -> ! {
         watch::end_run(self.in_scope(finding));
         unreachable!("the run is over")
     }
 
-    /// Reports a problem that the test has found, and ends the run. A mere warning ends it only in strict mode.
+    /// Handles a finding that the test itself has made. A warning is stored and the run goes on, unless strict mode
+    /// makes it fatal. Any other finding ends the run.
     pub(crate) fn report(&self, warning: Finding) {
         if let Err(denied) = self.findings().admit(self.in_scope(warning)) {
             self.end(denied);
         }
     }
 
-    /// Ends the run if the use of a resource, `most`, exceeds the limit `allowed`. `what` names the resource, and
-    /// follows the number in the message. The report card shows the most that any run used.
+    /// Fails the run if the measured use of a resource, `most`, exceeds the limit `allowed`. `what` is its label, such
+    /// as `bytes in a snapshot`, which the message prints after the number. The report card shows the most that any run
+    /// used.
     pub fn economy(&self, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
 
-    /// Ends the run if the network traffic since the time `begun` exceeds the limit `allowed`. `most` is the measured
-    /// amount, and `what` is the unit that follows it in the message. The report lists the messages.
+    /// Fails the run if `most`, the network traffic measured since the time `begun`, exceeds the limit `allowed`.
+    /// `what` is its label, such as `calls in an idle second`, which the message prints after the number. The failure
+    /// report lists the messages sent since `begun`.
     pub fn economy_since(&self, begun: Duration, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    /// Warns if the use of a resource, `most`, exceeds `allowed`. It is for limits that the Go course's test does not
-    /// have.
+    /// Warns if the measured use of a resource, `most`, exceeds `allowed`. It is for limits that the Go course's test
+    /// does not have. `what` labels the number in the warning, and `begun` is the start of the measurement if that
+    /// counts messages.
     pub(crate) fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
     }

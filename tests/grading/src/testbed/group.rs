@@ -44,13 +44,13 @@ pub(super) struct Server {
     pub(super) is_connected: bool,
 }
 
-/// The program that the servers of a group run, with the hooks that start and stop one server.
+/// The callbacks with which a `Group` starts and stops the program, such as Raft, on each of its servers.
 pub(crate) trait Program: Send + Sync {
     /// Starts a server whose node is up. Returns false if the node has crashed meanwhile.
     fn start(self: Arc<Self>, group: &Group, server: usize) -> bool;
 
-    /// Drops a server's instance, and calls `crash` to crash its node. That call does not return on one of the server's
-    /// own threads.
+    /// Stops a server: the implementation drops its state for that server, and calls `crash`, which crashes the
+    /// server's node. `crash` never returns if it is called on one of that server's own threads.
     fn stop(&self, _server: usize, crash: &dyn Fn()) {
         crash();
     }
@@ -102,8 +102,9 @@ impl Testbed {
         Stream::new(self.state.seed, "weather", 0, self.next_group())
     }
 
-    /// Adds a group of servers: creates their nodes, and calls `program` to build what they run. Threads on these nodes
-    /// start up to `start_delay` late.
+    /// Adds a group of servers to the testbed, without starting them. It creates their nodes, and calls `program` to
+    /// build the `Program` that they run. Each new thread on these nodes starts after a random delay of up to
+    /// `start_delay`.
     pub(crate) fn add_group<P: Program + 'static>(
         &self,
         name: Option<&str>,
@@ -216,7 +217,8 @@ impl Group {
         }
     }
 
-    /// Crashes a server. Unlike with `crash`, minimising a failing run cannot remove this crash.
+    /// Crashes a server unconditionally. The public `crash` differs in that shrinking may leave it out of a failing
+    /// run.
     pub(crate) fn stop(&self, server: usize) {
         self.disturb();
         let node = self.node(server);
@@ -264,8 +266,8 @@ impl Group {
         }
     }
 
-    /// Runs a server's constructor on its node. Returns `None` if the node crashes meanwhile, which ends its
-    /// incarnation number `life`.
+    /// Runs `constructor` on a thread of a server's node, and returns its result. Returns `None` if the node crashes
+    /// meanwhile, which is detected by comparing with `life`, the node's restart count before the call.
     pub(crate) fn construct<T: Send + 'static>(
         &self,
         server: usize,

@@ -50,8 +50,8 @@ impl Host {
         servers.map(|server| testbed.network().end(self.node, server)).collect()
     }
 
-    /// Builds a client with `make` and runs `task` on it, on a thread of this node. The result is sent before the
-    /// client is dropped.
+    /// Starts a client thread on this node, which builds the client with `make` and then runs `task` on it. The
+    /// returned handle receives the task's result, before the client is dropped.
     pub(crate) fn run<C, T: Send + 'static>(
         self,
         make: impl FnOnce(&Self) -> C + Send + 'static,

@@ -46,17 +46,19 @@ use crate::watch::{self, FindingLog};
 /// The time limit of every test, in simulated time, or in real time when the test runs on OS threads.
 pub const TIME_LIMIT: Duration = Duration::from_secs(120);
 
-/// How thoroughly the rules are checked during a run.
+/// How thoroughly the watchers check Raft's rules during a run: not at all, with spot checks of what servers have
+/// saved, or with a disk check for each acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Watching {
     /// Nothing is checked. This serves to measure the cost of the checks.
     Nothing,
-    /// Checks every step of the servers. Now and then it also starts a server from a copy of its disk, to check what
-    /// was saved.
+    /// The default level: the watchers check every event of the servers. What a server has saved is only spot-checked,
+    /// by starting a server from a copy of its disk now and then.
     #[default]
     Steps,
-    /// Checks every step, and also that all acknowledged state is on disk. For each acknowledgement, it starts a server
-    /// from a copy of the sender's disk.
+    /// The strictest level: the watchers check every event, and also that whatever a server acknowledges is on its
+    /// disk. To do so, they start a server from a copy of the sender's disk for each acknowledgement, or for a sample
+    /// of them once that has become too costly.
     Promises,
 }
 

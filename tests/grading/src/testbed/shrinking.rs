@@ -13,24 +13,27 @@ use labsim::time::Duration;
 
 use super::Testbed;
 
-/// The number of counters (lanes) in a test round. Each thread numbers its removable steps, such as faults, with its
-/// own counter, so that threads do not change each other's numbering.
+/// The number of ids, called lanes, that each iteration of a test's main loop has for its threads. Each thread numbers
+/// its faults and commands in its own lane, so that the shrinker's ids for them do not depend on the other threads.
 pub(crate) const LANES: u64 = 0x100;
 
 /// The counters that give each fault, command and pause of a run a stable id, by which the shrinker can remove it.
 #[derive(Default)]
 pub(super) struct DecisionCounts {
-    /// The number of the current test round, counted from 1.
+    /// The current iteration (round) of the test's main loop, counted from 1. It is part of the id by which the
+    /// shrinker knows each fault, command and pause.
     round: u64,
-    /// The number of removable steps (faults, commands, pauses) so far, by their kind and by their round and thread.
+    /// How many faults, commands and pauses the test has reached so far, counted separately for each kind, and for each
+    /// thread in each iteration of the test's main loop. The count is part of each one's id for the shrinker.
     counts: BTreeMap<(Kind, u64), u64>,
     /// True once a fault of the test was left out to minimise a failing run.
     lacks_a_fault: bool,
 }
 
 impl Testbed {
-    /// Begins a round of the test, and returns false if that round was removed to minimise a failing run. Each round
-    /// needs its own `number`, which identifies its faults.
+    /// Begins an iteration (round) of a test's main loop, and returns whether to run it. It is false if shrinking has
+    /// left that round out of a failing run. Each round needs its own `number`, which identifies its faults, and `text`
+    /// describes it.
     pub fn plays(&self, number: u64, text: impl Fn() -> String) -> bool {
         self.begin_round(number);
         // The decision stores the generator's position, so removing earlier rounds does not change this round's draws.
@@ -51,15 +54,15 @@ impl Testbed {
         self.state.decisions.lock().round = number.wrapping_add(1);
     }
 
-    /// Iterates over the test rounds in `0..count`, and skips those removed to minimise a failing run (see
-    /// [`plays`](Self::plays)).
+    /// Yields the numbers `0..count` for the iterations (rounds) of a test's main loop, and skips those that shrinking
+    /// has left out of a failing run (see [`plays`](Self::plays)).
     pub fn rounds(&self, count: u32) -> impl Iterator<Item = u32> {
         (0..count).filter(|round| self.plays((*round).into(), || format!("the test plays round {round}")))
     }
 
-    /// Returns whether the test should perform its next step of this `kind`, such as a fault. Minimising a failing run
-    /// may have removed the step. Each thread counts its steps under its own `lane` number, and lane 0 is the test's
-    /// main thread.
+    /// Returns whether the test should perform its next action of this `kind`, such as a fault or a command, which
+    /// `text` describes. It is false if shrinking has left that action out of a failing run. Each thread of the test
+    /// passes its own `lane` number, and the main thread passes 0.
     pub fn keeps(&self, kind: Kind, lane: u64, text: impl Fn() -> String) -> bool {
         !decision::may_calm() || self.keeps_next(kind, lane, &text)
     }
@@ -80,8 +83,9 @@ impl Testbed {
         is_kept
     }
 
-    /// Returns whether the test should inject its next fault, which minimising a failing run may have removed. Call it
-    /// before a fault made with `change_link` or `join`. The other fault functions call it themselves.
+    /// Returns whether the test should inject its next fault, which `text` describes. It is false if shrinking has left
+    /// that fault out of a failing run. Call it before a fault made with `change_link` or `join`; the other fault
+    /// functions call it themselves.
     pub fn keeps_fault(&self, text: impl Fn() -> String) -> bool {
         self.keeps(Kind::Fault, 0, text)
     }

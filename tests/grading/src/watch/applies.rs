@@ -17,8 +17,8 @@ use crate::model::item_after;
 /// The commands that each server's service has received, and those on which all servers agree.
 #[derive(Debug, Default)]
 pub struct Applies {
-    /// The last index that each service has received since its last start, by a command or by a
-    /// snapshot.
+    /// For each server, the last log index that its service has received since the server last started, in a command or
+    /// in a snapshot.
     last: Vec<Index>,
     /// For each index from 1 on, the command that was first applied there, the server that applied it, and the time.
     agreed: Vec<(Bytes, ServerId, Duration)>,
@@ -47,8 +47,9 @@ impl Applies {
         self.offered.insert(index);
     }
 
-    /// Returns a note for a failure message that says that a leader, not a client, created the entry at `index`. If a
-    /// client offered a command there, it returns an empty string.
+    /// Returns a hint to append to a failure message if no client's command was accepted at `index`, and otherwise an
+    /// empty string. The hint says that a leader has added an entry of its own there, such as a no-op, which these labs
+    /// do not allow.
     pub fn explain(&self, index: Index) -> String {
         if self.offered.contains(&index) {
             return String::new();
@@ -82,9 +83,9 @@ impl Applies {
         self.agree(moment, server, index, command)
     }
 
-    /// Marks a restarted server's service as restored from its snapshot up to `index`. The services of the Go labs do
-    /// this by themselves. Returns false if the service has already received something, or if no service took such a
-    /// snapshot.
+    /// Treats a restarted server's service as having loaded its snapshot up to `index`, although Raft did not deliver
+    /// it. The services of the Go labs load it by themselves in this way. Returns false if the service has already
+    /// received something, or if no service took such a snapshot.
     pub(crate) fn restore(&mut self, server: ServerId, index: Index) -> bool {
         let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
         if can_restore {

@@ -12,12 +12,12 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, threads};
 use crate::check::{Code, Finding};
 
-/// How long a committed entry may wait to be delivered to the service. Delivery takes microseconds, unless it waits for
-/// the state's lock, and so perhaps for a disk.
+/// How long a committed entry may stay unapplied before the server gets a warning. Applying takes microseconds, unless
+/// the thread waits for Raft's lock, whose holder may be waiting for the disk.
 const PATIENCE: Duration = Duration::from_millis(1000);
 
-/// The extra time that a service is allowed for each entry in the last batch delivered to it. After a restart without a
-/// snapshot, one batch is the whole log.
+/// The extra time per entry that a service gets to execute the last batch of entries, before a delay in applying later
+/// ones is reported. After a restart without a snapshot, one batch is the whole log.
 const AN_ENTRY: Duration = Duration::from_micros(200);
 
 /// The watcher that reports a server whose committed entries wait too long to be delivered to its service.

@@ -28,13 +28,15 @@ pub struct ClusterModel {
     servers: Vec<Server>,
     /// The nodes and the names of the servers.
     pub(super) group: GroupLayout,
-    /// The delay of threads and disks that timing checks tolerate. `None` turns the timing checks off.
+    /// The extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and disks.
+    /// `None` turns the timing checks off.
     pub(super) slack: Option<Duration>,
     /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub(super) is_volatile: bool,
     /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.
     calls: Vec<Option<(RequestSummary, Duration)>>,
-    /// The entries that each term's leader has created in that term, as its published views show them.
+    /// Every log entry that a leader has appended in its own term, by term and index, taken from the leaders' published
+    /// views.
     pub(super) written: BTreeMap<EntryId, Shown>,
     /// For each log index from 1 on, which server first committed it, and when. The event being checked is not included
     /// yet.
@@ -44,8 +46,8 @@ pub struct ClusterModel {
     pub(super) members: Members,
     /// For each pair of servers, the time when one last sent the other an RPC that is not in the paper.
     pub(super) other_calls: PairMap<Duration>,
-    /// The ids of the InstallSnapshot calls that were answered without the snapshot being stored, because it was
-    /// declined or is installed later.
+    /// The call numbers of the InstallSnapshot RPCs whose receiver replied without having the snapshot on disk, because
+    /// it declined it or installs it later. Such a reply does not count as an acknowledgement.
     unstored: BTreeSet<u64>,
 }
 
@@ -71,12 +73,14 @@ impl ClusterModel {
         }
     }
 
-    /// Raises the delay of threads and disks that timing checks tolerate to at least `slack`.
+    /// Makes the timing checks, such as those of heartbeats and elections, allow at least `slack` extra time for slow
+    /// threads and disks.
     pub fn allow(&mut self, slack: Duration) {
         self.slack = self.slack.map(|before| before.max(slack));
     }
 
-    /// Returns the delay of threads and disks that timing checks tolerate.
+    /// Returns the extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and
+    /// disks.
     pub fn slack(&self) -> Duration {
         self.slack.unwrap_or_default()
     }
@@ -86,7 +90,7 @@ impl ClusterModel {
         self.slack.is_some()
     }
 
-    /// Returns the model of one server.
+    /// Returns what is known about one server: its last published state, its log, its disk and its unanswered requests.
     pub fn server(&self, server: ServerId) -> &Server {
         &self.servers[server.0 as usize]
     }
@@ -139,7 +143,8 @@ impl ClusterModel {
         })
     }
 
-    /// Returns true once any standard Raft request was seen. The message checks skip a Raft with its own message types.
+    /// Returns true once a RequestVote, AppendEntries or InstallSnapshot request was seen in this run. It stays false
+    /// for a Raft that defines its own message types, and the checks that need messages are then skipped.
     pub fn has_heard(&self) -> bool {
         !self.calls.is_empty()
     }
@@ -165,15 +170,17 @@ impl ClusterModel {
         }
     }
 
-    /// Notes the membership configuration that a server has read from a snapshot that ends at `index`.
+    /// Stores the cluster membership (`configuration`) that a server has read from its snapshot, so that it can be
+    /// checked. `index` is the snapshot's last index.
     pub(super) fn note_base(&mut self, server: ServerId, index: Index, configuration: &Configuration) {
         if let Some(known) = self.servers.get_mut(server.0 as usize) {
             known.base_configuration = Some((index, configuration.clone()));
         }
     }
 
-    /// Returns true if a server other than `candidate` has won the election of `term`. A server that forgets a vote for
-    /// `candidate` in that term then cannot cause a second leader, as the winner's majority has no such vote.
+    /// Returns true if `candidate` has lost the election of `term`, because another server has won it. A forgotten vote
+    /// for `candidate` in that term is then harmless: the winner's majority has no such vote, so it cannot cause a
+    /// second leader.
     pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
         self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
     }
@@ -241,8 +248,9 @@ impl ClusterModel {
         }
     }
 
-    /// Returns the commit index in a leader's message, if it is higher than any that a server has published. That
-    /// happens when a thread sends before the critical section that spawned it has ended.
+    /// Returns the `leader_commit` of an outgoing AppendEntries if it is higher than any commit index that a server has
+    /// published so far. That happens when a thread sends the request before the leader has released its lock, and so
+    /// before it has published the commit.
     pub fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
         let RaftMessage::AppendEntries(args) = event.said else { return None };
         let last_view = self.server(event.from).last_view.filter(|last_view| last_view.leads(args.term))?;
@@ -325,8 +333,8 @@ impl ClusterModel {
         ViewDiff { before, base_before, removed, was_at_base, kept_to, progress_before }
     }
 
-    /// Updates the model for a message that is sent or delivered. Call this before the watchers check the message, and
-    /// [`close`](Self::close) after them.
+    /// Updates the model for a message that is sent or delivered, for example by listing an arriving request as
+    /// unanswered. Call this before the watchers check the message, and [`close`](Self::close) after them.
     pub fn hear(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = RequestSummary::read(&event.said) else {
             return self.hear_reply(event);
@@ -396,8 +404,8 @@ impl ClusterModel {
         }
     }
 
-    /// Notes whether a server may have a snapshot on disk as it replies to the InstallSnapshot. The reply has no
-    /// success field, so it counts as a confirmation only in that case.
+    /// Notes whether a server that replies to an InstallSnapshot may have that snapshot, which ends with the entry
+    /// `last`, on its disk. The reply has no success field, so it counts as an acknowledgement only in that case.
     fn note_whether_stored(&mut self, event: &MessageEvent<'_>, last: EntryId) {
         let server = self.server(event.from);
         let was_committed = self.open(event.from, event.call).is_some_and(|open| open.was_committed);
@@ -413,8 +421,8 @@ impl ClusterModel {
         self.asked(event.call)?.confirmed_by(&event.said).filter(|_| !self.unstored.contains(&event.call))
     }
 
-    /// Corrects a RequestVote that understates the candidate's last log entry, so that voters are checked against the
-    /// real log. The candidate itself gets a warning.
+    /// Returns `asked`, but for a RequestVote that names an older last entry than the candidate really has, it puts in
+    /// the real one. Voters are thus checked against the candidate's real log, and the candidate itself gets a warning.
     fn corrected(&self, sender: ServerId, asked: RequestSummary) -> RequestSummary {
         let (RequestSummary::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else {
             return asked;

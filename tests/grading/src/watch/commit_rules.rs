@@ -84,7 +84,8 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     (Code::CommitOfOtherEntry, String::new())
 }
 
-/// Checks that server `me` is allowed to be the first to commit the entries up to `index`.
+/// Checks that server `me`, the first to commit the entries up to `index`, has the right to do so: it is the leader,
+/// and a majority has stored an entry of its current term at or after `index`.
 fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
     let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section it may commit a configuration, append the next, and count again.
@@ -95,7 +96,8 @@ fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Inde
     })
 }
 
-/// Checks a leader's commit of `index` against the majorities of one membership configuration.
+/// Checks that server `me` may commit `index` when majorities are counted in the configuration `members`. It must be
+/// the leader, and a majority must have stored an entry of its current term at or after `index`.
 fn judge_by(
     members: &ActiveConfiguration,
     moment: Duration,
@@ -146,9 +148,9 @@ fn judge_by(
     Ok(())
 }
 
-/// Returns how far the leader `me` may count `peer` as having its log, even without a reply. That is its match index if
-/// the peer's disk confirms it, and otherwise 0. A leader that publishes no match indexes is assumed to know all that
-/// is on that disk.
+/// Returns the index up to which the leader `me` may count `peer` towards a majority even without an acknowledgement.
+/// That is the leader's match index for `peer` if the peer's disk really has those entries, and otherwise 0. A leader
+/// that publishes no match indexes is assumed to know all that is on that disk.
 fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
     let server = model.server(me);
     let is_stored = |index: &Index| model.is_stored(me, peer, *index);
@@ -315,7 +317,8 @@ mod tests {
         assert_eq!(rule(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(4)), Some("Leaders.4"));
     }
 
-    /// Shows that a leader may count entries on a follower's disk without its reply, which may have been lost.
+    /// Shows that a leader's commit is not reported if the entries really are on a follower's disk, even though no
+    /// acknowledgement has reached the leader. The reply may have been lost.
     #[test]
     fn entries_on_a_followers_disk_count_without_its_answer_2b() {
         for (stored, believed, expected) in [(3, 3, None), (3, 0, Some("Leaders.4")), (2, 3, Some("Leaders.3"))] {

@@ -27,7 +27,8 @@ pub(crate) struct ActiveConfiguration {
 pub(super) struct Members {
     first: ActiveConfiguration,
     by_digest: BTreeMap<u64, Arc<Configuration>>,
-    /// Each server's previous and current configuration.
+    /// For each server, the membership configuration that it used before its latest state change, and the one that it
+    /// uses now.
     of: ServerMap<[ActiveConfiguration; 2]>,
 }
 
@@ -64,9 +65,9 @@ impl ActiveConfiguration {
 }
 
 impl ClusterModel {
-    /// Remembers a command that encodes a membership configuration, so that its digest is recognised in the servers'
-    /// logs. The later steps of that membership change are remembered too, because a leader uses them before it sends
-    /// them.
+    /// If `command` is a membership change, remembers its configuration under the command's hash, because published
+    /// logs show only hashes. It also remembers the configurations that follow in that change (joint and final),
+    /// because a leader uses them before it sends them.
     pub(super) fn read_command(&mut self, command: &[u8]) {
         let is_of_this_lab = |read: &Configuration| read.members().all(|(id, _)| (id as usize) < self.count());
         let Some(read) = Configuration::from_command(command).filter(is_of_this_lab) else { return };
@@ -93,7 +94,8 @@ impl ClusterModel {
         !self.members.by_digest.is_empty()
     }
 
-    /// The configurations in a server's log and snapshot, from the latest back to the first.
+    /// Returns the membership configurations in a server's log and snapshot, newest first, ending with the cluster's
+    /// initial one.
     pub(super) fn configurations(&self, server: ServerId) -> impl Iterator<Item = ActiveConfiguration> {
         let log = &self.server(server).log;
         let at = move |index: Index| {
@@ -109,7 +111,8 @@ impl ClusterModel {
         self.members.of.get(server).map_or(&self.members.first, |[_, now]| now)
     }
 
-    /// The configuration with which a server's last critical section began.
+    /// Returns the membership configuration that a server used before its latest state change, that is, when it last
+    /// took its lock.
     pub(super) fn in_force_before(&self, server: ServerId) -> &ActiveConfiguration {
         self.members.of.get(server).map_or(&self.members.first, |[before, _]| before)
     }
@@ -125,9 +128,9 @@ impl ClusterModel {
         }
     }
 
-    /// Explains a wrongly counted majority as a mistake about membership (§6), and returns the broken rule with a text.
-    /// Server `me`, whose configuration is `own`, has counted the servers for which `agree` is true. Returns `None` if
-    /// no such mistake explains it.
+    /// Explains why server `me` has acted without a majority, if the cause is a mistake about membership (§6), such as
+    /// counting a non-voter. `own` is its configuration, and `agree` is true for the servers that it has counted.
+    /// Returns the broken rule and an explanation, or `None` if no such mistake fits.
     pub(super) fn miscount(
         &self,
         me: ServerId,

@@ -25,12 +25,14 @@ pub enum Goal {
     Conflict,
     /// A running service received a snapshot to install.
     SnapshotInstalled,
-    /// A server has published its state as a view. Most other goals can be detected only through views.
+    /// The coverage goal that some server publishes its state to the tests (a view) at all. Most other goals can be
+    /// detected only from that state.
     View,
 }
 
 impl Goal {
-    /// Returns the words with which a report names this goal if no run has reached it.
+    /// Returns a short description of this coverage goal, such as `two candidates in one term`, for the message that no
+    /// run has reached it.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Election => "an election",
@@ -55,7 +57,8 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Marks the coverage goals, such as a split vote, that a server's newly published state shows to be reached.
+    /// Updates the set of situations that the run has reached, such as an election or a split vote, from a server's
+    /// newly published state.
     pub fn note(&mut self, view: &View) {
         let end = self.ends.insert(view.server, view.last).unwrap_or_default();
         // Entries that a crash removes are lost, and not replaced.
@@ -91,7 +94,8 @@ impl Coverage {
         }
     }
 
-    /// Marks a goal as reached. It is for goals that cannot be detected from the servers' published views.
+    /// Records that the run has reached the situation `goal`. It is for goals that cannot be detected from the servers'
+    /// published views, such as an installed snapshot.
     pub fn see(&mut self, goal: Goal) {
         self.seen.insert(goal);
     }

@@ -1,23 +1,28 @@
-//! Tracks an upper bound on the state that a server can have saved on its disk.
+//! Estimates what a server has saved on its disk, from the state that it published before its last sync. The estimate
+//! is an upper bound.
 
 use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
 use crate::model::{Log, item_after};
 
-/// An upper bound on the state saved on a server's disk. It is the last state that the server published before a sync.
+/// An estimate of the term, vote, snapshot and log on a server's disk: the last state that the server published before
+/// a sync. The disk may hold less than this, but not more.
 #[derive(Clone, Default, Debug)]
 pub struct OnDisk {
-    /// The latest term that the disk may hold.
+    /// The server's term as of its last disk sync, which is the highest term that it can have saved.
     pub term: Term,
-    /// The vote that the disk may hold for `term`.
+    /// The server's vote in `term` as of its last disk sync, which it may therefore have saved.
     pub voted_for: Option<ServerId>,
-    /// The last entry in the snapshot that the disk may hold.
+    /// The index and term of the last entry in the server's snapshot, as of its last disk sync.
     pub base: EntryId,
-    /// The sequence number of the server's last published view that the disk may reflect.
+    /// The sequence number of the published view from which this estimate of the disk was taken. The server can have
+    /// saved nothing newer.
     pub view: u64,
-    /// The index up to which the disk has the same entries as the server's current log.
+    /// The log index up to which the estimated log on disk equals the server's in-memory log. Any later entries on disk
+    /// are in `tail`.
     pub(super) agrees_to: Index,
-    /// The entries that the disk may hold after `agrees_to`, which the current log has replaced or removed.
+    /// The entries that may still be on disk although the in-memory log has removed or replaced them since the last
+    /// sync. The first has the index `agrees_to + 1`.
     pub(super) tail: Vec<Shown>,
 }
 
@@ -28,7 +33,8 @@ impl OnDisk {
         Self { term, voted_for, base, view: 0, agrees_to: base.index, tail: view.changed.clone() }
     }
 
-    /// Returns the disk's entry at `index`, if that is after `agrees_to`, where the disk differs from the current log.
+    /// Returns the entry at `index` that may be on disk but is not in the server's in-memory log. Returns `None` up to
+    /// `agrees_to`, where the two logs are equal.
     pub(super) fn at(&self, index: Index) -> Option<Shown> {
         item_after(&self.tail, self.agrees_to, index).copied()
     }

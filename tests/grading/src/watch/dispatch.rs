@@ -78,8 +78,8 @@ pub struct Watchers {
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
-    /// Warnings about a server's apply thread that wait for a source line to blame. The next change of the applied
-    /// index reveals that line.
+    /// For each server, a warning about its apply thread that is not reported yet, because it has no source location.
+    /// The location becomes known when the server next changes its applied index.
     unplaced: BTreeMap<ServerId, Finding>,
     /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
     full_batches: Vec<u32>,
@@ -97,8 +97,9 @@ impl Watchers {
         (self.model.highest_commit(), snapshots.unwrap_or(0))
     }
 
-    /// Creates the watchers for this number of servers. `coverage` collects the goals that the run reaches, to be read
-    /// afterwards. `slack` is the tolerated delay of threads and disks, and `None` turns the timing checks off.
+    /// Creates the watchers for this number of servers. They add the situations that the run reaches, such as a split
+    /// vote, to `coverage`. `slack` is the extra time that timing checks allow for slow threads and disks, and `None`
+    /// turns those checks off.
     pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
         let mut model = ClusterModel::new(servers);
         model.slack = slack;
@@ -161,8 +162,9 @@ impl Watchers {
         finding.place(self.model.server(server).sections.applied)
     }
 
-    /// Reports a warning about a server's apply thread, or holds it back until that thread's source line is known. The
-    /// line is unknown at the first command if the Raft advances `last_applied` only after the send.
+    /// Reports a warning about a server's apply thread, and blames the source line that last changed `last_applied`. If
+    /// no line has done so yet, the warning is kept until one does. That happens at the first command if the Raft
+    /// advances `last_applied` only after delivering it.
     pub(crate) fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
@@ -187,8 +189,8 @@ impl Watchers {
         self
     }
 
-    /// Raises the tolerated delay of threads and disks to at least `slack`. It stays raised for the rest of the run,
-    /// because the delayed events come later.
+    /// Makes the timing checks allow at least `slack` extra time for slow threads and disks. This holds for the rest of
+    /// the run, because the delayed events come later.
     pub fn allow(&mut self, slack: Duration) {
         self.model.allow(slack);
     }
@@ -264,8 +266,9 @@ impl Watchers {
         }
     }
 
-    /// Checks the RequestVotes that were held back while their sender's critical section was still open. `term` is the
-    /// server's term at the end of that section, if the section is over.
+    /// Checks the RequestVotes that `server` sent before it released its lock, when it was still unclear whether they
+    /// were pre-votes. `term` is the term that the server has published since, if any. A request with a higher term was
+    /// a pre-vote.
     #[inline]
     fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
         if self.pre_votes.has_postponed() { self.judge_postponed_requests(server, term) } else { Ok(()) }
@@ -285,8 +288,8 @@ impl Watchers {
         Ok(())
     }
 
-    /// Reports a warning that no rule check has raised itself, such as one about a pre-vote. Does nothing once all
-    /// servers were killed.
+    /// Passes a warning from outside the individual watchers, such as one about a pre-vote, to the run's log of
+    /// findings. Returns it as an error if it has to end the run. Does nothing once the test has killed all servers.
     fn warn(&self, warning: Finding) -> Result<(), Finding> {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
@@ -366,8 +369,9 @@ impl Watchers {
     }
 }
 
-/// Subscribes the rule checks to the published states, disks and messages of their group's servers. The callback `then`
-/// receives each message that passes the checks, and `then_written` each disk write or sync.
+/// Connects `watchers` to the simulation, so that they see each published state, disk write and message of their
+/// group's servers. After the checks, each Raft message is passed on to `then`, and each disk write or sync to
+/// `then_written`.
 pub fn install(
     watchers: &Arc<Mutex<Watchers>>,
     network: &Network,
@@ -422,8 +426,8 @@ pub fn install(
     });
 }
 
-/// Returns true if a state that the node `owner` has published belongs to `group`. The unnamed group also gets the
-/// states that no server owns, such as those of a lock created outside any node.
+/// Returns true if a view that the node `owner` has published is for the watchers of `group`. A view that belongs to no
+/// server, as when its lock was created outside any node, goes to the test's main (unnamed) group.
 fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
     let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
     owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()

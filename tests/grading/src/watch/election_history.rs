@@ -25,7 +25,7 @@ pub(super) struct Candidacies {
 
 #[derive(Debug)]
 struct Candidacy {
-    /// The time at which the candidate sent its first RequestVote of this election.
+    /// The time at which the candidate sent its first RequestVote in this term.
     at: Duration,
     server: ServerId,
     term: Term,
@@ -35,7 +35,8 @@ struct Candidacy {
     ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
 }
 
-/// A vote, or the reason for a refusal as far as the voter's last view shows it.
+/// A server's answer to a RequestVote: granted, or refused for a reason that is inferred from the reply and the voter's
+/// last published state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Ballot {
     Granted,
@@ -85,8 +86,8 @@ impl Candidacies {
         self.all.iter_mut().rev().take(2 * model.count()).find(|one| (one.server, one.term) == (server, term))
     }
 
-    /// Describes the elections that the servers in `among` started in a period, for a timeout's report. `has_leaders`
-    /// is true if some were won.
+    /// Summarises the elections that the servers in `among` started between `since` and `now`, to explain why a test's
+    /// wait timed out. `has_leaders` is true if some of them were won.
     pub(super) fn diagnose(
         &self,
         (since, now): (Duration, Duration),

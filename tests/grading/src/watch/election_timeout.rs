@@ -32,7 +32,8 @@ use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, a
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// The tolerance for an election that seems to start too early, because a message may wait in a thread.
+/// How much earlier than its timeout allows an election may start without a warning. A message that seems to have reset
+/// the timer may still have been waiting in a thread.
 const EARLY: Duration = Duration::from_millis(5);
 /// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
@@ -47,8 +48,9 @@ pub struct ElectionTimeout {
 
 #[derive(Debug, Default)]
 struct ServerState {
-    /// The latest events that should reset the server's election timer, oldest first. Empty if none is known. Of the
-    /// events that surely came before any decision to campaign now, only the last is kept.
+    /// The latest events that should have reset the server's election timer, such as a heartbeat or a granted vote,
+    /// oldest first. Empty if none is known. More than one is kept because the server may have decided to start an
+    /// election just before the newest ones arrived.
     reasons: VecDeque<Reason>,
     /// The last term in which the server has started an election.
     last_election: Term,
@@ -59,16 +61,19 @@ struct ServerState {
     is_shown: bool,
     /// The deadline of the server's election timer, from its last published view.
     deadline: Option<Instant>,
-    /// The election deadline that the server had just before it became a candidate.
+    /// The time at which the server's election timer was set to fire, as published just before it became a candidate.
+    /// It helps to explain an election that starts too early or too late.
     due: Option<Instant>,
-    /// When, and in which critical section, the server last changed its election deadline. Becoming a candidate does
-    /// not count.
+    /// The time of the server's last reset of its election timer, and the source location where it took the lock for
+    /// that. The reset on becoming a candidate does not count.
     moved: Option<(Duration, Section)>,
-    /// The time of the server's last RPC that is not in the paper. Its timer may have been reset as late as that.
+    /// The time at which the server last took part in an RPC that is not in the paper, such as a pre-vote. Such an RPC
+    /// may reset its election timer, so it excuses a later election.
     other_call: Duration,
     /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
-    /// The time and the critical section in which the server last became a follower in a higher term.
+    /// The time at which the server last moved to a higher term as a follower, and the source location where it took
+    /// the lock for that. A late election may be blamed on a timer reset there.
     adopted: Option<(Duration, Section)>,
     /// The highest term in any message that the server has received.
     received: Term,
@@ -85,7 +90,7 @@ struct Reason {
     since: Duration,
     until: Duration,
     what: &'static str,
-    /// The critical section that handled the event.
+    /// The source location at which the server took its lock to handle the event that should reset its election timer.
     section: Section,
 }
 
@@ -212,8 +217,9 @@ impl ServerState {
         self.reasons.push_back(reason);
     }
 
-    /// Notes the term of a message that the server sends or receives. A server that publishes no state may have become
-    /// a candidate unseen just before a higher term arrived, so its timer may have been reset now.
+    /// Tracks the highest term in a server's messages, and excuses a late election after a higher term arrives. This is
+    /// for a server that publishes no state: it may have become a candidate, and so reset its timer, just before that
+    /// message made it a follower again.
     fn hears_of_a_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         if event.term() <= self.term {
             return;
@@ -297,34 +303,42 @@ mod tests {
     use crate::watch::testing::{message_event, view_of};
     use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 
-    /// A step of a test script for server S0. Its first number, if any, is the time in milliseconds.
+    /// One action of server S0 in a scripted unit test of the election timeout check. The first field, if any, is its
+    /// time in milliseconds.
     #[derive(Clone, Copy)]
     enum Event {
         Starts(u64),
         Leads,
-        /// S0 asks for votes in this term.
+        /// S0 starts an election by sending a RequestVote. The fields are the time in milliseconds and the term.
         Begins(u64, Term),
-        /// S0 publishes a view in this term, as a candidate if the flag is true, and else as a follower.
+        /// S0 publishes its state. The fields are the time in milliseconds, its term, and whether it is a candidate
+        /// (true) or a follower.
         Shows(u64, Term, bool),
-        /// S0 publishes a view as a follower in this term, with a vote for this server.
+        /// S0 publishes its state as a follower that has voted. The fields are the time in milliseconds, its term, and
+        /// the server that it voted for.
         Votes(u64, Term, u32),
-        /// S0 restarts, with this term and vote on its disk.
+        /// S0 restarts. The fields are the time in milliseconds, and the term and the `voted_for` that it reads from
+        /// its disk.
         Restarts(u64, Term, u32),
-        /// S0 publishes a view as a candidate of a term in which it has not voted for itself.
+        /// S0 publishes its state as a candidate without its own vote, as if it had kept that role on learning of a new
+        /// term. The fields are the time in milliseconds and the term.
         Keeps(u64, Term),
-        /// S0 receives a TimeoutNow request.
+        /// S0 receives a TimeoutNow request (leadership transfer), which allows it to start one election early.
         TimeoutNow,
-        /// S0 resets its election timer.
+        /// S0 resets its election timer as a follower, at this time in milliseconds.
         Waits(u64),
-        /// S0 resets its election timer while it is a candidate in this term.
+        /// S0 resets its election timer as a candidate. The fields are the time in milliseconds and its term.
         Moves(u64, Term),
-        /// S0 receives a refused vote in this term.
+        /// S0 receives a RequestVote reply that refuses the vote. The fields are the time in milliseconds and the
+        /// reply's term.
         Answer(u64, Term),
         /// S0 receives an AppendEntries and replies. The fields are the time, the request's term and the reply's term.
         Heard(u64, Term, Term),
-        /// S0 refuses its vote to S2, a candidate in this term.
+        /// S0 receives a RequestVote from S2, and refuses it. The fields are the time in milliseconds and the request's
+        /// term.
         Other(u64, Term),
-        /// S0 receives a RequestVote of this term from S1, and grants it if the flag is true.
+        /// S0 receives a RequestVote from S1, and replies. The fields are the time in milliseconds, the request's term,
+        /// and whether S0 grants its vote.
         Asked(u64, Term, bool),
     }
     use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
@@ -415,7 +429,8 @@ mod tests {
         judged(&[Starts(0), Heard(298, 1, 1), Begins(300, 2)]).unwrap(); // It had decided.
     }
 
-    /// Shows that granting the same vote again, to a duplicated request, may reset the election timer but need not.
+    /// Shows that a server may or may not reset its election timer when it grants the same vote again to a duplicated
+    /// RequestVote. Neither is reported.
     #[test]
     fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
         for elected in [460, 960] {

@@ -21,7 +21,7 @@ pub enum Strictness {
     /// No warning ends the run.
     #[default]
     Lenient,
-    /// The first warning with this code ends the run.
+    /// Only a warning with this code is fatal and ends the run. Other warnings are stored, and the run goes on.
     Only(Code),
     /// The first warning ends the run.
     Strict,
@@ -61,8 +61,8 @@ impl FindingLog {
         labsim::environment::get()
     }
 
-    /// Returns the current simulation's log of findings, and installs one if there is none. The new log ends the run on
-    /// no warning, and copies its warnings to `lines` so that they are not lost.
+    /// Returns the current simulation's log of findings, and installs a new one if there is none. A new log treats no
+    /// warning as fatal, and also appends each warning's text to `lines`, where the caller can read it.
     pub(crate) fn installed_or_copying_to(lines: &Arc<Mutex<Vec<String>>>) -> Self {
         Self::installed().unwrap_or_else(|| {
             let log = Self { lines: Some(Arc::clone(lines)), ..Self::default() };
@@ -77,7 +77,8 @@ impl FindingLog {
         self.entries.try_lock().map(|entries| entries.warnings.clone()).unwrap_or_default()
     }
 
-    /// The finding with which the run has failed.
+    /// Returns the finding that explains labsim's `failure`: the one with which a watcher or the test ended the run, or
+    /// else one built from `failure` itself.
     pub fn cause_of(&self, failure: &Failure) -> Finding {
         let fatal = self.entries.try_lock().and_then(|entries| entries.fatal.clone());
         // On OS threads a panic may have come first.

@@ -34,8 +34,8 @@ struct Leads {
     term: Term,
     /// For each peer, the time at which the leader last sent it a message.
     sent: ServerMap<Duration>,
-    /// The critical section that produced the leader's last message or, before its first, the one in which it was
-    /// elected.
+    /// The source location to blame for a missing heartbeat: where the leader took its lock before its last message or,
+    /// if it has sent none, when it was elected.
     section: Section,
 }
 
@@ -138,8 +138,9 @@ mod tests {
     use crate::watch::messages::RaftMessage;
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
 
-    /// Lets S0 lead term 3 and send heartbeats, and returns the time and text of any report of a missed one. Each pair
-    /// in `sends` is a heartbeat's time in milliseconds and its receiver.
+    /// Runs the heartbeat check on S0, the leader of term 3, and returns the time and the message of the first finding,
+    /// if any. `sends` lists S0's heartbeats as pairs of a time in milliseconds and a receiver. `then` is a state to
+    /// publish after 200 ms.
     fn silence(sends: &[(u64, ServerId)], then: Option<View>) -> Option<(u64, String)> {
         let (mut cluster, mut watcher) = (Cluster::new(3), Heartbeats::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();

@@ -28,7 +28,8 @@ impl Watcher for LogRules {
     }
 }
 
-/// Reports a server that has removed log entries although no request allowed that.
+/// Reports a server that has truncated its log although no AppendEntries or InstallSnapshot conflicted with the removed
+/// entries. It also reports a leader that removes entries of its own log.
 fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
@@ -113,8 +114,8 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
         .evidence([moment]))
 }
 
-/// Returns the requests that may have brought a server entries: those that it is answering, and those that it has
-/// refused lately.
+/// Returns the requests that may justify a change to the log of server `me`: those that it has not answered yet, and
+/// the AppendEntries that it has refused lately, whose entries it may have kept.
 fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
     let server = model.server(me);
     server.open.iter().chain(&server.refused)
@@ -152,8 +153,8 @@ fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration
         .evidence([moment]))
 }
 
-/// Detects a new snapshot whose last entry conflicts with the server's log, and returns the term that the log had at
-/// that index.
+/// If the server has just got a new snapshot, and its log had a different term at the snapshot's last index, returns
+/// that term. Otherwise returns `None`.
 fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
     let is_moved = diff.before.is_some() && view.base.index > diff.base_before.index;
     diff.was_at_base.filter(|was| is_moved && *was != view.base.term)
@@ -201,8 +202,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use raft_interface::EntryId;
 
-    /// Returns the rule that is broken, if any, when S1 receives the message `said` from S0 and then publishes the
-    /// state `after`. S1 starts with entries of terms 1, 1, 2, 2.
+    /// Runs the check of log truncation on one example, and returns the id of the broken rule, if any. S1 starts with
+    /// entries of terms 1, 1, 2, 2, receives the request `said` from S0, and then publishes the state `after`.
     fn judged(said: RaftMessage<'_>, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));

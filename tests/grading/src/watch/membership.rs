@@ -17,7 +17,8 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// How long a removed leader may keep leading after its removal is committed, to tell the others of the commit.
+/// How long a leader may keep leading after its own removal from the cluster is committed. It may need this time to
+/// tell the other servers of that commit.
 const FAREWELL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Default)]
@@ -60,8 +61,9 @@ impl Watcher for Membership {
         self.check_due(model, moment)
     }
 
-    /// Checks a message's sender for newly appended configuration entries. An entry that the test has not requested can
-    /// be recognised only when it is sent.
+    /// Checks the configuration entries that a message's sender has newly appended as the leader. This is done at
+    /// messages too, because a configuration that the test has not requested becomes known only when an AppendEntries
+    /// carries it.
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
@@ -95,7 +97,9 @@ impl Membership {
     }
 }
 
-/// Returns the reason why the configuration `step` must not follow `before` now, or `None` if it may.
+/// Returns why a leader must not append the configuration `step` after `before`, the latest one in its log, or `None`
+/// if it may. A membership change goes through its stages in order, each after the previous one is committed.
+/// `is_committed` says whether `before` is.
 fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed: bool) -> Option<String> {
     let ActiveConfiguration { index, configuration: last } = before;
     match step {
@@ -107,8 +111,8 @@ fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed:
     }
 }
 
-/// Finds a new server that becomes a voter before it has caught up. Such a server is in the joint configuration `step`,
-/// but lacks the entry that began the change.
+/// Returns a server that the leader `me` makes a voter before it has caught up, if there is one. That is a server which
+/// the joint configuration `step` adds, and whose log lacks the entry of the preceding configuration, `before`.
 fn newcomer_behind(
     model: &ClusterModel,
     me: ServerId,
@@ -160,8 +164,9 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
     use crate::watch::{RaftMessage, servers_of};
 
-    /// Returns the rule that is broken, if any, when the leader S0 removes S2. `steps` lists the configurations in its
-    /// log: 0 is catching up, 1 is joint, and 2 is final.
+    /// Runs the membership check on a leader S0 that is removing S2, and returns the id of the broken rule, if any.
+    /// `steps` lists the configuration entries in its log by stage (0 is catching up, 1 is joint, 2 is final), and
+    /// `commit_index` is its commit index.
     fn judged(steps: &[usize], commit_index: Index) -> Option<&'static str> {
         let offered = Configuration::CatchingUp { old: servers_of(0..3), new: servers_of(0..2) };
         let all: Vec<_> = std::iter::successors(Some(offered), Configuration::next).collect();

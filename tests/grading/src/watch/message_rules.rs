@@ -82,8 +82,8 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     Err(finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}; {advice}")))
 }
 
-/// Reports a message that contradicts its sender's own log. It checks only if the sender's last view has the message's
-/// role and term.
+/// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
+/// skipped if the sender's last published role or term is not that of the request.
 fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
     let is_present = |last_view: &LastView| last_view.term == term && event.leaves;
@@ -126,8 +126,9 @@ fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     Err(Finding::of(code, me, event.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, event.at]))
 }
 
-/// Reports a granted vote or an accepted AppendEntries that the server's log never justified while it handled the
-/// request.
+/// Reports a server that grants a vote or accepts an AppendEntries against its own log: the candidate's log is less up
+/// to date, or the server lacks `prev` or the new entries. Any state of the log between the request and the reply may
+/// justify the reply.
 fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, server) = (event.from, event.to, model.server(event.from));
     let Some(open) = model.open(me, event.call).filter(|_| event.leaves && server.last_view.is_some()) else {

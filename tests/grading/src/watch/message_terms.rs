@@ -23,7 +23,8 @@ use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, V
 use crate::check::{Code, Finding};
 use crate::student::student;
 
-/// How long a message may take from being built to being sent, if the simulation delays no thread.
+/// The time allowed between building a message and sending it, not counting the thread delays that the simulation adds.
+/// Within this time, the message may still carry its sender's previous term.
 const IN_THE_MAKING: Duration = Duration::from_millis(100);
 
 /// The watcher that checks each outgoing message against the terms that its sender has sent and received.
@@ -38,13 +39,15 @@ struct ServerTerms {
     received: Rising,
     /// When the server last was the leader, or last sent or received a leader's request.
     leader: Option<Duration>,
-    /// The terms and arrival times of recent RequestVote requests, which the server may still ignore.
+    /// The term and arrival time of each recent RequestVote whose term the server need not have adopted yet. If it
+    /// hears from a leader before it handles them, it may ignore them (§6).
     candidates: Vec<(Term, Duration)>,
     /// The term, sender and RPC name of the last reply that raised the highest term the server had received.
     reply: Option<(Term, ServerId, &'static str)>,
 }
 
-/// The highest term seen so far and an earlier highest term, each with the time when it was first seen.
+/// The highest term in a server's sent or received messages, and an earlier such maximum, each with the time when it
+/// was first seen. The earlier one is the lower bound for messages that were built just before the term rose.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rising {
     highest: (Term, Duration),
@@ -52,14 +55,16 @@ struct Rising {
 }
 
 impl ServerTerms {
-    /// Notes that the server leads at `moment`, or hears from a leader.
+    /// Notes that the server is the leader or hears from one at `moment`, which allows it to ignore RequestVotes (§6).
+    /// Those that arrived more than `late` ago still oblige it to adopt their terms.
     fn has_leader(&mut self, moment: Duration, late: Duration) {
         self.heed(moment, late);
         self.leader = Some(moment);
         self.candidates.clear();
     }
 
-    /// Counts the terms of RequestVote requests as received, once they are too old for the server to ignore.
+    /// Requires the server to have adopted the term of each RequestVote that arrived more than `late` before `moment`.
+    /// Until then, a message from a leader could still allow it to ignore that request.
     fn heed(&mut self, moment: Duration, late: Duration) {
         if self.candidates.is_empty() {
             return; // Nearly always.
@@ -81,8 +86,8 @@ impl Rising {
         }
     }
 
-    /// Returns the highest term that has been known for longer than the allowed delay `late`, and when it was first
-    /// seen.
+    /// Returns the highest term that was first seen more than `late` before `moment`, and when it was seen. A message
+    /// that leaves at `moment` should not have a lower term, even if it was delayed.
     fn settled(&self, moment: Duration, late: Duration) -> (Term, Duration) {
         if self.highest.1 + late < moment { self.highest } else { self.before }
     }
@@ -95,9 +100,9 @@ fn late(model: &ClusterModel) -> Duration {
 }
 
 impl Watcher for Terms {
-    /// Forgets the terms that a restarted server had received, since it may not have saved them. The terms that it has
-    /// sent still count. It may also ignore candidates for a while, as it may have heard from a leader just before the
-    /// crash. That makes lease reads safe.
+    /// Resets the record of a server's terms when it starts. It may forget the terms that it only received, since it
+    /// may not have saved them, but not those that it has sent. It may also ignore candidates for a while, as lease
+    /// reads require: it may have heard from a leader just before the crash.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         let terms = self.servers.or_default(server);
         *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
@@ -216,8 +221,8 @@ mod tests {
     use crate::watch::testing::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
     use raft_interface::{AppendEntriesReply, RequestVoteReply};
 
-    /// Returns the rule that the last of S0's messages breaks. Each step has the time (ms), the term, and whether S0
-    /// sends the message or receives it.
+    /// Runs the term check on a series of S0's messages, and returns the id of the rule that the last one breaks, if
+    /// any. Each tuple is the time in milliseconds, the message's term, and whether S0 sends it (true) or receives it.
     fn rule(steps: &[(u64, Term, bool)]) -> Option<&'static str> {
         let mut watcher = Terms::default();
         let (last, before) = steps.split_last().expect("there are steps");

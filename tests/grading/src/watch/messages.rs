@@ -1,4 +1,4 @@
-//! Describes the sending or delivery of a Raft message in the form that the rule checks receive.
+//! Defines `MessageEvent`, the sending or delivery of a Raft message in the form that the watchers receive.
 //!
 //! A server that is watched in this way need not publish anything: its messages are enough for much
 //! of Figure 3. The messages of a term name their sender, so each promise needs only one look-up in

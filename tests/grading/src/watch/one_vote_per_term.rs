@@ -19,8 +19,8 @@ use crate::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
-    /// For each server, the last stale `voted_for` that it has failed to clear on entering a new term. It counts as a
-    /// vote in the new term only once a message carries it.
+    /// For each server, the last case in which it entered a new term without clearing `voted_for`: that term, and the
+    /// old candidate. This does not count as a vote in the new term unless the server sends it in a message.
     left_over: ServerMap<(Term, ServerId)>,
 }
 

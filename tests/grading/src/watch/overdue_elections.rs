@@ -28,7 +28,7 @@ const LATE: Duration = Duration::from_millis(100);
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     waits: ServerMap<(Duration, &'static str)>,
-    /// The earliest time at which any server's election can be overdue.
+    /// The earliest time at which any server's election can be overdue. Until then the check is skipped, to save time.
     due: Duration,
 }
 
@@ -108,7 +108,8 @@ impl Watcher for Timers {
         self.waits(model, server, moment, "it started");
     }
 
-    /// Counts an RPC that is not in the paper as a timer reset, because pre-votes delay a server's candidacy.
+    /// Treats a server's part in an RPC that is not in the paper as a reset of its election timer. The RPC may be a
+    /// pre-vote, which rightly postpones the election.
     fn other_call(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
         self.waits(model, server, moment, "it took part in a call of its own kind");
     }

@@ -17,7 +17,8 @@ use crate::model::item_after;
 pub struct PendingRequest {
     /// The number of the request's RPC. A duplicated request stays pending until both copies are answered.
     pub call: u64,
-    /// The number of copies of the request that have arrived and are not answered yet.
+    /// How many copies of this request the server has received and not answered yet. It is above 1 if the network has
+    /// duplicated the request.
     pub count: u32,
     /// The time at which the first copy of the request arrived.
     pub since: Duration,
@@ -33,16 +34,17 @@ pub struct PendingRequest {
     /// True if the server's log would have justified accepting the request at some moment while it was pending. That
     /// is, it had the `prev` entry, or was not more up to date than the candidate's.
     pub could_accept: bool,
-    /// True if the server had a reason to refuse the request at some moment. The reasons are: `prev` is missing or
-    /// inside its snapshot, its log is more up to date than the candidate's, it is no follower in the request's term,
-    /// or it has voted for another candidate in that term.
+    /// True if the server was entitled to refuse this request at some moment before it replied. That is so if `prev`
+    /// was missing from its log or inside its snapshot, its log was more up to date than the candidate's, it was not a
+    /// follower in the request's term, or it had voted for another candidate in that term.
     pub could_refuse: bool,
-    /// The sequence number of the server's first published state whose log had all of the request's entries, or the
-    /// snapshot's last entry.
+    /// The sequence number of the first published state in which the server had stored what this request carries: all
+    /// of its entries, or its snapshot's last entry. `None` if it has not yet.
     pub had_last: Option<u64>,
 }
 
-/// The contents of a request that matter for its reply.
+/// A short form of a Raft request, with its term and the log positions that it names, but without commands or snapshot
+/// data. The watchers check the reply against it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the fields are those of Figures 2 and 13")]
 pub enum RequestSummary {
@@ -90,7 +92,7 @@ impl RequestSummary {
 }
 
 impl PendingRequest {
-    /// The first of the request's entries that `log` does not have.
+    /// Returns the index and term of the first entry in this AppendEntries that is missing from `log`, if any.
     pub fn lacks(&self, log: &Log) -> Option<EntryId> {
         self.brought().find(|id| !log.contains(*id))
     }

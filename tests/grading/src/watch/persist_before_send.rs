@@ -40,12 +40,13 @@ struct Notes {
     vote: Option<(ServerId, Duration)>,
     /// The last entry that the server has acknowledged and no leader has since removed, and the time of that reply.
     entry: Option<(EntryId, Duration)>,
-    /// True if the server may have been truncating its log at a leader's request, or installing a snapshot, when it
-    /// crashed.
+    /// True if the server crashed while a leader's request may have been changing its disk, by a truncation or a
+    /// snapshot. Entries that it had acknowledged may then rightly be missing after the restart.
     was_asked: bool,
 }
 
-/// A piece of state that a server has vouched for in a message, and must therefore still have after a crash.
+/// A term, vote, entry or snapshot that a server has claimed to have in a message, and must therefore still have after
+/// a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Promise {
     /// The server has reached this term.
@@ -59,7 +60,8 @@ pub enum Promise {
 }
 
 impl Promise {
-    /// Returns the state that a message vouches for: its term, and any vote, entry or snapshot.
+    /// Returns what a message obliges its sender to have saved on disk: its term, and any vote, entry or snapshot that
+    /// it confirms.
     pub fn of(model: &ClusterModel, event: &MessageEvent<'_>) -> Vec<Self> {
         Self::made_by(model, event).collect()
     }
@@ -103,8 +105,8 @@ impl Watcher for Persisted {
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
     }
 
-    /// Checks that a restarted server still has the term, vote and entries that its earlier messages vouched for. Its
-    /// first critical section may already have removed entries at a leader's request, which is allowed.
+    /// Checks the first state that a restarted server publishes: it must still have the term, vote and entries that it
+    /// confirmed in messages before the crash. Entries may be missing only if a leader's request may have removed them.
     fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
@@ -207,7 +209,8 @@ pub(super) fn is_asked_to_store(server: &Server) -> bool {
         || server.snapshots.last().is_some_and(|last| !server.log.contains(*last))
 }
 
-/// Returns the last entry, up to `id`, that a server's disk shares with `former`, its log before the restart.
+/// Returns the last entry, up to `id`, that has survived a server's restart: the end of the prefix that `disk` has in
+/// common with `former`, the server's log before the crash.
 fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     if id.index <= former.base.index {
         return Some(id); // It is in a snapshot: no leader cuts that.
@@ -219,8 +222,9 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     last.map(|(index, entry)| EntryId { term: entry.term, index }).or((former.base.index > 0).then_some(former.base))
 }
 
-/// Returns true if the state that a reply acknowledges need not be on disk. For example, a later leader may have made
-/// the server remove the saved entry, which does no harm.
+/// Returns true if a reply may leave although the entry or snapshot that it acknowledges (`promise`) is not on disk.
+/// For example, the server saved the entry, and a later leader made it remove the entry before the reply left, which
+/// does no harm.
 pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
     let server = model.server(event.from);
     let Some(open) = model.open(event.from, event.call) else { return false };
@@ -312,7 +316,7 @@ mod tests {
         enum Event {
             Writes,
             Syncs,
-            /// The server publishes a log with this number of entries, and this commit index.
+            /// The server publishes its state. The fields are the length of its log and its commit index.
             Shows(usize, Index),
         }
         use Event::{Shows, Syncs, Writes};
@@ -380,7 +384,8 @@ mod tests {
         assert_eq!((takes(true), takes(false)), (None, BROKEN));
     }
 
-    /// Shows that a late acknowledgement is not reported if another leader has had the entry removed in the meantime.
+    /// Shows that a server may acknowledge an entry that is no longer on its disk, if a newer leader made it remove
+    /// that entry before the reply left.
     #[test]
     fn a_disk_may_be_newer_than_an_answer_2c() {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
@@ -394,8 +399,8 @@ mod tests {
             .unwrap();
     }
 
-    /// Returns the rule that is broken, if any, when S1 votes, acknowledges entries, and then restarts with the state
-    /// `next`.
+    /// Runs the persistence check across a restart of S1, and returns the id of the broken rule, if any. Before the
+    /// crash S1 votes for S0 and acknowledges two entries. `next` is its first state afterwards.
     fn restarts(next: &View) -> Option<&'static str> {
         let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
         cluster.save(&view(S1, 4, &[1, 1]).votes_for(S0));
@@ -456,8 +461,8 @@ mod tests {
         assert_eq!(begins(true, &[&cut, &view(S1, 5, &[])]), BROKEN, "the one before it must be");
     }
 
-    /// Shows that acknowledged entries may be missing after a restart if a leader's truncation was synced but not yet
-    /// published.
+    /// Shows that a restarted server may lack entries that it had acknowledged, if it crashed just after it removed
+    /// them from its disk at a leader's request, before it could publish that change.
     #[test]
     fn a_leader_may_remove_entries_right_before_a_restart_2c() {
         let begins = |is_synced: bool, base: EntryId, lives: &[Option<&View>]| {

@@ -23,7 +23,8 @@ use crate::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
     calls: BTreeSet<u64>,
-    /// True once at least one RequestVote of the run was certainly a pre-vote.
+    /// True once a RequestVote of this run has proved to be a pre-vote. From then on, the program is known to use
+    /// pre-votes, so doubtful requests may be taken for them too.
     has_sent_some: bool,
     postponed: Vec<Request>,
 }
@@ -36,7 +37,7 @@ pub(super) struct Request {
     from: ServerId,
     to: ServerId,
     args: RequestVoteArgs,
-    /// The last critical section of the thread that sent the request.
+    /// The source location at which the sending thread last took a lock. A warning about this request points there.
     section: Section,
 }
 
@@ -45,9 +46,11 @@ pub(super) struct Request {
 pub(super) enum MessageKind {
     /// The message is an ordinary Raft message, not part of a pre-vote.
     Real,
-    /// The request may be real or a pre-vote. The end of its sender's critical section, or its reply, will tell which.
+    /// It is not known yet whether this RequestVote is real or a pre-vote, because its sender holds its lock and may be
+    /// starting an election. The sender's next published state, or the reply, will tell.
     Doubtful,
-    /// The message belongs to a pre-vote. A request has a warning if it is certain that its sender is no candidate.
+    /// The message is a pre-vote request or its reply. The field holds a warning for a request whose sender is
+    /// certainly not a candidate.
     PreVote(Option<Box<Finding>>),
 }
 
@@ -99,7 +102,8 @@ impl PreVotes {
         MessageKind::PreVote(None)
     }
 
-    /// Returns true if a RequestVote is being held back from the watchers until it can be classified.
+    /// Returns true if some RequestVote has not been passed to the watchers yet, because it is still unclear whether it
+    /// is a pre-vote.
     pub(super) fn has_postponed(&self) -> bool {
         !self.postponed.is_empty()
     }
@@ -109,8 +113,8 @@ impl PreVotes {
         self.postponed.extract_if(.., |request| request.from == server).collect()
     }
 
-    /// Marks a RequestVote as a pre-vote if its term is above the sender's own term, `own`, and then returns a warning.
-    /// No critical section of the sender may be under way.
+    /// Classifies `request` as a pre-vote, and returns a warning about it, if its term is above `own`, the sender's
+    /// published term. The sender must not be holding its lock, since it could then be starting a real election.
     pub(super) fn unmask(&mut self, request: &Request, own: Term) -> Option<Finding> {
         let Request { at, call, from, to, ref args, section } = *request;
         (own < args.term).then(|| {

@@ -47,7 +47,8 @@ pub(super) struct Carrier {
 pub(super) struct Indexes {
     pub(super) last: (Index, Duration),
     pub(super) commit: (Index, Duration),
-    /// The last applied index and the time since which it is unchanged, or `None` if it has reached the commit index.
+    /// If the server has committed entries that it has not applied: its last applied index, and the time since which
+    /// that index has not moved. Otherwise `None`.
     pub(super) lagging: Option<(Index, Duration)>,
 }
 
@@ -55,16 +56,19 @@ pub(super) struct Indexes {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CatchUp {
     pub(super) term: Term,
-    /// True if the follower has refused the requests, and false if it has stored their entries.
+    /// True if the lagging follower has refused these consecutive AppendEntries, as it does while the leader backs up,
+    /// and false if it has accepted them.
     pub(super) refused: bool,
     pub(super) times: u32,
-    /// The `prev` entry of the first request in the series.
+    /// The `prev` entry of the first of these consecutive AppendEntries, which is where the follower's catching up
+    /// began.
     pub(super) first: EntryId,
     pub(super) last: EntryId,
-    /// The time at which the first reply of the series reached the leader.
+    /// The time at which the leader received the reply to the first of these consecutive AppendEntries.
     pub(super) since: Duration,
     pub(super) until: Duration,
-    /// The longest time between a reply and the next request.
+    /// The longest time that the leader has let pass between a reply of this lagging follower and its next request to
+    /// it.
     pub(super) pause: Duration,
 }
 

@@ -29,19 +29,24 @@ use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Serve
 use crate::check::{Code, Finding};
 use crate::student::{Start, student};
 
-/// The sampling rate for checking messages against the disk: one in this many. It applies to the vote requests, votes
-/// and acknowledgements of the one server that an ordinary run checks.
+/// The interval at which a server's messages are checked by restarting a copy of it from its disk: one message in this
+/// many. It applies to the vote requests, granted votes and acknowledgements of the one server that an ordinary run
+/// samples.
 const ONE_IN: u64 = 256;
-/// The budget for trial restarts from disk copies in a run that checks every message and sync. Once it is spent, only a
-/// sample is checked. A start from an almost empty disk costs 1.
+/// The limit on the work that a run in thorough mode spends on starting servers from copies of their disks, to check
+/// what they saved. Beyond it, only a sample of the messages and syncs is checked. A start from an almost empty disk
+/// costs 1.
 const THOROUGH_COST: u64 = 1000;
-/// The number of bytes on a disk that add 1 to the cost of a trial restart, which is charged against `THOROUGH_COST`.
+/// The disk size in bytes that counts as one more unit of work when a server is started from a copy of its disk.
+/// `THOROUGH_COST` limits the total of that work in a run.
 const BYTES_A_START: u64 = 1000;
-/// Once `THOROUGH_COST` is used up, one in this many messages and syncs is checked.
+/// The sampling interval for checking saved state once a run in thorough mode has used up its work limit,
+/// `THOROUGH_COST`. From then on, only one in this many messages and syncs is checked by starting a server from a copy
+/// of its disk.
 const ONE_LATER: u64 = 32;
-/// The base-2 logarithm of the number of early disk syncs from which an ordinary run picks one to check. Earlier ones
-/// are more likely. One of the first few syncs that truncate a file is checked instead if it comes earlier, because log
-/// and snapshot must fit together then.
+/// Limits which disk sync an ordinary run checks by restarting from a copy of the disk: a random one of the first
+/// `2^SYNCS_LOG2_MAX`, and more likely an early one. One of the first few syncs that truncate a file is checked instead
+/// if it comes earlier, because log and snapshot must fit together then.
 const SYNCS_LOG2_MAX: u64 = 10;
 const TRIMS_MAX: u64 = 8;
 /// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
@@ -54,22 +59,25 @@ const STEPS_MAX: u64 = 200_000;
 pub struct RecoveryCheck {
     servers: usize,
     settings: Settings,
-    /// True if every message and sync is checked as long as the budget lasts, and not only a sample.
+    /// True if a server is started from a copy of its disk at every message and sync, until that work reaches
+    /// `THOROUGH_COST`. If false, only a small sample is checked.
     is_thorough: bool,
     /// The total cost of the trial restarts so far, where a start from an almost empty disk costs 1.
     cost: u64,
-    /// The one server whose messages are checked against its disk in an ordinary run.
+    /// The one server, chosen by the seed, whose messages are spot-checked by starting a server from a copy of its
+    /// disk. Thorough mode checks all servers instead.
     chosen: Option<ServerId>,
-    /// A bit set of the message kinds (vote request, vote, acknowledgements) already checked against the chosen
-    /// server's disk.
+    /// One bit for each kind of message (vote request, granted vote, the two acknowledgements) that the spot-checked
+    /// server has sent. The first message of each kind is always checked against its disk.
     seen: u8,
     count: u64,
-    /// How many more syncs, and how many more truncating syncs, to skip before the disk is checked. `None` after that
-    /// check.
+    /// The countdown to the one disk sync that an ordinary run checks: the syncs left to skip, and the file-truncating
+    /// syncs left to skip, whichever runs out first. `None` after that check.
     sync_due: Option<(u64, u64)>,
     /// For each server, the version of its disk at the last trial restart, and the state that was recovered from it.
     cache: ServerMap<(u64, Arc<RecoveredState>)>,
-    /// For each server, the terms, votes and entries that were already checked against the cached version of its disk.
+    /// For each server, the terms, votes and entries that were already checked against its disk. They are not checked
+    /// again until the disk changes.
     asked: ServerMap<Vec<Promise>>,
 }
 
@@ -147,7 +155,8 @@ impl RecoveryCheck {
         }
     }
 
-    /// True if the disk is to be checked after this sync.
+    /// Returns true if this disk sync is one of those that are checked by starting a server from a copy of the disk.
+    /// `live` is what is known about the running server.
     fn is_sync_drawn(&mut self, live: &Server) -> bool {
         if self.is_thorough {
             return self.is_affordable();
@@ -166,7 +175,8 @@ impl RecoveryCheck {
         can_compare
     }
 
-    /// True if a message that leaves now is to be compared with the disk.
+    /// Returns true if this outgoing message is one of those that are checked by starting a server from a copy of the
+    /// sender's disk.
     fn is_drawn(&mut self, event: &MessageEvent<'_>) -> bool {
         if self.is_thorough {
             return self.is_affordable();
@@ -187,7 +197,8 @@ impl RecoveryCheck {
         is_first || self.count.is_multiple_of(ONE_IN)
     }
 
-    /// Returns whether the budget allows another trial restart. Once it is spent, only one in `ONE_LATER` is allowed.
+    /// Returns whether a run in thorough mode may start another server from a copy of a disk. It always may until that
+    /// work reaches `THOROUGH_COST`, and then once in `ONE_LATER` times.
     fn is_affordable(&mut self) -> bool {
         self.count += 1;
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
@@ -217,8 +228,8 @@ impl RecoveryCheck {
     }
 }
 
-/// Returns true if a server's disk can be compared with its last view. While it handles a leader's request, the disk
-/// may be ahead.
+/// Returns true if a server's disk should match the log that it last published. That is not so while it handles a
+/// leader's request or installs a snapshot, because the disk may then be newer.
 fn can_compare(live: &Server) -> bool {
     live.last_view.is_some() && !is_asked_to_store(live)
 }

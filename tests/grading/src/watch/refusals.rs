@@ -35,7 +35,8 @@ pub(super) struct Refusals {
     servers: ServerMap<Refuses>,
 }
 
-/// The wrong refusals of one server since its last start.
+/// Counts how many AppendEntries and votes in a row one server has refused without a valid reason, since it last
+/// started.
 #[derive(Debug, Default)]
 struct Refuses {
     appends: Streak,
@@ -55,7 +56,9 @@ struct Streak {
 }
 
 impl Streak {
-    /// Adds a refusal of a request that left at `sent`. Returns the number of refusals in a row.
+    /// Counts an unjustified refusal, at `moment`, of an AppendEntries of `term`, and returns the number of such
+    /// refusals in a row. A request that was `sent` before the previous refusal does not count, and a different term
+    /// starts a new count.
     fn add(&mut self, term: Term, sent: Duration, moment: Duration) -> u32 {
         if self.count == 0 || self.term != term {
             *self = Self { count: 1, term, first: moment, last: moment };
@@ -229,8 +232,8 @@ mod tests {
         assert!(!judged("snnnn"), "it is installing a snapshot");
     }
 
-    /// Returns true if S1 is reported for refusing its vote to S0 and S2. S1 is in the state `shown`, and the
-    /// candidates ask `millis` ms after it heard from a leader.
+    /// Returns true if the watcher reports S1 for refusing its vote to S0 and then to S2. S1 is in the state `shown`,
+    /// the candidates' logs end with `last`, and they ask `millis` ms after S1 heard from a leader.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());
         cluster.publish(shown);

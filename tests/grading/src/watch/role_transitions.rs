@@ -17,12 +17,12 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// A leader that has not heard from a majority for this long may step down. The time is longer than
-/// a heartbeat interval, so a leader whose followers answer has heard from them.
+/// How long a leader must be without replies from a majority before it may step down. This is longer than a heartbeat
+/// interval, so a leader whose followers answer never reaches it.
 const QUIET: Duration = Duration::from_millis(125);
 
-/// How long a leader may take to notice a reply that has arrived. A refusal counts as noticed at once, because it may
-/// be the reason why the leader steps down.
+/// The time that a leader is given to handle a reply; a newer reply does not yet count as contact with that peer. A
+/// refusal counts at once, because it may be the reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
 /// The watcher that reports a leader that steps down without a reason.
@@ -35,7 +35,8 @@ pub(super) struct RoleTransitions {
 struct Heard {
     /// When the server was last elected.
     since: Duration,
-    /// When each peer's last reply arrived, and when the last one arrived that the leader has surely handled.
+    /// Two arrival times for each peer: that of its latest reply, and that of the latest reply that the leader has
+    /// surely handled.
     answers: ServerMap<(Duration, Option<Duration>)>,
     /// The highest term in any message that the server has received.
     term: Term,
@@ -117,8 +118,9 @@ mod tests {
 
     use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
 
-    /// Returns the rule that the leader S0 breaks by changing to the state `then`. S0 leads term 3 among three servers.
-    /// `answered` gives the delay (ms) and the term of a refusal by S1, and the change comes `later` ms after that.
+    /// Plays a scenario in which S0, the leader of term 3 among three servers, changes to the state `then`, and returns
+    /// the rule that this breaks. If `answered` is `(delay, term)`, S1 first refuses a request with that term, after
+    /// that delay in ms. The change comes `later` ms after that.
     fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();

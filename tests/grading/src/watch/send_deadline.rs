@@ -25,12 +25,13 @@ const CALL: Duration = Duration::from_secs(8);
 /// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
 pub struct SendDeadline {
-    /// The election wins and new entries that leaders have yet to send to their peers. Only one command of each leader
-    /// is tracked at a time.
+    /// The election wins and new entries that leaders still have to send to their peers. At most one is tracked for
+    /// each leader at a time.
     due: Vec<News>,
-    /// The earliest time at which an item of `due` can be overdue.
+    /// The earliest time at which a leader can be late with a heartbeat or an entry. Until then, the watcher skips its
+    /// check.
     next_check: Duration,
-    /// Each leader's term, and the last index in its log.
+    /// For each leader, its term and the last index of its log, from which the watcher sees when it appends an entry.
     ends: ServerMap<(Term, Index)>,
     /// A record of the requests that each leader has sent to each of its peers.
     sent: PairMap<Sent>,
@@ -42,11 +43,14 @@ struct News {
     leader: ServerId,
     term: Term,
     since: Duration,
-    /// When the leader last added an entry to those that it has yet to send.
+    /// When the leader last appended an entry that it still has to send. Its deadline for sending counts from this
+    /// time.
     grown: Duration,
-    /// The index of the first new entry, or `None` if the leader has to announce its election.
+    /// The index of the first entry that the leader has to send, or `None` if it is newly elected and has to send its
+    /// first heartbeats.
     entry: Option<Index>,
-    /// The critical section in which the leader was elected or appended the entry.
+    /// The source line of the critical section in which the leader was elected or appended the entry, for the failure
+    /// report.
     section: Section,
 }
 
@@ -56,7 +60,7 @@ struct Sent {
     term: Term,
     /// When the leader sent its last request to the peer.
     at: Duration,
-    /// The highest log index that the leader's requests to the peer have covered in `term`.
+    /// The highest log index up to which the leader has sent this peer its log in the term `term`.
     last: Index,
     /// The id and the send time of each call that has no reply yet.
     open: VecDeque<(u64, Duration)>,
@@ -64,9 +68,11 @@ struct Sent {
     heard: Duration,
     /// True if the peer's last reply was to an InstallSnapshot, and not to an AppendEntries.
     is_of_snapshot: bool,
-    /// The call id, first index and send time of each AppendEntries whose entries were neither answered nor resent.
+    /// The AppendEntries requests that may be lost: they have no reply, and their entries were not sent again. Each
+    /// item has the call id, the index of the first entry, and the send time.
     unanswered: Vec<(u64, Index, Duration)>,
-    /// The critical section that built the last request to the peer.
+    /// The source line of the leader's last critical section before its latest request to the peer, for the failure
+    /// report.
     section: Section,
 }
 
@@ -78,7 +84,7 @@ impl Watcher for SendDeadline {
         self.sent.remove_if(|(leader, _)| leader == server);
     }
 
-    /// Reports a leader that has not sent a first heartbeat or an entry that was due before `moment`.
+    /// Reports a leader whose deadline for sending its first heartbeats or a new entry has passed by the time `moment`.
     #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
         if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
@@ -242,7 +248,7 @@ mod tests {
         Refused(ServerId),
         /// A peer replies to the leader's last request, which was an InstallSnapshot.
         Installed(ServerId),
-        /// The leader's log grows to this number of entries.
+        /// The leader appends entries until its log has this many.
         Has(usize),
         Follows,
         Crashes,
@@ -331,7 +337,8 @@ mod tests {
         assert!(starts(vec![(101, Sends(S1, 1)), (190, Sends(S2, 1))], 1000).is_some(), "that was the next heartbeat");
     }
 
-    /// A leader may send late while commands keep coming, because they may keep the lock from the sending thread.
+    /// A leader may send entries late while new commands keep arriving, because handling them may keep its sending
+    /// thread from getting the lock.
     #[test]
     fn a_leader_that_receives_more_commands_may_send_later_2b() {
         let starts = |last| {

@@ -18,7 +18,8 @@ impl Key for ServerId {
 }
 
 impl Key for (ServerId, ServerId) {
-    /// Numbers the pairs so that those of the first `n` servers get the first `n * n` indexes.
+    /// Returns the array index of this pair of servers. The pairs among the first `n` servers get the indexes below
+    /// `n * n`, so the array stays small.
     #[inline]
     fn index(self) -> usize {
         let (from, to) = (self.0.index(), self.1.index());
@@ -26,7 +27,8 @@ impl Key for (ServerId, ServerId) {
     }
 }
 
-/// A map whose keys are indexes into an array. It iterates over servers in their order, and over pairs in a fixed order.
+/// A map from servers, or pairs of servers, to values, stored as an array for fast lookup. It iterates over servers in
+/// their order, and over pairs in a fixed order.
 #[derive(Clone, Debug)]
 pub(super) struct ServerMap<V, K = ServerId>(Vec<Option<(K, V)>>);
 

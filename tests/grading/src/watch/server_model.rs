@@ -31,8 +31,8 @@ pub struct Server {
     pub snapshots_made: u64,
     /// How many views (reports of its state) the server has published since its last start.
     pub views: u64,
-    /// True if the disk was written and synced after the server last published its state. That happened in the current
-    /// critical section, whose other changes are not published yet.
+    /// True if the server has written and synced its disk since it last published its state. The disk may then already
+    /// hold changes of the current critical section that the watchers have not seen yet.
     pub is_synced: bool,
     /// True if the server's last disk sync included a write that shortened a file.
     pub has_trimmed: bool,
@@ -46,15 +46,17 @@ pub struct Server {
     pub snapshots: Vec<EntryId>,
     /// The requests that the server has received and not yet replied to.
     pub open: Vec<PendingRequest>,
-    /// The latest AppendEntries that the server has refused in its term. It may keep their entries until they fit its
-    /// log.
+    /// The latest AppendEntries requests that the server has refused in its term. They are remembered because a
+    /// follower may buffer such entries, and append them once they fit its log.
     pub refused: VecDeque<PendingRequest>,
     /// The last reply to an AppendEntries that came from each peer: the term of the request, and
     /// whether it was a success.
     pub answers: BTreeMap<ServerId, (Term, bool)>,
-    /// The highest index that each peer has confirmed to this server, by the term of the request.
+    /// For each term and peer, the highest log index that the peer has acknowledged in its replies to this server's
+    /// requests of that term.
     pub(super) confirmed: BTreeMap<(Term, ServerId), Index>,
-    /// The last index of the latest snapshot that a peer has acknowledged without storing it, by request term and peer.
+    /// For each term and peer, the last index of the latest snapshot whose InstallSnapshot the peer answered without
+    /// storing the snapshot. The leader must not count that index as replicated.
     pub(super) unstored: BTreeMap<(Term, ServerId), Index>,
     /// The highest commit index that the server has published.
     pub(super) highest_commit: Index,
@@ -66,16 +68,18 @@ pub struct Server {
     pub(super) sections: Sections,
 }
 
-/// Flags that tell in which order a server wrote to disk, synced, and published its state. The order matters, because
-/// one thread may write first and publish afterwards, while another thread syncs in between.
+/// Flags that record the order of a server's disk writes, its disk syncs, and the changes of state that it has shown to
+/// the watchers. The order matters, because one thread may write first and show the change afterwards, while another
+/// thread syncs in between.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Written {
     pub(super) since_sync: bool,
-    /// A file has become shorter since the last sync.
+    /// True if a write has truncated one of the server's files since its last disk sync.
     pub(super) trims: bool,
     /// True if the disk was written after the server last published a change of its persistent state.
     pub(super) since_change: bool,
-    /// True if the disk was written between the last two published changes of the server's persistent state.
+    /// True if the server wrote to its disk shortly before it published the latest change of its persistent state, that
+    /// is, after it had published the change before.
     pub(super) before_change: bool,
 }
 
@@ -97,13 +101,14 @@ pub struct LastView {
 pub struct ViewDiff {
     /// The state that the server published before, or `None` if this is the first one since its last start.
     pub before: Option<LastView>,
-    /// The last entry of the server's snapshot in the previously published state.
+    /// The term and index at which the server's snapshot ended before this change of state.
     pub base_before: EntryId,
     /// The entries that were removed from the log, other than by compaction, and the index of the first one.
     pub removed: Option<(Index, Vec<Shown>)>,
-    /// The term that the previous log had at the last index of the new snapshot, if it had that index.
+    /// The term of the entry at which the new snapshot ends, according to the server's log before this change. It is
+    /// `None` if that log did not have the index.
     pub was_at_base: Option<Term>,
-    /// The index of the last entry that is in both the previous log and the new one.
+    /// The last index up to which this change of state has left the server's log as it was.
     pub kept_to: Index,
     /// The server's next and match index for each peer, in the previously published state.
     pub progress_before: Vec<PeerProgress>,
@@ -122,7 +127,8 @@ impl LastView {
 }
 
 impl Server {
-    /// Notes that everything that the server has published may be on its disk now.
+    /// Updates the model of the server's disk, by assuming that the term, vote, snapshot and log that it last published
+    /// may all be stored now.
     pub(super) fn settle(&mut self) {
         let Some(last_view) = &self.last_view else { return };
         self.disk = OnDisk {
@@ -155,14 +161,15 @@ impl Server {
         self.confirmed.get(&(term, peer)).copied().unwrap_or(0)
     }
 
-    /// Returns the highest index, with its term, that `peer` has confirmed to this server in any term but `term`. Only
-    /// terms that the server has led since its last start count.
+    /// Returns the highest log index that `peer` has acknowledged to this server in a term other than `term`, together
+    /// with that other term. Only terms that the server has led since its last start count.
     pub fn confirmed_otherwise(&self, term: Term, peer: ServerId) -> Option<(Term, Index)> {
         let others = self.confirmed.iter().filter(|((asked, by), _)| *asked != term && *by == peer);
         others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
     }
 
-    /// Notes for each unanswered request whether the server's current state would justify accepting or refusing it.
+    /// Updates each request that the server has not answered yet with the replies (accept, refuse) that its current
+    /// state would justify. The actual reply is later checked against these.
     pub(super) fn update_open(&mut self) {
         let (log, views) = (&self.log, self.views);
         for open in &mut self.open {

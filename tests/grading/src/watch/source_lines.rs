@@ -9,48 +9,54 @@ use raft_interface::View;
 
 use super::LastView;
 
-/// The place where a critical section began.
+/// The source line at which a critical section took a server's lock, if it is known. A failure report points to it.
 pub(super) type Section = Option<&'static Location<'static>>;
 
-/// For each part of a server's state, the source line of the critical section that last changed it.
+/// The source lines to which a failure report can point. For each part of a server's state, it has the line of the
+/// critical section that last changed it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sections {
-    /// The critical section that last changed the role or the term.
+    /// The source line of the critical section that last changed the server's role or term.
     pub(super) role: Section,
-    /// The critical section that last changed the log's entries.
+    /// The source line of the critical section that last changed the entries of the server's log.
     pub(super) log: Section,
-    /// The critical section that last changed the commit index.
+    /// The source line of the critical section that last changed the server's commit index.
     pub(super) commit: Section,
-    /// The critical section that last changed the applied index.
+    /// The source line of the critical section that last changed the server's applied index.
     pub(super) applied: Section,
-    /// The critical section that last set the election deadline.
+    /// The source line of the critical section that last set the server's election deadline.
     pub(super) timer: Section,
     pub(super) timer_set_at: Duration,
-    /// The critical section that handled the last reply with a higher term.
+    /// The source line of the critical section in which the server last handled a reply with a term above its own. A
+    /// report points to it if the server fails to step down.
     pub(super) higher_reply: Section,
     /// The thread that has received a reply with a higher term, and has not published the server's state since.
     receiver: Option<ThreadId>,
 }
 
 impl Sections {
-    /// Notes that the calling thread has received a reply with a higher term, and is about to handle it.
+    /// Remembers that the calling thread has received a reply with a higher term. Its next critical section is taken to
+    /// be the code that should make the server step down.
     pub(super) fn await_handler(&mut self) {
         (self.higher_reply, self.receiver) = (last_section(), Some(thread::current().id()));
     }
 
-    /// Records the current critical section as the handler of a higher-term reply, if this thread has received one.
+    /// Records the source line of the current critical section as the code that handles a reply with a higher term.
+    /// Does nothing unless the calling thread has just received such a reply.
     pub(super) fn note_view(&mut self) {
         if self.receiver.take_if(|receiver| *receiver == thread::current().id()).is_some() {
             self.higher_reply = last_section();
         }
     }
 
-    /// Records the current critical section, and the time, as the last to set the election deadline.
+    /// Records that the server has set its election deadline just now, with the source line of the critical section
+    /// that did so.
     pub(super) fn note_timer(&mut self) {
         (self.timer, self.timer_set_at) = (last_section(), labsim::elapsed());
     }
 
-    /// Records the current critical section for each part of the state that differs between `before` and `view`.
+    /// Records the source line of the current critical section for each part of the server's state (role, log, commit
+    /// index, applied index) that it has changed. `before` is the old state, and `view` the new one.
     pub(super) fn note_change(&mut self, before: Option<LastView>, view: &View) {
         let here = last_section();
         if before.is_none_or(|before| (before.role, before.term) != (view.role, view.term)) {

@@ -23,7 +23,7 @@ const PROMPT: Duration = Duration::from_millis(50);
 /// The watcher that reports a server that does not step down after it has received a higher term.
 #[derive(Debug, Default)]
 pub struct StepDown {
-    /// The higher terms that servers have yet to adopt, in order of arrival.
+    /// The replies with a higher term whose receivers still have to be checked for stepping down, in order of arrival.
     due: VecDeque<HigherTerm>,
 }
 
@@ -65,8 +65,8 @@ impl Watcher for StepDown {
         Ok(())
     }
 
-    /// Starts a deadline for stepping down if a candidate or leader has not voted for itself. Such a server has kept
-    /// the role of an earlier term when it learned of a new one.
+    /// Checks a server's new state for a candidate or leader that has not voted for itself, and gives it a deadline to
+    /// become a follower. Such a server has adopted a new term, but kept its role from the earlier one.
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -132,8 +132,9 @@ mod tests {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
     }
 
-    /// Returns the error that the watcher reports `millis` ms after S0 got a reply of term 7, if any. S0 publishes
-    /// `first`, sends `asked`, publishes `then`, receives `answer`, and publishes `last`.
+    /// Plays a scenario in which S0 gets a reply with the higher term 7, and returns the watcher's error message
+    /// `millis` ms later, if any. S0 publishes the state `first`, sends the request `asked`, publishes `then`, receives
+    /// the reply `answer`, and publishes `last`.
     fn judged(
         asked: RaftMessage<'_>,
         [first, then, last]: [View; 3],

@@ -108,7 +108,8 @@ pub(super) fn with_changes_only(server: &Server, view: &View) -> View {
     View { changed_from: new, changed, ..view.clone() }
 }
 
-/// A scripted cluster for unit tests, which consists of the watchers' model of the servers and a clock.
+/// A fake cluster for the watchers' unit tests, which runs no Raft. A test feeds it states and messages, and it keeps
+/// the watchers' model of the servers and a clock.
 pub(super) struct Cluster {
     pub(super) model: ClusterModel,
     pub(super) moment: Duration,

@@ -11,14 +11,16 @@ use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, reques
 use super::*;
 use crate::check::{Class, Code};
 
-/// A scripted run of three servers under all watchers, in which time advances only through [`Play::pass`].
+/// A test fixture that feeds scripted states and messages of three servers to all watchers. Time advances only through
+/// [`Play::pass`].
 struct Play {
     watchers: Watchers,
     log: FindingLog,
     calls: u64,
 }
 
-/// Runs `steps`, and returns the codes of the warnings and of the finding that ended the run, if any.
+/// Runs the test script `steps` against all watchers. Returns the codes of the warnings, and the code of the finding
+/// that ended the script, if any.
 fn play(steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static) -> (Vec<Code>, Option<Code>) {
     let (warnings, end) = findings(Strictness::Lenient, steps);
     (warnings.iter().map(|warning| warning.code).collect(), end.map(|end| end.code))
@@ -60,7 +62,8 @@ impl Play {
         self.watchers.judge_message(&event(false))
     }
 
-    /// Plays a whole RPC, in which the receiver publishes `then` between the request and its reply.
+    /// Shows the watchers a whole RPC: `from` sends `request`, the receiver changes to the state `then`, and it sends
+    /// `reply`.
     fn call(
         &mut self,
         from: ServerId,

@@ -7,8 +7,8 @@ use raft_interface::ServerId;
 /// The name of the thread that hands committed entries to the service.
 pub const SERVICE: &str = "service";
 
-/// The names of threads that are never listed as stuck. The service thread waits for entries by design, and a waiting
-/// RPC handler belongs to a late request.
+/// The names of the threads that a report never lists as stuck: the service's thread and the RPC handlers. The former
+/// waits for entries by design, and a handler that waits is only serving a request that came late.
 const NOT_RAFTS: [&str; 4] = [SERVICE, "RequestVote", "AppendEntries", "InstallSnapshot"];
 
 /// Returns the threads of a server's Raft that are blocked on something other than a timer.
@@ -16,7 +16,8 @@ pub(crate) fn of_raft(node: NodeId) -> impl Iterator<Item = WaitingThread> {
     waiting_thread_infos(node).into_iter().filter(|thread| !NOT_RAFTS.contains(&&*thread.name))
 }
 
-/// Describes each Raft thread of `server` (in the first Raft group) that is blocked on something other than a timer.
+/// Returns a description of each thread of this server's Raft that is blocked on something other than a timer. If a
+/// test has several Raft groups, `server` is in the first.
 pub fn waiting(server: ServerId) -> Vec<String> {
     of_raft(NodeId(server.0)).map(|thread| thread.to_string()).collect()
 }
@@ -29,7 +30,8 @@ pub(crate) fn notes(node: NodeId) -> Vec<String> {
     heading.into_iter().chain(lines).collect()
 }
 
-/// Formats the blocked Raft threads of `server` (in the first Raft group) as lines to append to a message.
+/// Lists the blocked threads of this server's Raft, as text to append to a failure message. If a test has several Raft
+/// groups, `server` is in the first.
 pub fn listed(server: ServerId) -> String {
     notes(NodeId(server.0)).iter().flat_map(|line| ["\n", line]).collect()
 }

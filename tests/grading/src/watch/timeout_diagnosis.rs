@@ -13,7 +13,8 @@ use crate::check::Rule;
 
 /// If this many leaders are elected while a test waits in vain, the diagnosis blames unstable elections.
 const LEADERS_MANY: usize = 3;
-/// The time after which a leader counts as stable, and should have committed something.
+/// How long a leader must have led before a timeout is blamed on it, and not on the elections. It should also commit
+/// something within this time.
 const LASTING: Duration = Duration::from_secs(3);
 /// If a follower refuses this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
 /// elections.
@@ -50,9 +51,11 @@ pub(crate) struct Diagnosis {
     pub(crate) peer: Option<ServerId>,
     /// The term of the stable leader, if there is one.
     pub(crate) term: Option<Term>,
-    /// The index of an entry that the leader has not resent to the follower `peer` after getting no reply.
+    /// The index of a log entry that seems lost: the leader sent it to the follower `peer`, got no reply, and has not
+    /// sent it again.
     pub(crate) index: Option<Index>,
-    /// The period at which two colliding candidates each start a new election.
+    /// The time between the elections of two candidates that keep splitting the vote, because both time out at the same
+    /// interval.
     pub(crate) interval: Option<Duration>,
     /// True if no server has done anything while the test waited.
     pub(crate) is_idle: bool,
@@ -118,7 +121,8 @@ impl Liveness {
         }
     }
 
-    /// Returns true if the leader has led long enough to make progress, or if a follower keeps refusing its entries.
+    /// Returns true if a test's timeout should be blamed on the current leader, and not on earlier elections. That is
+    /// so if it has led long enough to make progress, or if a follower keeps refusing its entries.
     fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
         let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
             (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
@@ -126,8 +130,8 @@ impl Liveness {
         self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_refused)
     }
 
-    /// The leader of the highest term, by the servers' views, or by their messages if they publish
-    /// nothing.
+    /// Returns the server in `among` that leads the highest term, and that term. It judges by the states that the
+    /// servers publish, or by their messages if none publishes any.
     fn leads_now(&self, model: &ClusterModel, among: &[ServerId]) -> Option<(ServerId, Term)> {
         if model.servers().all(|(_, server)| server.last_view.is_none()) {
             let (term, (_, by)) = self.led.last_key_value()?;

@@ -21,22 +21,23 @@ use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
 
-/// The time that a candidate is given to count a vote that has arrived, since it may count only from time to time.
+/// How long a candidate may take to count a vote that has arrived, since it may tally its votes only periodically. It
+/// is not blamed for ignoring a newer vote.
 const LATELY: Duration = Duration::from_millis(200);
 
 /// The watcher that counts the votes of each term, and reports a leader with too few or a candidate that ignores its
 /// majority.
 #[derive(Debug, Default)]
 pub struct Quorum {
-    /// The servers that have voted for each candidate.
+    /// For each term and candidate, the servers that have sent it their vote, whether or not the vote has arrived.
     votes: BTreeMap<(Term, ServerId), BTreeSet<ServerId>>,
     /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first
     /// arrived.
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
-    /// For each server, the term of its last election, and the voters whose stale votes (for another term) have reached
-    /// it since.
+    /// For each server, the term of its latest election, and the servers whose votes for another term have reached it
+    /// since. They show whether a leader has won by counting stale votes.
     late: ServerMap<(Term, BTreeSet<ServerId>)>,
-    /// The leaders that were checked, with their terms.
+    /// The term and id of each leader whose votes were already checked, so that each is checked only once.
     leaders: BTreeSet<(Term, ServerId)>,
 }
 
@@ -98,8 +99,8 @@ impl Quorum {
         })
     }
 
-    /// Reports a candidate that starts another election although it had a majority, or that has not incremented its
-    /// term.
+    /// Checks a server that starts an election. Reports it if it already had a majority of votes in its previous
+    /// election, or if it has not incremented its term.
     fn campaigns_again(
         &self,
         model: &ClusterModel,
@@ -134,7 +135,8 @@ impl Quorum {
         Err(finding.since(last).detail(why).evidence([last, moment]))
     }
 
-    /// Records a granted vote that reaches a candidate, and notes it as stale if it belongs to another term.
+    /// Records a granted vote when its reply reaches the candidate. A vote for another term than that of the
+    /// candidate's latest election is noted as stale.
     fn arrives(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let RaftMessage::Vote(reply) = event.said else { return };
         let Some(asked) = model.asked(event.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
@@ -178,9 +180,9 @@ mod tests {
         watcher.hear(&model, &message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat)))
     }
 
-    /// Returns the report, if any, that the candidate S0 has ignored a majority of votes in term 3. Each pair in
-    /// `voters` is a voter and the millisecond at which its vote arrives. S0 next publishes the state `then`, and the
-    /// state `last` one second after the election began.
+    /// Plays an election of the candidate S0 in term 3, and returns the error message if S0 ignores a majority of
+    /// votes. `voters` has each voter, and the time in ms at which its vote arrives. S0 then publishes the state
+    /// `then`, and one second after the election began the state `last`.
     fn goes_on(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
         let mut cluster = Cluster::new(servers);
         cluster.publish(&campaigns(3));
@@ -223,8 +225,8 @@ mod tests {
         assert_eq!(goes_on(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
     }
 
-    /// Shows that a leader's votes are checked at its first view, before it sends anything. Votes whose replies left in
-    /// a later term count.
+    /// A leader's votes are checked as soon as it publishes its new role, before it sends anything. A vote counts even
+    /// if the voter's reply carries a later term.
     #[test]
     fn a_leader_is_judged_by_its_first_view_2a() {
         for (voters, rule) in [(&[][..], Some("Candidates.2")), (&[S1], None)] {

@@ -27,8 +27,8 @@ use crate::check::Finding;
 /// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
 pub(crate) trait Watcher: Debug + Send {
-    /// Turns on thorough checking, which compares all that a server tells others with what a restart would find on
-    /// disk.
+    /// Turns on this watcher's more thorough checks. They compare everything that a server tells other servers with
+    /// what it would find on its disk after a restart.
     fn thorough(&mut self) {}
 
     /// Called just before a server crashes.
@@ -42,7 +42,8 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Called as time passes, to check that everything that was due before `moment` has happened.
+    /// Called as time passes, so that the watcher can report a server that has missed a deadline before the time
+    /// `moment`.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }

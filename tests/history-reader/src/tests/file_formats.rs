@@ -26,7 +26,8 @@ fn history(text: &str) -> History {
     read(text, true).unwrap_or_else(|malformed| panic!("{malformed}: {text}"))
 }
 
-/// Parses a history, and summarizes each operation's client, call and outcome in one string.
+/// Parses a history, and returns its operations as one string for a test to compare, such as `0: Write(1) Done, 1:
+/// Read() = 1`.
 fn describe(text: &str) -> String {
     let operation = |operation: &Operation| match &operation.outcome {
         Outcome::Value(value) => {
@@ -62,7 +63,7 @@ fn logs_are_read_with_their_lines() {
     assert_eq!(parse(text).expect("it is right"), expected);
 }
 
-/// An operation is read the same, whatever prefix the logger has put before it.
+/// An operation in a Jepsen log is parsed the same, whatever prefix (level, time, logger name) its line has.
 #[test]
 fn each_logger_is_understood() {
     for before in [
@@ -169,7 +170,8 @@ fn json_is_read_too() {
     assert_eq!(describe(log), "0: Write(1) Unknown");
 }
 
-/// Line numbers serve as the times of events, unless a line has several events. Then the events are numbered.
+/// In a file without timestamps, an event's time is its line number. If a line has several events, it is the event's
+/// position in the file instead.
 #[test]
 fn moments_are_lines_or_events() {
     let [call, ok] = ["{:process 0 :type :invoke :f :read}", "{:process 0 :type :ok :f :read}"];
@@ -213,7 +215,8 @@ fn keys_are_fields_or_halves_of_pairs() {
     assert_eq!(describe("0 :invoke :acquire [:a nil]\n0 :ok :acquire [:a 17]\n"), "0: Acquire() of key :a Done");
 }
 
-/// A pair is not read as key and value if another value is no pair, or if a compare-and-set has no key.
+/// A value such as `[0 3]` is not always a key and its value. It is read as a plain value if another value in the file
+/// is no pair, or if it is the old and new value of a compare-and-set.
 #[test]
 fn pairs_may_be_values() {
     for (text, expected) in [
@@ -243,7 +246,8 @@ fn mutexes_are_read() {
     assert_eq!(describe(text), "1: Acquire() Done, 1: Release() Failed");
 }
 
-/// Values are equal if Clojure treats them as equal, in any notation.
+/// Two spellings of a value, such as `2/4` and `1/2`, are read as the same value exactly if Clojure treats them as
+/// equal.
 #[test]
 fn equal_values_have_one_notation() {
     for (one, other) in [

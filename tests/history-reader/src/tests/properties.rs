@@ -184,7 +184,8 @@ fn names(operations: &[Operation]) -> Vec<String> {
     operations.iter().map(|operation| format!("{} {}", operation.client, name(&operation.call))).collect()
 }
 
-/// A damaged file is either read, or refused with a message and a valid line number. It never causes a panic.
+/// Reading a randomly corrupted history file never panics. It succeeds, or gives an error with a message and a valid
+/// line number.
 #[test]
 fn a_damaged_file_causes_no_panic() {
     const FILES: [&str; 4] = [
@@ -210,7 +211,8 @@ fn a_damaged_file_causes_no_panic() {
     assert!(FILES.iter().all(|file| read(file, true).is_ok()));
 }
 
-/// A run saved in an older format is read, unless the file lacks events or abbreviates a long value.
+/// Files of recorded events from older releases can be read. One is refused if it lacks the run's early events, or has
+/// only a shortened form of a long value.
 #[test]
 fn older_records_are_read_as_far_as_they_go() {
     let record = |dropped: u32, what: &str| {

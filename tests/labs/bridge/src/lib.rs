@@ -19,7 +19,8 @@ use self::test_selection::{LABS, Request};
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;
 
-/// Runs the lab tests that the `cargo test` command line asks for, unless a package other than `package` runs them.
+/// Starts cargo to run the lab tests that this `cargo test` command asks for and would otherwise miss. `package` is the
+/// calling package; tests that another package runs are left to it.
 pub fn forward(package: &str) -> ExitCode {
     // Cargo turns on a feature of this library for each of the three packages that it tests.
     let features =

@@ -30,8 +30,9 @@ impl Request {
         request
     }
 
-    /// Returns the arguments with which `package` must run the lab tests, or `None` if it has none to run. `selected`
-    /// lists the packages that cargo is testing; each lab test is run by only one of them.
+    /// Returns the test arguments (filters and options) with which `package` must run the lab tests, or `None` if it
+    /// has none to run. `selected` lists all packages that cargo is testing, which share the lab tests so that each
+    /// runs only once.
     ///
     /// # Errors
     ///
@@ -99,7 +100,8 @@ mod tests {
 
     const TESTS: [&str; 5] = ["election_2a", "snapshot_2d", "every_lab_test_is_here", "basic_3a", "snapshot_3b"];
 
-    /// Returns the arguments that each selected package passes on to the lab tests, for the command line `words`.
+    /// Simulates `cargo test` with the arguments `words` on the packages `selected`. Returns the arguments with which
+    /// each of these packages would run the lab tests.
     fn forwarded(selected: &[&str], words: &str) -> Result<Vec<String>, String> {
         let request = Request::parse(words.split_whitespace().map(str::to_owned));
         let mut course = Course::default();

@@ -69,8 +69,8 @@ pub(super) fn is_right(operation: &Operation, store: &mut Store, initial: &str) 
     }
 }
 
-/// Returns the history up to the return of operation `at`. That return is included only if `with` is true. Operations
-/// that are still pending get an unknown outcome, unless they fail later.
+/// Returns the history as it was at the moment when operation `at` returned. `with` says whether `at` itself counts as
+/// returned. Operations that were still running get an unknown outcome, unless they fail later.
 pub(super) fn cut(history: &[Operation], at: usize, with: bool) -> Vec<Operation> {
     let end = |index: usize| (history[index].returned_at, index);
     let is_there = |index: &usize| history[*index].called_at <= history[at].returned_at;

@@ -59,7 +59,8 @@ fn breach(lines: &[&str]) -> Breach {
     }
 }
 
-/// Asserts that the history is not linearizable, with the given kind, operations and message.
+/// Asserts that the history in `lines` is not linearizable, and that the checker reports this `kind` and `message`.
+/// `bad` is the index of the offending operation, and `other` that of the one it contradicts.
 fn says(lines: &[&str], kind: BreachKind, bad: usize, other: Option<usize>, message: &str) {
     let breach = breach(lines);
     assert_eq!(breach.message, message);
@@ -172,7 +173,8 @@ fn objects_may_have_initial_values() {
     assert!(message(&["0 0..1 get k -> \"\""], "a").ends_with("an order of the 0 operations without it ends in \"a\""));
 }
 
-/// If a history is broken only because an initial value is missing, that value is named.
+/// If a history fails only because its objects did not start with the default value, `missing_initial` finds the value
+/// that they started with.
 #[test]
 fn a_missing_initial_value_is_found() {
     let found = |lines: &[&str]| {
@@ -192,7 +194,8 @@ fn a_missing_initial_value_is_found() {
     assert_eq!(found(&["0 0..1 write 1"]), None);
 }
 
-/// If a call begins at the very time of a return, it comes later if the same client made both. Otherwise they overlap.
+/// If a call begins at exactly the time at which another returns, the two are ordered only if the same client made
+/// both. For different clients they count as concurrent.
 #[test]
 fn a_clients_next_call_comes_after_its_last() {
     passes(&["0 0..1 put k a", "1 1..2 get k -> \"\""]);
@@ -338,7 +341,8 @@ fn twice() {
     );
 }
 
-/// A result that can be split into appends in several ways is not reported as having a duplicate append.
+/// A get's result such as "abab", which can be split into appended strings in several ways, is not blamed on an append
+/// that took effect twice.
 #[test]
 fn cut_in_several_ways() {
     let appends = ["0 0..1 append k a", "0 2..3 append k b", "0 4..5 append k ab", "0 6..7 append k c"];
@@ -351,7 +355,8 @@ fn cut_in_several_ways() {
     assert_eq!(breach(&puts).kind, BreachKind::Other);
 }
 
-/// The explanations allow for a put of "", which erases earlier writes and leaves no trace in a result.
+/// A violation is explained correctly if the history has a put of the empty string, which erases earlier writes and
+/// leaves no trace in a get's result.
 #[test]
 fn overwritten_by_an_empty_put() {
     says(
@@ -434,7 +439,7 @@ fn other() {
     );
 }
 
-/// A write that begins after a read cannot explain it, even if an earlier write had the same value.
+/// If a value is written twice, a read cannot get it from the write that begins only after the read has returned.
 #[test]
 fn equal_writes_are_distinguished() {
     let lines = ["0 0..? write 1", "1 1..2 read -> 1", "1 3..4 write 2", "1 5..6 read -> 1"];

@@ -62,7 +62,8 @@ fn a_history_that_exceeds_a_limit_is_unknown() {
     }
 }
 
-/// A key that is slow to check does not use up the step limit before the violation on an easy key is found.
+/// Every key gets a short search first, so that a key that is slow to check cannot use up the step limit and hide a
+/// violation on another key.
 #[test]
 fn each_key_gets_a_short_search() {
     let mut history = Vec::new();
@@ -135,7 +136,8 @@ fn appends_to_a_long_text_take_few_steps() {
     assert_eq!((breach.first_bad, breach.kind), (history.len() - 1, BreachKind::Lost), "{}", breach.message);
 }
 
-/// An obvious violation is found quickly, even among too many calls without a reply to try all their subsets.
+/// The checker quickly finds a read of a stale or never written value, even if so many calls got no reply that a full
+/// search would take too long.
 #[test]
 fn a_plain_contradiction_needs_no_search() {
     let operation =
@@ -161,7 +163,8 @@ fn a_plain_contradiction_needs_no_search() {
     }
 }
 
-/// Calls without a reply add few search steps, because they are tried only where another operation needs them.
+/// A history with many calls that got no reply is checked in few steps, because the search tries such a call only where
+/// another operation needs its effect.
 #[test]
 fn many_calls_without_an_answer_take_few_steps() {
     let mut history = Vec::new();

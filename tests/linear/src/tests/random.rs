@@ -28,7 +28,8 @@ struct Planned {
     call: Call,
     /// The three delays of a call: from the client's last return to the call, then to its effect, then to its return.
     waits: [u64; 3],
-    /// If the call gets no reply: whether it takes effect anyway, and with what extra delay.
+    /// `Some` if the client gets no reply to this call. It then says whether the call takes effect anyway, and after
+    /// what extra delay.
     lost: Option<(bool, u64)>,
     /// A made-up result that replaces the call's true one, if any.
     forged: Option<Arc<str>>,
@@ -175,8 +176,8 @@ fn assert_proven(history: &[Operation], breach: &Breach, initial: &str) {
     }
 }
 
-/// Asserts that the real and the brute-force checker agree on random histories of `model`. The objects start with
-/// either value in `initial`.
+/// Asserts that the real checker and the brute-force checker give the same verdict on random histories of `model`. Each
+/// history's objects start with one of the two values in `initial`, chosen at random.
 fn agrees(model: Model, initial: [&'static str; 2]) {
     let cases = std::env::var("LINEAR_CASES").map_or(CASES, |cases| cases.parse().expect("LINEAR_CASES is a number"));
     let (broken, right) = (Cell::new(0), Cell::new(0));

@@ -32,7 +32,8 @@ impl CrashReporter {
         Self(None)
     }
 
-    /// Tells the shell which run begins now. `arguments` are those with which `cargo lab run` repeats that run.
+    /// Announces the run that begins now to the child shell, which prints it if this process dies. `arguments` are
+    /// those with which `cargo lab run` repeats that run.
     pub(super) fn begins(&mut self, arguments: &str) {
         let pipe = self.0.as_mut().and_then(|shell| shell.stdin.as_mut());
         if pipe.is_none_or(|pipe| pipe.write_all(format!("{arguments}\n").as_bytes()).is_err()) {

@@ -26,8 +26,8 @@ use crate::worker;
 /// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
-/// How long to wait for the lock on standard output after a run, before assuming that the run holds it for ever. The
-/// time is long because other tests print too, and the machine may be busy.
+/// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
+/// never release it. The time is long because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs a lab test as a `#[test]`: under a few seeds, in this process.
@@ -75,8 +75,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
     }
 }
 
-/// Executes the runs that the `LAB_` environment variables select, and returns the report of the first that fails.
-/// Returns `Err` for an invalid variable or `.run` file.
+/// Runs `test` with its saved runs and seeds, as the `LAB_` environment variables select them, and returns the report
+/// of the first run that fails. Returns `Err` for an invalid variable or `.run` file.
 fn first_failure(
     test: &'static LabTest,
     registry: &Registry,
@@ -136,7 +136,8 @@ fn chosen_seeds() -> Result<SeedRange, String> {
     }
 }
 
-/// Returns what to run of `test`: the one numbered scenario that `LAB_ONLY` selects, or else the whole test.
+/// Returns the test case to run: all of `test`, or only one scenario of an adversary test if the variable `LAB_ONLY`
+/// gives its number.
 fn chosen_case(test: &'static LabTest) -> Result<TestCase, String> {
     let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
     let scenario = variable("LAB_ONLY").map(number).transpose();
@@ -167,7 +168,8 @@ fn investigate(run: Run) -> Report {
     shrunk.map_or_else(|| worker::pool(&Setting::of(0)).explain(run), |shrunk| shrunk.report)
 }
 
-/// Returns the name of another test of this process that has already reported the same failure in full, if any.
+/// Returns the name of another test in this process that has already failed in the same way, so that this run's report
+/// can be short. Otherwise it records this run's test as the first with that failure.
 fn reported_by(run: &Run) -> Option<String> {
     type Mistake = (Code, Option<String>);
     static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());

@@ -13,8 +13,8 @@ pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
 ];
 
-/// The names and help texts of all maintainers' subcommands, which `tests/course` implements. They are not all in
-/// [`COURSE_VERBS`], because that array's length is a part of its public type.
+/// The names and help texts of the maintainers' subcommands `bugs`, `habits` and `starter`, which `tests/course`
+/// implements. The public [`COURSE_VERBS`] lacks `habits`, because a longer array would change its type.
 pub(super) const VERBS: [(&str, &str); 3] = [
     COURSE_VERBS[0],
     ("habits", "Put harmless habits into programs like those of students, and see what they cost"),

@@ -24,9 +24,9 @@ const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `c
 #[derive(Args)]
 #[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
 pub(super) struct Diff {
-    /// The runs to compare: seeds, .run files, or files that --ndjson has written. A seed belongs to TEST, or else to
-    /// the other run's test. A single .run file is compared with a run that passes because it lacks one of the file's
-    /// decisions, such as a fault
+    /// The two runs to compare, each a seed, a .run file, or a file that --ndjson has written. A seed is run with TEST,
+    /// or else with the other run's test. Given only one .run file, its failing run is compared with a passing one that
+    /// lacks one of its decisions, such as a fault
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
     #[command(flatten)]

@@ -78,8 +78,8 @@ mod tests {
         explained(&[word.to_owned()])
     }
 
-    /// The document that explains the rules lists all of them in source order, and begins each with the sentence that
-    /// reports quote.
+    /// The document from which `lab explain` prints has a section for every rule, in the order of the source. Each
+    /// section begins with the sentence that failure reports quote for that rule.
     #[test]
     fn the_page_has_each_rule() {
         let rules: Vec<&str> = sections().map(|(rule, _)| rule).collect();

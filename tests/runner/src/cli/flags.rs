@@ -8,7 +8,8 @@ use crate::run::strictness;
 /// The `--strict` flag, which turns warnings into failures.
 #[derive(Args, Clone, Copy, Default)]
 pub(super) struct StrictFlag {
-    /// Fail a run at its first warning, or at the first with this code [default: LAB_STRICT]
+    /// Treat warnings as failures: a run fails at its first warning, or with =CODE at the first with this code
+    /// [default: LAB_STRICT]
     #[arg(long, value_name = "CODE", num_args = 0..=1, require_equals = true, default_missing_value = "1",
         value_parser = strictness::parse)]
     pub(super) strict: Option<Strictness>,
@@ -20,8 +21,8 @@ impl StrictFlag {
         self.or_recorded(Strictness::Lenient)
     }
 
-    /// Returns which warnings fail a saved run. `--strict` decides first, then the setting `recorded` with the run
-    /// unless it is lenient, then `LAB_STRICT`.
+    /// Returns which warnings count as failures when an earlier run is repeated. The `--strict` flag has priority. Next
+    /// comes `recorded`, the setting of the earlier run, unless that is lenient, and last the variable `LAB_STRICT`.
     pub(super) fn or_recorded(self, recorded: Strictness) -> Result<Strictness, String> {
         let recorded = Some(recorded).filter(|recorded| *recorded != Strictness::Lenient);
         self.strict.or(recorded).map_or_else(strictness::from_environment, Ok)

@@ -22,7 +22,7 @@ use linear::{self, Clock, Limits, Model, Verdict};
 /// The memory limit, in bytes, for the states that the linearizability search has visited.
 const MEMORY: usize = 2 << 30;
 
-/// Tell whether histories of clients are linearizable.
+/// Check whether the histories of client operations in files are linearizable.
 ///
 /// Reads what Jepsen, Knossos and Maelstrom write (history.edn, history.txt, jepsen.log), and
 /// what `cargo lab replay --ndjson` has recorded. Ends with 0 if all histories are
@@ -39,13 +39,14 @@ pub(super) struct History {
     /// The initial value of each register, if it is not nil; with kv, the initial text of each key
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
-    /// Read pairs as plain values of one object. By default, if all values are pairs, they mean a key and its value
+    /// Do not read pairs as [key value], but as plain values of one object. By default, a history in which all values
+    /// are pairs is read as one of several keys
     #[arg(long)]
     no_keys: bool,
     /// Print one JSON object a line: file, verdict, operations, keys, wall_us, states, message
     #[arg(long)]
     json: bool,
-    /// The time limit for checking each file
+    /// Give up on a file after this many seconds, with the verdict unknown
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     deadline: Duration,
     /// Check the history as a whole, not key by key: slower, and the same verdict
@@ -54,12 +55,13 @@ pub(super) struct History {
     /// Write an HTML page to this file that shows the history: open it in a browser
     #[arg(long, value_name = "PAGE")]
     html: Option<PathBuf>,
-    /// Open the history's HTML page in a browser; without --html it is in target/lab
+    /// Open an HTML page of the history in a browser; the page is written to target/lab, unless --html names a file
     #[arg(long)]
     open: bool,
 }
 
-/// The values of `--model`, each with its name, the noun for its object in messages, and its help text.
+/// The table of the choices for `--model`. Each row has the model, its name on the command line, what messages call its
+/// object, and its help text.
 const MODELS: [(Model, &str, &str, &str); 3] = [
     (Model::Register, "register", "a register", "One value, or one for each key: read, write, cas"),
     (Model::KeyValue, "kv", "keys", "Texts by key: get, put, append"),
@@ -192,7 +194,8 @@ impl History {
 }
 
 impl Line<'_> {
-    /// Formats the verdict as sentences.
+    /// Formats the result of checking one history file for a human reader: the verdict, the number of operations, the
+    /// time taken, and any explanation.
     fn text(&self, file: &str, wall: Duration, by_pairs: bool) -> String {
         let words = if self.verdict == "not" { "not linearizable" } else { self.verdict };
         let (operations, ms) = (self.operations, wall.as_secs_f64() * 1e3);

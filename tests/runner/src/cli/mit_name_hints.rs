@@ -41,7 +41,8 @@ mod tests {
         assert_eq!(hint("2c"), None);
     }
 
-    /// No lab part of this workspace is mistaken for one of MIT's current names and redirected to another part.
+    /// The hints that translate MIT's current part names, such as `3c`, never apply to a name that is a real part of
+    /// this workspace.
     #[test]
     fn no_part_of_this_workspace_is_renamed() {
         assert!(Registry::labs().parts.iter().all(|part| hint(part.name, &[]).is_none()));

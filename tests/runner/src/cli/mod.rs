@@ -1,5 +1,5 @@
-//! Parses and dispatches the `cargo lab` commands: `list`, `run`, `replay`, `why`, `shrink`, `diff`, `explain`,
-//! `history`.
+//! Parses and dispatches the `cargo lab` commands: `list`, `run`, `report`, `replay`, `why`, `shrink`, `diff`,
+//! `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
@@ -36,7 +36,7 @@ use grading::suites::{Registry, check_course, workspace_around};
 /// The exit code for an invalid command line or unreadable input.
 const USAGE: u8 = 2;
 
-/// Consensus labs: run the tests, and run them again by their seed.
+/// Run the tests of the consensus labs, and replay a run by its seed.
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab", version = sources::version(), arg_required_else_help = true)]
 struct Arguments {
@@ -55,7 +55,7 @@ enum Verb {
     Diff(diff::Diff),
     Explain(explain::Explain),
     History(history::History),
-    /// Execute runs as a worker of the process that started this one
+    /// Act as a worker process: execute the runs that the parent `lab` process sends (internal)
     #[command(name = VERB, hide = true)]
     Worker,
 }
@@ -100,7 +100,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     })
 }
 
-/// Returns the exit code for the worst kind of failure that a command has found, or success if there is none.
+/// Converts the worst kind of failure that a command has found to the exit code of the process. `None` gives success.
 fn exit_code(worst: Option<Kind>) -> ExitCode {
     worst.map_or(ExitCode::SUCCESS, |kind| ExitCode::from(kind.exit_code()))
 }
@@ -113,7 +113,8 @@ pub fn finish(done: Result<ExitCode, String>) -> ExitCode {
     })
 }
 
-/// Checks that this program was built from the tests and the Raft of the workspace in which it is called.
+/// Checks that this executable is up to date: that it was built from the tests and the Raft that are now in the current
+/// workspace.
 ///
 /// # Errors
 ///

@@ -24,19 +24,19 @@ use story::events::{LogFormat, read_ndjson, why, write_log};
 pub(super) struct Replay {
     #[command(flatten)]
     run: RunSelector,
-    /// Write the recorded events to this file, or - to print them: a header, then one event a line
+    /// Write the run's events as JSON to this file, or to standard output for -: a header line, then one event a line
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
-    /// Write a page to this file that shows the run: open it in a browser
+    /// Write an HTML page that shows the run to this file, for viewing in a browser
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Open the run's HTML page in a browser; without --html it is in target/lab
+    /// Open an HTML page of the run in a browser; the page is written to target/lab, unless --html names a file
     #[arg(long)]
     open: bool,
     /// Print the recorded events in this format, and the report on standard error
     #[arg(long, value_enum)]
     log: Option<Log>,
-    /// Print the long report
+    /// Print the detailed report of a failure or a warning, in place of the short one
     #[arg(short, long)]
     verbose: bool,
 }
@@ -44,9 +44,10 @@ pub(super) struct Replay {
 /// The format in which `--log` prints a run's events.
 #[derive(Clone, Copy, ValueEnum)]
 enum Log {
-    /// Milliseconds, topic, server, text: the format that the course's log scripts colour
+    /// Print each event as milliseconds, topic, server and text, which is the format that the course's log scripts
+    /// colour
     Dslogs,
-    /// Columns: number, seconds, node, kind, thread, text
+    /// Print each event in the columns number, seconds, node, kind, thread and text
     Short,
 }
 
@@ -69,8 +70,9 @@ fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Re
     }
 }
 
-/// Opens the file for the HTML page, if the user asked for a page. Its path is that of `--html`, or a default made from
-/// `name`. Fails if that would overwrite one of the files in `kept`.
+/// Opens the output file for the HTML page, or returns `None` if neither `--html` nor `--open` (`is_opened`) was given.
+/// The path is `html`, or else a default made from `name`. Fails if the page would overwrite one of the files in
+/// `kept`.
 pub(super) fn page(
     html: Option<PathBuf>,
     is_opened: bool,
@@ -98,15 +100,16 @@ pub(super) fn show(page: &Path) {
     }
 }
 
-/// List each change of one field of one server, with its cause.
+/// Replay a run, and list each change of one field of a server's state (such as its term) with its cause.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
-    /// The server, as 0 or S0
+    /// The server whose state to trace, as 0 or S0
     #[arg(long, value_parser = |word: &str| word.trim_start_matches(['S', 's']).parse::<usize>())]
     server: usize,
-    /// term, role, vote, log, snapshot, commit, applied, saved, match or timer
+    /// The field of the server's state whose changes to list: term, role, vote, log, snapshot, commit, applied, saved,
+    /// match or timer
     #[arg(long)]
     field: String,
 }
@@ -126,7 +129,8 @@ impl OutputFile {
         file.map_err(|error| unwritable(&path, &error)).map(|file| Self { path, file, is_new })
     }
 
-    /// Removes the file if `open` has created it. Called when there is nothing to write.
+    /// Deletes the still empty output file, because the run gave nothing to write. A file that existed before is left
+    /// untouched.
     fn discard(self) {
         if self.is_new {
             let _ = std::fs::remove_file(self.path); // It is empty, and will stay so.
@@ -189,8 +193,8 @@ impl Replay {
         Ok(exit(&result))
     }
 
-    /// Shows the events in a file that `--ndjson` wrote. It does not repeat the run, because the seed may give another
-    /// run in this build.
+    /// Shows the events in a file that `--ndjson` wrote, as an HTML page or a log. It does not repeat the run, because
+    /// the seed may give another run in this build.
     fn draw(self) -> Result<ExitCode, String> {
         let path = Path::new(&self.run.what);
         let shown = path.display();

@@ -13,13 +13,14 @@ use grading::suites::{Registry, Scoring};
 /// Make one report card from the saved results of several `cargo lab run` commands.
 #[derive(Args)]
 pub(super) struct ReportCommand {
-    /// Saved results, which are target/lab/1.ndjson and so on, by number or as files; or what `run --json` has printed
+    /// The results to merge, each the number of an earlier `cargo lab run` (1 for target/lab/1.ndjson), the path of
+    /// such a file, or a file with the output of `run --json`
     #[arg(value_name = "FILE", required = true)]
     files: Vec<String>,
     /// Print the summary as a JSON object
     #[arg(long)]
     json: bool,
-    /// Print the long report card, with times, traffic and figures
+    /// Print the long report card, with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
 }

@@ -24,13 +24,14 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 /// Run tests: all of them, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// Lab parts and tests to run, by their exact name or else by a substring; or .run files
+    /// The lab parts and tests to run, each by its exact name or else by a substring; or saved runs (.run files) to
+    /// replay
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// Run only this seed, decimal or 0x
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Run the seeds 0..N, or A..B without B [default: 20, and 40 for adversary tests]
+    /// Run each test with the seeds 0..N, or A..B, where the end is excluded [default: 20, and 40 for adversary tests]
     #[arg(long, value_name = "N or A..B", allow_negative_numbers = true)]
     seeds: Option<SeedRange>,
     /// Play only this scenario of an adversary test, by the number in its report
@@ -42,12 +43,12 @@ pub(super) struct RunCommand {
     /// Run on OS threads in real time, which no seed reproduces
     #[arg(long, conflicts_with = "check_determinism")]
     real: bool,
-    /// Run each seed twice, in two processes, and fail it if the two differ
+    /// Check that runs are deterministic: run each seed twice, in two processes, and fail it if the two runs differ
     #[arg(long)]
     check_determinism: bool,
     #[command(flatten)]
     strict: StrictFlag,
-    /// Print the long report of each test that fails, and a report card with times, traffic and figures
+    /// Print the long report of each test that fails, and a report card with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
     /// Report a failed run as it is, without shrinking it
@@ -56,16 +57,18 @@ pub(super) struct RunCommand {
     /// Print one JSON object a line for each run, and a summary at the end
     #[arg(long)]
     json: bool,
-    /// Finish the last sweep (a run of many seeds) if it was stopped, or the sweep with this number
+    /// Continue an interrupted `cargo lab run` with the runs that it has not made: the latest one, or the one whose
+    /// results file has this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict"])]
     resume: Option<String>,
-    /// Repeat the failed runs of the last sweep (a run of many seeds), or of the sweep with this number
+    /// Repeat only the runs that failed in an earlier `cargo lab run`: the latest one, or the one whose results file
+    /// has this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism"])]
     failed: Option<String>,
-    /// Run in this very process, for a debugger: no worker processes, no limits
-    /// of wall time, memory and output, and a run that dies takes the rest along;
+    /// Run the tests in this process, so that a debugger can stop in them. There are no worker processes and no limits
+    /// of wall time, memory and output, and a run that kills the process ends all others;
     /// --check-determinism misses what is the same for the whole process
     #[arg(long)]
     debug: bool,
@@ -137,8 +140,8 @@ impl RunCommand {
         Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
     }
 
-    /// Returns true if the arguments name saved runs (`.run` files), and not tests. No test's name has a dot or a
-    /// slash.
+    /// Returns true if the arguments of `lab run` name saved runs (`.run` files), and false if they name tests. Fails
+    /// if files are mixed with tests, or with flags that select seeds or a mode. No test's name has a dot or a slash.
     fn has_files(&self) -> Result<bool, String> {
         let is_file =
             |word: &&String| RunFile::is_at(Path::new(word)) || word.contains(['.', '/']) && Path::new(word).is_file();
@@ -210,8 +213,8 @@ impl RunCommand {
     }
 }
 
-/// Plans to repeat the runs that failed in an earlier `lab run`. If that one also had `--failed`, the runs that it did
-/// not reach are included.
+/// Returns the plan for `--failed`: the runs that failed in the earlier `lab run` that `word` names. If that command
+/// was itself an interrupted `--failed`, the runs that it had not repeated yet are included.
 fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
     let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
     let mut results = SweepResults::default();
@@ -236,7 +239,8 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
     Ok(plan)
 }
 
-/// Returns a digest of the sources that the tests depend on, or of the executable if some tests are not the labs' own.
+/// Returns a hash that identifies the code under test, so that results of different builds are not mixed. It is of the
+/// sources, or of the executable if `registry` has tests other than the labs' own.
 fn digest(registry: &Registry) -> String {
     let is_of_labs = registry.all().all(|test| suites::find(test.name).is_some());
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
@@ -258,8 +262,9 @@ fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
     Sweep { plan, jobs, results: SweepResults::default(), record }
 }
 
-/// Returns the path of the results file of an earlier `lab run`. `word` is its number or path, or empty for the latest.
-/// The search for the latest skips a file of a single run if `is_over` is true for it.
+/// Returns the path of the results file that `--resume` or `--failed` refers to. `word` is its number or path, or empty
+/// for the latest. The search for the latest skips a file with a single run if `is_over` says that nothing in it is
+/// left to do.
 fn find_record(
     word: &str,
     registry: &Registry,

@@ -18,13 +18,14 @@ use story::events::read_ndjson;
 /// The arguments that name a run.
 #[derive(Args)]
 pub(super) struct RunSelector {
-    /// The test, a .run file, or a file that --ndjson has written
+    /// The run to use: the name of a test (with --seed), a saved run (.run file), or a file of events that --ndjson has
+    /// written
     #[arg(value_name = "TEST or FILE")]
     pub(super) what: String,
-    /// The seed, decimal or 0x; not needed with a file
+    /// The seed of the run, in decimal or in hexadecimal with 0x; not needed with a file
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     pub(super) seed: Option<u64>,
-    /// Play only this scenario of an adversary test; not needed with a file
+    /// Play only the scenario with this number of an adversary test; not needed with a file
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub(super) only: Option<u64>,
     #[command(flatten)]
@@ -38,7 +39,8 @@ pub(super) struct SelectedRun {
 }
 
 impl RunSelector {
-    /// Returns true if the arguments name only a file of recorded events, as `--ndjson` writes it.
+    /// Returns true if the command line names a file of recorded events, as `--ndjson` writes it, and has neither
+    /// `--seed` nor `--only`.
     pub(super) fn is_record(&self) -> bool {
         let path = Path::new(&self.what);
         self.seed.is_none() && self.only.is_none() && path.is_file() && !RunFile::is_at(path)

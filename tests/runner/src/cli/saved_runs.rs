@@ -15,29 +15,32 @@ use grading::check::Kind;
 use grading::suites::Registry;
 use grading::watch::Strictness;
 
-/// The results of running `.run` files.
+/// The outcome of replaying saved runs (`.run` files) in one `lab run`: their failures, and the reports that are still
+/// to be printed.
 #[derive(Default)]
 pub(super) struct SavedResults {
     /// The exit code and a message for each `.run` file that fails or cannot be read.
     failures: Vec<(u8, String)>,
-    /// The runs whose errors and warnings are not printed yet, because they go into the final report of `lab run`.
+    /// The reports of the replayed `.run` files that are not printed yet. Their errors and warnings go into the final
+    /// report of `lab run`.
     pub(super) unreported: Vec<Report>,
 }
 
 impl SavedResults {
-    /// Returns the lowest exit code among the saved runs that failed, if any did.
+    /// Returns the exit code for the worst failure among the replayed `.run` files, which is the lowest code. Returns
+    /// `None` if none failed.
     pub(super) fn code(&self) -> Option<u8> {
         self.failures.iter().map(|(code, _)| *code).min()
     }
 
-    /// Returns a line for each saved run that failed. The lines follow the report card, which does not count saved
-    /// runs.
+    /// Returns a line of text for each replayed `.run` file that failed. These lines are printed after the report card,
+    /// which does not count such runs.
     pub(super) fn reminder(&self) -> String {
         self.failures.iter().flat_map(|(_, line)| [line, "\n"]).collect()
     }
 
-    /// Replays one saved run, and notes whether it fails. The callback `say` prints the report, or returns it to be
-    /// printed later.
+    /// Replays one saved run (a `.run` file), and records its failure, if any. The callback `say` gets the run's
+    /// report, and either prints it or hands it back to be printed later.
     fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
         let Some(result) = worker::pool(setting).replay(job, saved) else {
             let line = format!("{} was not run to its end", saved.path);

@@ -17,8 +17,8 @@ use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted,
 use crate::units::{micros, seconds};
 use grading::suites::Registry;
 
-/// The most worker processes that shrinking uses by default. More do not help, as most of their trials would come after
-/// one that succeeds.
+/// The most worker processes that shrinking uses by default. More do not help: once one trial finds a smaller failing
+/// run, the later trials that ran in parallel are wasted.
 const WORKERS_MAX: usize = 8;
 /// The most lines that a shrunk run may have and still be printed. A longer one is only written to its file.
 const LINES_PRINTED: usize = 60;
@@ -28,13 +28,15 @@ const LINES_PRINTED: usize = 60;
 pub(super) struct Shrink {
     #[command(flatten)]
     run: RunSelector,
-    /// The file to write; a file in raft/runs is replayed before the seeds from now on [default: a file in target/lab]
+    /// The .run file to write the shrunk run to; if it is in raft/runs, later test runs replay it before their seeds
+    /// [default: a file in target/lab]
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
-    /// The budget, in steps of all runs that are tried; two million take about a second
+    /// Stop shrinking after this many simulator steps, summed over all runs that are tried; two million take about a
+    /// second
     #[arg(long, value_name = "N", default_value_t = 10 * ShrinkBudget::REPORT.steps, allow_negative_numbers = true)]
     steps: u64,
-    /// How many runs at a time; the result is the same [default: one for each processor, up to 8]
+    /// How many runs to try in parallel, which does not change the result [default: one for each processor, up to 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
     /// Print one JSON object, with the sizes before and after

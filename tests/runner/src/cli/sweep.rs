@@ -17,17 +17,19 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// How long `lab run` works before its progress bar begins to advance.
+/// The time after the start of `lab run` during which its progress bar stays at zero.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
 /// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
 pub(super) struct Sweep {
     pub(super) plan: SweepPlan,
-    /// The runs that remain to be executed.
+    /// The runs of this sweep, each a test and a seed, that remain to be executed.
     pub(super) jobs: Jobs,
-    /// The results of the runs that finished before an interruption, if this batch of runs is resumed.
+    /// The results so far. They are empty for a new sweep, and with `--resume` they are those of the runs that finished
+    /// before the interruption.
     pub(super) results: SweepResults,
-    /// The results file, which gets a line for each finished run, if there is such a file.
+    /// The writer of the sweep's results file, which gets a line for each finished run. It is `None` if nothing is
+    /// recorded, as outside a workspace.
     pub(super) record: Option<RecordWriter>,
 }
 
@@ -45,13 +47,13 @@ pub(super) struct SweepOptions {
 }
 
 impl SweepOptions {
-    /// Creates the worker pool that shrinks and repeats failed runs.
+    /// Creates a pool with one worker process, in which failed runs are shrunk or repeated for their reports.
     fn rerun_pool(self) -> Pool {
         Pool::new(&Setting { limits: self.limits, ..Setting::of(1) })
     }
 
-    /// Shrinks or repeats a failed run to explain its failure. This also checks that the report's command reproduces
-    /// it.
+    /// Returns a fuller report of a failed run, by shrinking the run or else repeating it with event recording. This
+    /// also checks that the command in the report reproduces the failure.
     fn investigate(self, failed: Report, mode: Mode, bar: &ProgressBar) -> Report {
         if mode != Mode::Simulated || self.debug || failed.saved.is_some() {
             return failed;
@@ -64,8 +66,8 @@ impl SweepOptions {
         shrunk.map_or_else(|| pool.explain(failed.run), |shrunk| shrunk.report)
     }
 
-    /// Returns the report of the worst of all runs. That run is repeated if it has only a warning, or finished before
-    /// `--resume`.
+    /// Returns the detailed report of the run with the worst failure or warning, which `lab run` prints at its end. The
+    /// run is executed again if it has only a warning, or was made before a `--resume`.
     fn worst_run(
         self,
         mistakes: &mut Mistakes,
@@ -83,8 +85,8 @@ impl SweepOptions {
 }
 
 impl Sweep {
-    /// Executes all planned runs, prints the results, and returns the exit code. `saved` has the results of the `.run`
-    /// files.
+    /// Executes the remaining runs of this sweep, prints the report card and the failures, and returns the exit code.
+    /// `saved` has the results of the `.run` files that were replayed before, which are reported too.
     pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
         let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
         let Self { plan, jobs, mut results, record } = self;

@@ -79,12 +79,14 @@ struct Row {
 }
 
 impl Row {
-    /// Returns how many of the test's resource measurements exceed what an economical Raft needs.
+    /// Returns how many kinds of resource, such as RPCs or bytes, the test's runs used more of than an economical Raft
+    /// needs.
     fn wasted(&self) -> u64 {
         self.usage.values().filter(|usage| is_waste(usage)).count() as u64
     }
 
-    /// Returns the test's points for the seeds that passed, before and after the deduction for wasted resources.
+    /// Returns the points that the test has earned, in proportion to its seeds that passed. The first element is before
+    /// the deduction for wasted resources, and the second after it.
     fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
         let known = self.tally.runs - self.tally.unknown;
         if known == 0 {
@@ -129,7 +131,8 @@ pub struct Card {
     rows: BTreeMap<String, Row>,
     total: Tally,
     worst: Option<Kind>,
-    /// True if some runs come from a results file that does not say which coverage goals they reached.
+    /// True if some runs were read from a results file that does not record coverage goals, the situations that a test
+    /// should reach. The card then reports no goal as missed.
     lacks_goals: bool,
 }
 
@@ -147,7 +150,8 @@ impl Card {
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
-    /// Replaces the verdict of a run that the card has already counted as passed or unknown.
+    /// Corrects the card when a second result arrives for a run that it has already counted. The new verdict in `run`
+    /// replaces a pass, or an unknown result if `was_unknown` is true.
     pub(crate) fn count_again(&mut self, run: &RunSummary, was_unknown: bool) {
         let Some(row) = self.rows.get_mut(&run.test) else { return };
         for tally in [&mut row.tally, &mut self.total] {
@@ -158,13 +162,14 @@ impl Card {
         self.worst = self.worst.into_iter().chain(run.kind).min();
     }
 
-    /// Notes that some runs come from a results file without coverage goals. The card then reports no goal as missed.
+    /// Tells the card that some runs were read from a results file that does not record coverage goals, the situations
+    /// that a test should reach. The card then reports no goal as missed.
     pub fn lacks_sights(&mut self) {
         self.lacks_goals = true;
     }
 
-    /// Removes from `run` the coverage goals and resource measurements that the card already covers. This keeps the
-    /// results file short.
+    /// Shortens a run's line for the results file. It removes the coverage goals that earlier runs of the test have
+    /// already reached, and the resource measurements that are no new maximum.
     pub fn strip(&self, run: &mut RunLine) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.sights.retain(|goal| !row.goals.contains(goal));
@@ -176,8 +181,8 @@ impl Card {
         &self.total
     }
 
-    /// Returns the worst kind of failure among the runs, which is that with the lowest exit code. Returns `Harness` if
-    /// no run failed but a test has only unknown results.
+    /// Returns the most severe kind of failure among the runs, which is the one with the lowest exit code. If no run
+    /// failed but a test has only unknown results, it returns `Kind::Harness`, a fault of the tests or the machine.
     pub fn worst(&self) -> Option<Kind> {
         let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
@@ -193,7 +198,7 @@ impl Card {
         rows
     }
 
-    /// Returns the points of each lab part of which at least one test was run.
+    /// Returns the points earned in each lab part, for the parts in which at least one test was run.
     pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
         let rows = self.rows(registry);
         let of_part = |part: Part| {
@@ -313,8 +318,8 @@ impl Card {
         lines.join("\n") + "\n"
     }
 
-    /// Returns lines that explain the points lost for other reasons than failed runs. Lab parts with the same reason
-    /// share a line.
+    /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, wasted
+    /// resources, and the cap after a safety violation. Lab parts with the same reason share a line.
     fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let Scoring::ByHarm(weights) = scoring else {
             let rows =
@@ -346,8 +351,8 @@ impl Card {
         reasons.into_iter().map(line).collect()
     }
 
-    /// Returns two lists of lines: the highest use of each resource with a limit, and a warning for each wasted
-    /// resource.
+    /// Returns two lists of lines for the long report card. The first gives the highest measured use of each resource
+    /// that has a limit, and the second warns of each resource that was wasted.
     fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
         let mut figures: Vec<(&str, Vec<(TestCase, ResourceUsage)>)> = Vec::new();
         for (case, row) in self.rows(registry) {

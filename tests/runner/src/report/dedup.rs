@@ -8,7 +8,7 @@ use super::verbose::{long_report, repeated_report};
 use crate::run::{FailureSignature, Report, Run};
 use grading::check::{Kind, Signature};
 
-/// Formats each of a run's remarks as a `note:` line, whether the run failed or not.
+/// Formats a run's remarks, which are informational messages that do not affect its verdict, as one `note:` line each.
 pub(crate) fn remarks(run: &Run) -> String {
     run.remarks.iter().map(|remark| remark_line(run, remark)).collect()
 }
@@ -20,14 +20,17 @@ fn remark_line(run: &Run, remark: &str) -> String {
 /// Remembers which bugs and notes a `lab run` has already printed.
 #[derive(Debug, Default)]
 pub struct ReportDeduplicator {
-    /// The first test that has found each mistake.
+    /// For each bug that has had its long report, the name of the first test that found it. Later reports of that bug
+    /// refer to this test.
     by_mistake: BTreeMap<MistakeKey, String>,
-    /// The number of runs in which each remark occurred, keyed by the test and the remark without its digits.
+    /// For each test and note text, how many runs had that note, so that it is printed only once. Digits are removed
+    /// from the text, so notes that differ only in numbers count as one.
     remarks: BTreeMap<(String, String), u32>,
 }
 
 impl ReportDeduplicator {
-    /// Formats those remarks of a run that no earlier run of the same test had.
+    /// Formats a run's remarks as `note:` lines, and leaves out those that an earlier run of the same test has already
+    /// had.
     pub(crate) fn remarks(&mut self, run: &Run) -> String {
         let is_new = |remark: &&String| {
             let count = self.remarks.entry((run.job.case.to_string(), without_numbers(remark))).or_default();
@@ -37,14 +40,16 @@ impl ReportDeduplicator {
         run.remarks.iter().filter(is_new).map(|remark| remark_line(run, remark)).collect()
     }
 
-    /// Formats those remarks of a run that no earlier run of any test had, wrapped to 80 columns.
+    /// Formats a run's remarks as `note:` lines for the short output, wrapped to 80 columns. It leaves out those that
+    /// an earlier run of any test has already had.
     pub(crate) fn short_remarks(&mut self, run: &Run) -> String {
         let is_new = |remark: &&String| self.remarks.insert((String::new(), without_numbers(remark)), 1).is_none();
         let wrap = |remark: &String| wrapped(remark_line(run, remark).trim_end(), COLUMNS, 2);
         run.remarks.iter().filter(is_new).flat_map(wrap).map(|line| line + "\n").collect()
     }
 
-    /// Formats a note for each remark that recurred, with the number of further runs that had it.
+    /// Formats a line for each note that was printed only once although it recurred, which says how many more runs had
+    /// it.
     pub(crate) fn repeat_counts(&self) -> String {
         let more = self.remarks.iter().filter(|(_, count)| **count > 1);
         more.map(|((test, _), count)| format!("note: {test}: the same in {} more runs\n", count - 1)).collect()
@@ -69,18 +74,19 @@ fn without_numbers(text: &str) -> String {
 /// The key by which two failed runs count as showing the same bug.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum MistakeKey {
-    /// A linearizability failure, identified by what the servers did wrong, because clients see one such bug in many
-    /// ways.
+    /// Identifies a linearizability failure by the name of what the servers did wrong. What the clients saw is ignored,
+    /// because one such bug shows in many ways.
     OfService(String),
-    /// A failure such as a panic or a blocked thread, identified by the error's signature alone, whichever thread ran
-    /// into it.
+    /// Identifies a failure such as a panic or a blocked thread by the signature of its finding, such as its code and
+    /// source line. The thread that ran into it is ignored.
     Finding(Signature),
-    /// A broken rule, identified by the error and its thread, because one critical section may break it differently in
-    /// each thread.
+    /// Identifies a safety violation by the signature of its finding and by the thread that caused it. The thread
+    /// matters, because one critical section may break a rule differently in each thread.
     OfThread(FailureSignature),
 }
 
-/// Returns the key of the bug that a failed run shows, or `None` if that cannot be told, as after a timed-out wait.
+/// Returns a key that identifies the bug behind a failed run, so that other runs with the same bug can get a short
+/// report. Returns `None` if the bug cannot be identified, as after a wait that timed out.
 fn mistake(Report { run, story, .. }: &Report) -> Option<MistakeKey> {
     let finding = run.finding()?;
     match finding.kind {
@@ -115,7 +121,8 @@ mod tests {
         assert_eq!(dedup.short_remarks(&run("backup_2b", &long)), "");
     }
 
-    /// Two findings show the same bug if their code, measurement, line and thread match, whatever their wording.
+    /// Two failures count as the same bug if they have the same code, measured quantity, source line and thread,
+    /// whatever their wording. The second then gets only a short report.
     #[test]
     fn the_same_mistake_is_the_same_code_figure_line_and_thread() {
         let mut dedup = ReportDeduplicator::default();
@@ -136,7 +143,8 @@ mod tests {
         assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
     }
 
-    /// Linearizability failures count as the same bug if the servers did the same, whatever the clients saw.
+    /// Two linearizability failures count as the same bug if the servers made the same mistake in both, whatever the
+    /// clients saw.
     #[test]
     fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
         let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));

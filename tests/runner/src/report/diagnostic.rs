@@ -68,7 +68,8 @@ pub(super) struct Note {
 }
 
 impl Note {
-    /// Creates a note by wrapping each paragraph and indenting its continuation lines.
+    /// Creates a note with the heading `name` from paragraphs of text. Each paragraph is wrapped to the report's width,
+    /// and its continuation lines get `indent` spaces.
     pub(super) fn of<T: AsRef<str>>(
         name: &'static str,
         paragraphs: impl IntoIterator<Item = T>,
@@ -93,8 +94,8 @@ impl Note {
         self.lines.len()
     }
 
-    /// Drops the columns of a table note that exceed the report's width. The note's first line has the headings, two or
-    /// more spaces apart.
+    /// Fits a note that holds a table into the report's width, by dropping the columns that stick out on the right. The
+    /// columns are found from the headings in the first line, which are two or more spaces apart.
     pub(super) fn cut(mut self) -> Self {
         let width = Self::width(self.name);
         let begins_column = |line: &str, at: usize| line.get(at.saturating_sub(2)..at) == Some("  ");
@@ -121,7 +122,7 @@ impl Note {
 /// How many source lines a diagnostic shows.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SourceLines {
-    /// Shows no source text, only the file name and the line number.
+    /// The diagnostic gives only the file name and the line number, and quotes no source code.
     None,
     /// Shows only the source line that the diagnostic points at.
     Marked,

@@ -4,7 +4,8 @@ use serde::Serialize;
 
 use crate::run::sources;
 
-/// The number of source lines shown above the marked line. More are shown below, where a critical section goes on.
+/// The number of source lines shown above the marked line. More are shown below it, because the marked line often
+/// begins a critical section.
 const LINES_BEFORE: usize = 1;
 const LINES_AFTER: usize = 2;
 /// The number of characters of a source line that an excerpt keeps.

@@ -62,8 +62,8 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
     page::write(&header, &record, to)
 }
 
-/// Converts the operations at the indexes `chosen` into invoke and result events. Also returns the number of each one's
-/// invoke event. `order` lists the linearized operations.
+/// Converts the client operations at the indexes `chosen` into a record with an event for each call and each return.
+/// Also returns the event number of each call. `order` lists the indexes of the linearized operations in their order.
 fn record(history: &History, chosen: &[usize], order: &[usize]) -> (Record, Vec<u64>) {
     // Lines and events are counted, and are microseconds here.
     let at = |moment: u64| match history.clock {

@@ -26,7 +26,7 @@ struct SummaryLine<'a> {
     strict: Option<&'static str>,
     /// The version of the tests.
     tests: &'static str,
-    /// A hash of the points and the weights that the score was computed with.
+    /// A hash of the course's scoring settings (points and weights) that the score was computed with.
     course: String,
     /// A hash of the source files. With other sources, the same seeds give different runs.
     #[serde(skip_serializing_if = "Option::is_none")]

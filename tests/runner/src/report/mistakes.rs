@@ -19,8 +19,8 @@ use crate::run::{Job, Report, Run, TestCase, strictness};
 
 /// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules.
 const ERRORS_SHOWN: usize = 3;
-/// The most warnings that get their own report when there is also an error. If there are more, each gets one line: they
-/// are often effects of the error.
+/// The largest number of warnings that are reported in full when there is also an error. If there are more, each gets
+/// only one line, because they are often effects of the error.
 const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
@@ -28,13 +28,15 @@ const TESTS_SHOWN: usize = 2;
 /// The largest number of occurrences that are stored for one mistake.
 const OCCURRENCES_MAX: usize = 64;
 
-/// The mistakes that some runs have shown, in the order in which they were found.
+/// The findings of several runs, grouped so that those with the same code and rule count as one mistake. The mistakes
+/// are in the order in which they were found.
 #[derive(Debug, Default)]
 pub(crate) struct Mistakes(Vec<Mistake>);
 
 #[derive(Debug)]
 struct Mistake {
-    /// The code of the mistake's findings. For results from an earlier release, it is the rule id or the failure kind.
+    /// The finding code that names this mistake, such as `two-leaders`. Results from an earlier release have no code,
+    /// and use the rule id or the failure kind.
     name: String,
     rule: Option<String>,
     class: Class,
@@ -42,7 +44,8 @@ struct Mistake {
     is_warning: bool,
     runs: u64,
     tests: Vec<String>,
-    /// The first occurrence of the mistake for each distinct source line and measured quantity.
+    /// The first occurrence of this mistake at each source line. A warning also has one for each quantity that it
+    /// measures.
     occurrences: Vec<Occurrence>,
     /// The report of the first run with this mistake. It is `None` if that run passed or was read from stored results.
     report: Option<Report>,
@@ -53,9 +56,10 @@ struct Occurrence {
     test: String,
     /// The seed of the run, or `None` if the run was replayed from a `.run` file.
     seed: Option<u64>,
-    /// The arguments of `cargo lab run` that repeat this run.
+    /// The arguments of `cargo lab run` that repeat the run in which the mistake occurred.
     arguments: String,
-    /// The command-line flags that make the run fail with this finding.
+    /// The extra flags that `cargo lab run` needs for the run to fail with this finding, such as `--strict` for a
+    /// warning.
     flags: String,
     sentence: String,
     place: Option<String>,
@@ -71,12 +75,14 @@ impl Mistakes {
         }
     }
 
-    /// Adds the findings of an earlier run, which was read from the stored results of a sweep (a run of many seeds).
+    /// Adds the findings of a run that was read from a file of stored results. `strictness` says which warnings failed
+    /// that run, and `is_real` whether it ran on OS threads.
     pub(crate) fn add_line(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
         self.add_findings(run, None, strictness, is_real);
     }
 
-    /// Adds the warnings and the failure of a run. Returns the index of the failure's mistake, if that mistake is new.
+    /// Files each warning of a run, and its failure, under the mistake with the same code and rule. If no earlier run
+    /// failed with that mistake, returns the mistake's index in the list.
     fn add_findings(
         &mut self,
         run: &RunSummary,
@@ -144,15 +150,16 @@ impl Mistakes {
         numbers
     }
 
-    /// Takes out the report of the first run with the worst mistake. There is none if that run passed or was read from
-    /// stored results.
+    /// Removes and returns the report of the first run that failed with the most severe mistake. Returns `None` if that
+    /// run passed, or was read from stored results.
     pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
         self.0[worst].report.take()
     }
 
-    /// Returns the test and seed that first showed the worst mistake, as a job that fails on it. For a warning, the job
-    /// makes that warning fatal; otherwise it uses `strictness`, the setting of the original runs.
+    /// Returns a job that reproduces the most severe mistake: the test and the seed that first showed it. If the
+    /// mistake is a warning, the job makes that warning fail the run. Otherwise it keeps `strictness`, the setting of
+    /// the original runs.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.0[*self.ranked().first()?];
         let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
@@ -163,8 +170,9 @@ impl Mistakes {
         })
     }
 
-    /// Formats one report per mistake, each after an empty line. The full report of `worst_run` comes last. `card` is
-    /// the score card printed above them.
+    /// Formats one report per mistake, each after an empty line. The most severe mistake comes last, with the full
+    /// report of `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room
+    /// on the screen.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
@@ -211,8 +219,8 @@ impl Mistakes {
     }
 }
 
-/// Returns a report's title: the first line of `message`, or the finding's headline if that line is long. A finding of
-/// wasted resources (`Thrift`) keeps its line, which has the advice.
+/// Chooses the title of a finding's report: the first line of `message`, or the finding's short headline if that line
+/// is too long. A finding of wasted resources (`Thrift`) always uses the line, because that has the advice.
 fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
     let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
@@ -261,7 +269,8 @@ impl Mistake {
             .render(style)
     }
 
-    /// Returns the notes that list the other runs, source lines and measurements in which this mistake showed.
+    /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
+    /// and at which other source lines or with which other measurements.
     fn elsewhere(&self) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),

@@ -50,8 +50,8 @@ pub struct PartPoints {
 }
 
 impl PartPoints {
-    /// Computes a lab part's score. `passed` is the score of the passing seeds, and `earned` is that score minus the
-    /// penalty for wasted resources.
+    /// Computes a lab part's score, with the deductions for warnings and the cap for a safety violation. `passed` is
+    /// the points for the seeds that passed, and `earned` is those points minus the penalty for wasted resources.
     pub(super) fn new(
         part: Part,
         [passed, earned]: [Points; 2],

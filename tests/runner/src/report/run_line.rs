@@ -5,7 +5,7 @@
 //! lines: it treats a run that has just ended like one that is read from a file.
 //!
 //! A seed is a decimal string, because not every reader of JSON keeps 64 bits. Times are whole microseconds. `rule` is
-//! null if no id fits. The last fields are in records only.
+//! null if no id fits. The last fields are only in stored results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -71,17 +71,19 @@ pub struct RunLine {
     /// The process died during the run, so the run's times are not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub died: bool,
-    /// True if the run was aborted after some seconds. After three such runs in a row, the test's other seeds are
-    /// skipped.
+    /// True if the run hung or died, and had to be aborted after a second or more. After three such runs in a row, the
+    /// test's other seeds are skipped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
-    /// The microseconds from the start of the sweep (a run of many seeds) to the end of this run, not counting pauses.
+    /// How long the whole sweep (the runs of one command) had been going when this run ended, in microseconds. Pauses
+    /// of the sweep do not count.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub swept_us: u64,
 }
 
 impl RunLine {
-    /// Formats the run as the line that `--json` prints. It omits the fields that only stored results have.
+    /// Formats the run as the JSON line that `--json` prints. It omits the fields that are only written to the results
+    /// file, such as coverage goals and resource usage.
     pub fn json(&self) -> String {
         self.printed().whole()
     }
@@ -111,7 +113,8 @@ pub struct RunSummary {
     pub(crate) warnings: Vec<WarningLine>,
 }
 
-/// The fields of a [`Finding`] in JSON. The code is text, since another release may have other codes.
+/// A [`Finding`] in the form that is written to JSON. Its code is a string and not an enum, so that the codes of
+/// another release can be read.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct FindingFields {
     pub(crate) code: Option<String>,
@@ -171,8 +174,9 @@ impl WarningLine {
 }
 
 impl RunSummary {
-    /// Returns the class (severity) of the finding that failed the run. Results from an earlier release store no class.
-    /// They count as a safety violation if every code with their rule and kind is one, and otherwise as a failure.
+    /// Returns the severity of the finding that failed the run, or `None` if the run did not fail. Results from an
+    /// earlier release store none, so it is inferred: a safety violation if all finding codes with the run's rule and
+    /// kind are one, and otherwise an ordinary failure.
     pub(crate) fn class(&self) -> Option<Class> {
         let by_rule = || {
             let rule = self.rule.as_deref().and_then(Rule::from_id);
@@ -183,7 +187,8 @@ impl RunSummary {
         (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
     }
 
-    /// Formats the run as the line that `--json` prints. It omits the fields that only stored results have.
+    /// Formats the run and its findings as the JSON line that `--json` prints. It omits the fields that are only
+    /// written to the results file, such as coverage goals and resource usage.
     pub fn json(&self) -> String {
         Self { line: self.line.printed(), ..self.clone() }.whole()
     }

@@ -11,9 +11,11 @@ use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
 const SCREEN_LINES: usize = 40;
-/// The lines that are left free for cargo's output, or for the command and its prompt.
+/// The number of screen lines that a report leaves free for cargo's output, or for the typed command and the shell's
+/// prompt.
 const LINES_OF_OTHERS: usize = 8;
-/// The most lines that a report spends on facts that supplement the finding's first sentence.
+/// The largest number of lines in a report's note with the further details of a finding. It also limits the list of
+/// faults of a saved run.
 const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;

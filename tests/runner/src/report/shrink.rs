@@ -8,10 +8,12 @@ use labsim::decision::{Decision, Kind};
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
-/// The most lines in a report's list of faults, repairs, preemptions and operations.
+/// The largest number of lines in a report's timeline of a shrunk run, which lists its faults, repairs, preemptions and
+/// operations.
 const STORY_LINES_MAX: usize = 10;
 
-/// True if shrinking has made the run smaller: fewer random decisions, and no more faults or preemptions.
+/// True if shrinking has made the run smaller: its numbers of random decisions have changed, and neither the faults nor
+/// the preemptions have increased.
 pub(super) fn has_shrunk(report: &Report) -> bool {
     let Some(Original { decisions: before, .. }) = &report.original else { return false };
     let after = &report.run.decisions;
@@ -19,7 +21,8 @@ pub(super) fn has_shrunk(report: &Report) -> bool {
     after.counts != before.counts && has_not_risen(Kind::is_fault) && has_not_risen(Kind::is_preemption)
 }
 
-/// Returns the lines that say how far the run was shrunk, and which decision (such as a fault) it needs to fail.
+/// Formats the report's lines about shrinking: the size of the run before and after, and a fault or preemption without
+/// which the run passes.
 pub(super) fn summary(report: &Report) -> Vec<String> {
     if report.saved.is_none() || report.run.process.has_died() {
         return Vec::new();
@@ -60,8 +63,8 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the command that runs the test of `run` with many seeds. If `run` played just one scenario (a named section
-/// of the test), the command selects only that one.
+/// Returns the `cargo lab run` command that checks a fix, by running the test of `run` with 200 seeds. If `run` played
+/// just one of the adversary's scenarios, the command selects only that one.
 pub(super) fn sweep_command(run: &Run) -> String {
     let Job { case, strictness, .. } = run.job;
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
@@ -70,7 +73,8 @@ pub(super) fn sweep_command(run: &Run) -> String {
     format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
 }
 
-/// Formats the result of a `.run` file that no longer fails, with a note if that does not prove that the bug is fixed.
+/// Formats the line that is printed when the replay of a `.run` file does not fail. It says `passed`, or why the replay
+/// does not prove that the bug is fixed.
 pub(crate) fn file_verdict(report: &Report) -> String {
     let Some(saved) = &report.saved else { return String::new() };
     // The field `breaks` of the file begins with the id of the rule.

@@ -1,5 +1,5 @@
-//! Formats the long failure report of `--verbose`: the broken rule, the step that broke it, the servers' last log
-//! notes, and the command that repeats the run.
+//! Formats the long failure report of `--verbose`: the broken rule, the thread and source line that broke it, the
+//! servers' last `labsim::note!` messages, and the command that repeats the run.
 
 use labsim::ThreadStack;
 
@@ -9,7 +9,7 @@ use crate::units::{seconds, timestamp};
 use grading::check::{Class, Code, Finding, Kind, says};
 use story::{Step, Story};
 
-/// The longest report, in lines.
+/// The largest number of lines in a verbose failure report.
 const LINES_MAX: usize = 40;
 /// How many of the program's last `labsim::note!` messages a report shows.
 const NOTES_SHOWN: usize = 15;
@@ -74,8 +74,8 @@ pub(crate) fn long_report(report: &Report) -> String {
     page.join("\n") + "\n" + &stacks(&report.run)
 }
 
-/// Formats a brief report of a failed run whose mistake was already reported. `earlier` names the run that has the full
-/// report.
+/// Formats a brief report for a run that failed with the same mistake as an earlier run. It refers the reader to
+/// `earlier`, the name of the run that was reported in full.
 pub(super) fn repeated_report(report: &Report, earlier: &str) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let mut lines = title(&report.run, finding);
@@ -86,7 +86,8 @@ pub(super) fn repeated_report(report: &Report, earlier: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Formats the run's last `labsim::note!` messages to fit `room` lines, or says why there are none.
+/// Formats the last `labsim::note!` messages of a failed run in at most `room` lines. If there are none, it returns one
+/// line that says why.
 fn notes(report: &Report, room: usize) -> Vec<String> {
     if let ProcessState::Died { runs_before } = report.run.process {
         let before = match runs_before {
@@ -197,7 +198,8 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     causes.iter().map(line).collect()
 }
 
-/// Describes the rule that the run would have broken later, had the persistence check not failed it first.
+/// Formats a note for a run that failed because a check of the disk found unsaved state. The note says which rule the
+/// run would have broken later without that check, and when.
 pub(super) fn symptom(report: &Report) -> Option<String> {
     let (symptom, at) = report.symptom?;
     let run = if report.original.is_some() { "the whole" } else { "this" };
@@ -207,8 +209,8 @@ pub(super) fn symptom(report: &Report) -> Option<String> {
     ))
 }
 
-/// True if the finding's source location is the start of a critical section, and not a call or a wait. The safety
-/// checks run when a critical section ends, and labsim reports where its lock was taken.
+/// True if the finding's source location is where a lock was taken, and not a call or a wait. That is so for safety
+/// findings, because those checks run when the lock is released, and blame the whole critical section.
 pub(super) fn is_critical_section(run: &Run, finding: &Finding) -> bool {
     let is_watched = matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission;
     is_watched && run.caused_by().is_some_and(|by| by.place == finding.place)
@@ -307,7 +309,8 @@ fn shortened(line: &str) -> String {
     line.chars().take(LINE_CHARS_MAX - 3).chain(" ..".chars()).collect()
 }
 
-/// Returns the first and the last line of a run's fault list: the test's fault plan, and the fault still in progress.
+/// Shortens a run's list of injected faults to its first line, which is the test's plan, and its last line, which is
+/// the latest fault.
 fn fault_summary(faults: &[String]) -> Vec<String> {
     match faults {
         [first, .., last] => vec![first.clone(), last.clone()],

@@ -20,8 +20,8 @@ use super::pool::{FailFast, Pool, Setting};
 use super::result::{Outcome, Report, Run};
 use super::trace_diff::{self, Processes};
 
-/// How many seeds each worker runs before new processes repeat them for comparison. Results are shown only after the
-/// comparison, so an interruption loses the current block.
+/// How many runs per worker `--check-determinism` makes in one batch, before new processes repeat the batch for
+/// comparison. Results are shown only after the comparison, so an interruption loses the current batch.
 const BLOCK_RUNS: usize = 25;
 
 /// Runs each job twice in worker processes and compares the two runs, for [`Pool::sweep`].
@@ -68,7 +68,8 @@ pub(super) fn run_twice(job: Job) -> Run {
     })
 }
 
-/// True if a run is worth repeating: it can be compared, and it left no stuck thread, which would waste time again.
+/// True if `--check-determinism` should make this run a second time. Its result must be fit for comparison, and it must
+/// not have left a stuck thread, since the second run would waste time in the same way.
 fn is_repeatable(run: &Run) -> bool {
     is_comparable(run) && !run.process.is_thread_abandoned()
 }

@@ -23,13 +23,13 @@ pub fn note_signals() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the exit code for a signal, if a signal has arrived.
+/// Returns the code with which to exit if SIGINT (Ctrl-C) or SIGTERM has arrived, or `None` if neither has.
 pub fn interrupted() -> Option<u8> {
     u8::try_from(EXIT_CODE.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
 }
 
-/// Returns the exit code for a pending signal and clears it, so that pools can run tests again. A second signal still
-/// ends the process.
+/// Forgets a SIGINT or SIGTERM that has arrived, so that worker pools can run tests again, and returns its exit code. A
+/// second signal still ends the process.
 pub(super) fn take_signal() -> Option<u8> {
     interrupted().inspect(|_| EXIT_CODE.store(0, Ordering::Relaxed))
 }

@@ -17,8 +17,8 @@ const ONLY: &str = " --only ";
 pub enum Mode {
     /// Runs the test in the simulator, in virtual time and determined by its seed.
     Simulated,
-    /// Simulates the test, records its events, and checks that servers persist their state before they act on it. The
-    /// run takes the same steps, unless these checks end it earlier.
+    /// Simulates the test and records its events. It also checks that servers persist their state before they act on
+    /// it. The run is the same as with `Simulated`, unless that check fails it earlier.
     Recorded,
     /// Simulates the test twice, and requires equal results. With worker processes, each run has its own process.
     Twice,

@@ -12,14 +12,15 @@ use grading::check::Kind;
 
 use super::result::{Outcome, Run};
 
-/// How long the probing thread sleeps at a time.
+/// How long each sleep of the probe thread lasts. That thread detects an overloaded machine by how late it wakes up.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The longest scheduling delay that is tolerated. With a longer one, a run that was too slow gets no verdict. It is
 /// half of the heartbeat interval, and a fifth of the shortest election timeout.
 const DELAY_MAX: Duration = Duration::from_millis(50);
 
-/// Calls `run` while measuring scheduling delays. A run that was too slow on an overloaded machine gets no verdict.
+/// Calls `run`, which runs a test on OS threads, and meanwhile measures how late the OS schedules threads. If the test
+/// failed by being too slow and the machine was overloaded, the result has no verdict.
 pub(super) fn measured(run: impl FnOnce() -> Run) -> Run {
     let (run, late) = with_probe(run);
     excused(run, late)

@@ -31,9 +31,9 @@ const CPU_LIMIT_OF_SERVICES: Duration = Duration::from_secs(40);
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
 
-/// The number of steps after which a run that never idles counts as a busy loop. Two seconds without idling count too.
-/// A flooded channel is reported earlier. Key/value tests use labsim's own limit, since correct servers that all
-/// restart with long logs are busy for longer.
+/// How many steps a run may take without a moment in which all threads wait, before it fails as a busy loop. Two
+/// seconds without such a moment fail it too, and a flooded channel is reported earlier. Key/value tests use labsim's
+/// own limit, since correct servers that all restart with long logs are busy for longer.
 const BUSY_LIMIT: u64 = 2_000_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
@@ -91,12 +91,14 @@ pub(crate) fn run_traced(job: Job) -> (Run, Trace) {
     (run, trace)
 }
 
-/// Simulates a job with the given level of checking, to measure what the checks and the recording cost.
+/// Simulates a job for a benchmark of what checking and recording cost. `watching` selects which checks are on, and
+/// `record` whether the events are recorded.
 pub(crate) fn run_watching(job: Job, watching: Watching, record: bool) -> Run {
     attempt(job, RunOptions { watching, record, ..RunOptions::default() }).0
 }
 
-/// Simulates one candidate run of shrinking: `job` with only the random decisions that `trial` keeps, under its limits.
+/// Simulates one attempt at shrinking a failed run: `job` with only the faults and preemptions that `trial` keeps, and
+/// with its limits on time and steps. `checks_disks` turns on the check that servers persist their state in time.
 pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
     let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
     attempt(job, RunOptions { watching, trial: Some(trial), ..RunOptions::default() }).0
@@ -225,15 +227,16 @@ fn outcome_of(
     }))
 }
 
-/// True if a failure does not count, because the test may rely on a fault that shrinking has left out. This includes
-/// the test's own `assert!`s and endless waits.
+/// True if the failure of a shrunk run is to be ignored, because the test may depend on a fault that shrinking has
+/// removed. Such a failure may also be an `assert!` of the test, or a wait that never ends.
 fn is_excused(failure: &labsim::Failure, artifacts: &RunArtifacts) -> bool {
     let is_in_test = failure.place.as_ref().is_some_and(|place| place.split('/').any(|folder| folder == "tests"));
     let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
     artifacts.is_excused.load(Ordering::Relaxed) || is_own && artifacts.is_off_script.load(Ordering::Relaxed)
 }
 
-/// Returns the finding for a rule that a server broke before it panicked, if that caused the panic.
+/// If a server panicked because it had broken a rule just before, returns the finding for that rule, which is reported
+/// in place of the panic.
 fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Option<Finding> {
     let node = failure.node.as_deref().filter(|_| failure.kind == FailureKind::Panic)?;
     // A thread that was abandoned may still hold the lock.
@@ -242,12 +245,13 @@ fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Opti
     Some(finding)
 }
 
-/// How long to wait for the locks of stdout and stderr after a run's thread was abandoned. Other threads hold them only
-/// briefly.
+/// How long to wait for the locks of stdout and stderr, to find out whether a stuck thread of a finished run holds one.
+/// Other threads hold them only briefly.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// True if this process can still print, that is, no dead or stuck thread holds the lock of stdout or stderr. It
-/// flushes a run's unfinished line. If the OS refuses the probe thread, it returns true, and the next run will tell.
+/// True if this process can still print, that is, no dead or stuck thread holds the lock of stdout or stderr. A new
+/// thread tries both locks within `timeout`, and flushes stdout. If the OS refuses to start that thread, the result is
+/// true, and the next run will tell.
 pub(crate) fn printing_works(timeout: Duration) -> bool {
     let (done_tx, done_rx) = std::sync::mpsc::channel();
     let printing = std::thread::Builder::new().spawn(move || {

@@ -17,7 +17,7 @@ const LINE_CHARS_MAX: usize = 160;
 pub struct Output {
     /// The first lines that the run printed.
     pub first: Vec<String>,
-    /// The last lines that the run printed, without those that are already in `first`.
+    /// The last lines that the run printed. In a short output, lines that are already in `first` are not repeated here.
     pub last: VecDeque<String>,
     /// How many lines were dropped between the first and the last lines.
     pub left_out: u64,

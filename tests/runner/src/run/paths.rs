@@ -8,7 +8,7 @@ use super::job::Job;
 /// The folder for HTML pages, shrunk runs and stored results, unless `CARGO_TARGET_DIR` is set.
 pub(crate) const DEFAULT_FOLDER: &str = "target/lab";
 
-/// Returns the folder `lab` in cargo's target folder.
+/// Returns the folder for HTML pages, shrunk runs and stored results: `lab` in cargo's target folder.
 pub(crate) fn lab_folder() -> PathBuf {
     let Some(target) = env::var_os("CARGO_TARGET_DIR").filter(|target| !target.is_empty()) else {
         return DEFAULT_FOLDER.into();
@@ -25,7 +25,8 @@ pub fn page_of(test: &str) -> String {
     format!("{}.html", stem(test))
 }
 
-/// Returns the path for the shrunk run of a job.
+/// Returns the path of the `.run` file in which the shrunk run of `job` is saved. `suffix` is added to the file's name
+/// before the extension.
 pub(crate) fn run_file_of(job: Job, suffix: &str) -> String {
     format!("{}-{}{suffix}.run", stem(&job.case.to_string()), job.seed)
 }

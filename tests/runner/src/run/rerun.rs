@@ -49,8 +49,9 @@ impl Pool {
     }
 }
 
-/// True if `rerun` failed the persistence check earlier than the original run, `first`, failed. Only a recorded run
-/// checks the disk at every step that needs persisted state, so it finds such a bug sooner.
+/// True if `rerun` has found unsaved state before the time at which the original run, `first`, failed, and so shows the
+/// likely cause. Only a recorded rerun checks the disk whenever a server acts on state that must be persisted, so it
+/// finds such a bug sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
     rerun.stats.elapsed < first.stats.elapsed && fails_disk_check(rerun)
 }
@@ -59,8 +60,8 @@ pub(super) fn fails_disk_check(run: &Run) -> bool {
     run.kind() == Some(Kind::PromisedBeforePersisted)
 }
 
-/// Returns the rule that the original run, `first`, broke, and when. Returns `None` if its rerun, `cause`, broke the
-/// same rule.
+/// Returns the rule that the original run, `first`, broke, and when, as the later symptom of the bug that its rerun,
+/// `cause`, has found. Returns `None` if both broke the same rule.
 pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(Rule, Duration)> {
     let rule = |run: &Run| run.finding()?.rule;
     rule(first).filter(|own| Some(*own) != rule(cause)).map(|own| (own, first.stats.elapsed))

@@ -36,7 +36,8 @@ pub struct Run<J = Job> {
     pub remarks: Vec<String>,
     /// The faults that the test has injected, one per line.
     pub faults: Vec<String>,
-    /// The random decisions of the run, such as faults and preemptions. Only shrinking and `.run` files fill this in.
+    /// The faults, preemptions and other random decisions that the run took. It is filled in only during shrinking, and
+    /// in the replay of a `.run` file.
     pub decisions: Taken,
     /// What the run printed in a worker process, unless that was shown at once.
     #[serde(skip)]
@@ -51,7 +52,8 @@ pub enum Outcome {
     Passed,
     /// A check failed, or the program panicked, hung or died.
     Failed(Box<Failure>),
-    /// The test failed, but the run counts as a pass, because the test may rely on a fault that shrinking has left out.
+    /// The test failed in a shrunk run, but that counts as a pass: the test may depend on a fault that shrinking has
+    /// removed.
     Excused(Violation),
     /// The run has no verdict, because the host machine did not let it finish. The string says why.
     Unknown(String),
@@ -61,9 +63,9 @@ pub enum Outcome {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Failure {
-    /// The check that failed, with its facts.
+    /// The finding that failed the run: which check failed, and on what data.
     pub finding: Finding,
-    /// The thread, time and source line of the step in which the failure was found.
+    /// Which thread was running when the failure was found, with the time and its source line.
     pub caused_by: Option<CausedBy>,
     /// True if the run hit a limit that depends on the host machine, so that a rerun may end differently.
     pub depends_on_machine: bool,
@@ -85,14 +87,14 @@ impl From<Finding> for Outcome {
     }
 }
 
-/// The step that failed a run: its thread, time and place.
+/// Where a run failed: the thread that was running, the time, and the source line.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CausedBy {
     /// The name of the thread's node, if it belongs to a node.
     pub node: Option<String>,
     /// The name of the thread.
     pub thread: String,
-    /// The time of the step.
+    /// The time within the run at which the failure happened.
     pub at: Duration,
     /// The source line, if one is to blame.
     pub place: Option<String>,
@@ -108,9 +110,10 @@ pub enum ProcessState {
     Intact,
     /// The OS thread of the run could not be ended. It still spins or sleeps, with every lock that it holds.
     ThreadAbandoned,
-    /// The process has to end, through `labsim::exit`.
+    /// The run has damaged the process so that it cannot go on, for example because a stuck thread holds the lock of
+    /// stdout. It has to end by calling `labsim::exit`.
     MustExit {
-        /// True if the process also has a run's OS thread that could not be ended.
+        /// True if, in addition, the OS thread of the run is stuck and could not be ended.
         is_thread_abandoned: bool,
     },
     /// The process died or was killed. Only the run's output and its wall time are known.
@@ -154,7 +157,7 @@ pub struct Stats {
     pub elapsed: Duration,
     /// The wall time that passed.
     pub wall: Duration,
-    /// The part of the wall time in which a worker process did not wait for a processor.
+    /// The wall time of the run, minus the time that its worker process spent waiting for a CPU on a busy machine.
     pub usable: Duration,
     /// The CPU time of the simulation's thread. In [`Mode::Twice`](super::Mode::Twice), it is the sum of both runs.
     pub cpu: Duration,
@@ -177,7 +180,8 @@ pub struct Stats {
 pub(crate) struct FailureSignature {
     finding: Signature,
     kind: Kind,
-    /// The name of the thread at fault, without the numbers of servers and clients.
+    /// The name of the thread at fault with its digits removed, so that the same thread of another server or client
+    /// compares equal.
     thread: Option<String>,
 }
 
@@ -194,7 +198,7 @@ impl Run {
         Run { outcome, ..Run::<()>::default() }.with_job(job)
     }
 
-    /// Returns the failure, if the run has failed.
+    /// Returns the finding and the evidence with which the run failed, or `None` if it did not fail.
     pub fn failure(&self) -> Option<&Failure> {
         if let Outcome::Failed(failure) = &self.outcome { Some(failure) } else { None }
     }
@@ -240,7 +244,8 @@ impl Run {
         !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
     }
 
-    /// Returns the test's timeout, if it was excused because shrinking left out a fault. Such a run proves nothing.
+    /// Returns the violation if the test timed out waiting, but the run counts as a pass because shrinking may have
+    /// removed a fault that the test depends on. Such a run proves nothing.
     pub(crate) fn excused_wait(&self) -> Option<&Violation> {
         match &self.outcome {
             Outcome::Excused(violation) if violation.waited_since.is_some() => Some(violation),
@@ -285,9 +290,11 @@ pub struct Report<J = Job> {
     pub story: Option<Story>,
     /// The path of the run's HTML page, relative to the root of the workspace.
     pub page: Option<String>,
-    /// The time and the description of each repair of a fault, if the run was replayed from a `.run` file.
+    /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
+    /// in only if the run was replayed from a `.run` file.
     pub repairs: Vec<(Duration, String)>,
-    /// The rule that the run would break later, and when, if the persistence check did not fail it first.
+    /// If a check of the disk found unsaved state and ended the run early: the rule that the run breaks later without
+    /// that check, and when.
     pub symptom: Option<(Rule, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub isolated_ending: Option<String>,
@@ -301,7 +308,8 @@ pub struct Original {
     pub elapsed: Duration,
     /// The random decisions of the run before shrinking, such as faults and preemptions.
     pub decisions: Taken,
-    /// True if shrinking has shown that the failure needs every fault and other random decision that is left.
+    /// True if the shrunk run is minimal: shrinking has shown that the failure needs every fault and other random
+    /// decision that is left.
     pub is_fully_shrunk: bool,
 }
 
@@ -321,7 +329,8 @@ impl From<Run> for Report {
 }
 
 impl<J> Report<J> {
-    /// Replaces the report's job. A worker strips the job before it sends the report, and the pool puts it back.
+    /// Returns this report with `job` in place of its job. A worker uses it to strip the job before it sends the
+    /// report, and the pool to put the job back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
         let Self { run, saved, original, story, page, repairs, symptom, isolated_ending } = self;
         Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending }

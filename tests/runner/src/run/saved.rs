@@ -96,8 +96,8 @@ impl Saved {
         (report, record)
     }
 
-    /// Returns a copy of this saved run that lacks one decision (such as a fault) that its failure needs, if one is
-    /// known.
+    /// Returns a variant of this saved run that should pass, because it leaves out one fault or preemption that the
+    /// failure needs. Returns `None` if the file names no such decision.
     pub fn neighbour(&self) -> Option<Self> {
         let mut other = self.clone();
         let name = other.file.neighbour.take()?;
@@ -105,8 +105,9 @@ impl Saved {
         other.file.kept.names.remove(&name).then_some(other)
     }
 
-    /// Fills in the descriptive fields of the `.run` file, and returns it in a report. To do so, it replays the run
-    /// with and without one decision (such as a fault) that the failure needs.
+    /// Fills in the fields of the `.run` file that explain it to a reader, such as the broken rule, and returns the
+    /// file in a report. To do so, it replays the run, and also a variant without one fault or preemption that the
+    /// failure needs.
     pub(crate) fn describe(&self, job: Job) -> Report {
         let (report, record) = self.record(job);
         let Report { run, story, .. } = &report;

@@ -16,15 +16,15 @@ use super::result::{Original, Outcome, Report, Run};
 use super::saved::Saved;
 use super::sources::root;
 
-/// The fixed cost of one candidate run in the shrinking budget, in steps. It covers the worker's messages and the
-/// cluster's setup.
+/// The fixed cost, in simulator steps, that each attempted run adds towards the limit on the work of shrinking. It
+/// covers the worker's messages and the cluster's setup.
 const RUN_STEPS: u64 = 1000;
-/// The number of steps that each RPC is charged in the shrinking budget.
+/// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking.
 const CALL_STEPS: u64 = 5;
-/// The number of steps that each RPC is charged if the persistence check is on, which starts a server from a copy of
-/// the disk.
+/// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking if disks are checked
+/// for unsaved state. It is high, because that check starts a server from a copy of the disk.
 const CHECKED_CALL_STEPS: u64 = 70;
-/// How many bytes of messages count as one step in the shrinking budget.
+/// How many bytes of messages cost as much as one simulator step, towards the limit on the work of shrinking.
 const BYTES_PER_STEP: u64 = 50;
 
 /// How much shrinking may cost.
@@ -54,7 +54,7 @@ pub struct ShrinkResult {
     pub cpu: Duration,
     /// True if the failure needs every fault and other random decision that is left in the shrunk run.
     pub is_minimal: bool,
-    /// The exit code for the signal that has ended the search.
+    /// The code with which to exit if a signal, such as Ctrl-C, has cut the shrinking short.
     pub signal: Option<u8>,
 }
 
@@ -62,7 +62,8 @@ pub struct ShrinkResult {
 pub(crate) struct Search<'a> {
     pool: &'a mut Pool,
     kept: Kept,
-    /// The failed run that is being shrunk, as repeated with all persistence checks on.
+    /// The failed run before shrinking. It is the result of a rerun that also checks that servers persist their state
+    /// in time.
     pub(crate) original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
@@ -71,12 +72,13 @@ pub(crate) struct Search<'a> {
     pub(crate) on_progress: Option<ProgressCallback<'a>>,
 }
 
-/// A callback that receives the number of steps spent on shrinking, and the smallest failing run so far.
+/// A callback that shows the progress of shrinking. It receives the simulator steps spent so far, and the smallest
+/// failing run so far.
 type ProgressCallback<'a> = &'a dyn Fn(u64, &TrialResult);
 
 impl<'a> Search<'a> {
-    /// Starts a search by repeating the run to be shrunk. Returns `None` after a signal, or if the host machine does
-    /// not let the run finish.
+    /// Prepares to shrink a failed run, by running `job` once more with the faults and preemptions in `kept`. Returns
+    /// `None` after a signal such as Ctrl-C, or if the host machine does not let the run finish.
     pub(crate) fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
         let task = Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None };
         let original = pool.run_batch(job, vec![task])?.pop()?.run;
@@ -105,7 +107,8 @@ impl<'a> Search<'a> {
         run.failure_signature() == self.original.failure_signature()
     }
 
-    /// Converts the result of a candidate run into the verdict and the cost that labsim's search needs.
+    /// Converts the result of one shrinking attempt for labsim's search: whether it failed in the same way as the
+    /// original run, and what it cost.
     fn judge(&self, run: &Run) -> TrialResult {
         let rule = self.original.finding().and_then(|finding| finding.rule).map(Rule::id);
         let verdict = match &run.outcome {

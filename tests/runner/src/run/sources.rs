@@ -48,8 +48,8 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// True if the source files were edited during the build: cargo has just built and started this program, and all
-    /// files that differ from the compiled ones were saved meanwhile.
+    /// True if the sources differ only because the user saved them while cargo was building. That is so if cargo has
+    /// started this program, and every differing file was saved during its build.
     pub fn is_of_late(&self) -> bool {
         let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(&self.root));
         let linked = std::env::current_exe().and_then(fs::metadata).and_then(|program| program.modified());
@@ -68,7 +68,7 @@ impl Difference {
         self.files.len()
     }
 
-    /// Names the first source file that differs from the compiled one, and counts the other such files.
+    /// Formats the changed source files for a message, as in `raft/src/lib.rs and 2 more files`.
     pub fn files(&self) -> String {
         match &self.files[..] {
             [first, others @ ..] if !others.is_empty() => format!("{first} and {} more files", others.len()),
@@ -76,7 +76,8 @@ impl Difference {
         }
     }
 
-    /// Returns the `touch` command, to be typed in `folder`, that makes cargo rebuild the changes that it has missed.
+    /// Returns a `touch` command that forces cargo to rebuild the crates whose changed files are older than the last
+    /// build. Its paths work from `folder`.
     pub fn touch(&self, folder: &Path) -> String {
         let files = self.missed_crates.iter().map(|package| {
             let file = Path::new(package).join("src/lib.rs");
@@ -95,8 +96,8 @@ impl Difference {
         )
     }
 
-    /// Returns the error message for a `lab` program that is out of date with the sources on disk. It suggests a
-    /// command that rebuilds `lab` and runs it with `arguments`.
+    /// Returns the error message with which `lab` refuses to run, because it was built from other sources than those on
+    /// disk. The message suggests a command that rebuilds `lab` and runs it with `arguments`.
     pub fn refusal(&self, arguments: &[String]) -> String {
         let why = self.why("this `lab`");
         let words: Vec<_> = arguments.iter().map(|word| quoted(word)).collect();
@@ -153,12 +154,14 @@ pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
     compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes)).then_some(bytes)
 }
 
-/// The packages in this program, each with the number of its files.
+/// Returns the name and the number of source files of each package that the build script listed when this program was
+/// compiled.
 pub fn listed_packages() -> Vec<(&'static str, usize)> {
     compiled_packages().iter().map(|package| (package.name, package.files.len())).collect()
 }
 
-/// Returns the version of the tests, with a hash of their sources and the simulator's, but not of the student's code.
+/// Returns the version of the tests, followed by a hash of the sources of the tests and the simulator. The student's
+/// code does not affect it.
 pub fn version() -> &'static str {
     static VERSION: LazyLock<String> = LazyLock::new(|| {
         let packages = compiled_packages();
@@ -231,7 +234,8 @@ fn packages(compiled_packages: &str) -> Vec<Package<'_>> {
     packages
 }
 
-/// Returns the folder of the crate that a file is in. A package also lists the files of some crates that it depends on.
+/// Returns the folder of the crate that contains the source file `path`. That is not always the package that lists the
+/// file, since a package's list includes the files of some of its dependencies.
 fn crate_of(path: &str) -> Option<&str> {
     path.split_once("/src/").map(|(folder, _)| folder).or(path.strip_suffix("/Cargo.toml"))
 }
@@ -275,7 +279,8 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(3600);
 
-    /// Creates a fake workspace, and returns it with the source list of a program that was built from it an hour ago.
+    /// Creates a fake workspace in a temporary folder. Returns its path, and the list of source hashes that a program
+    /// would contain if it had been built there an hour ago.
     fn built(name: &str) -> (PathBuf, String) {
         let root = std::env::temp_dir().join(format!("raftlab-sources-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);
@@ -302,8 +307,8 @@ mod tests {
         file.set_modified(SystemTime::now() - ago).expect("it is ours");
     }
 
-    /// Returns the files in `root` that differ from the build's source `list`, and the crates that cargo would not
-    /// rebuild.
+    /// Compares the files in `root` with `list`, the source hashes of a build. Returns the files that differ, and the
+    /// changed crates that cargo would not rebuild because their files are too old.
     fn differ(root: &Path, list: &str) -> (Vec<String>, Vec<String>) {
         let found = compare(root, &packages(list));
         found.map_or_else(Default::default, |found| (found.files, found.missed_crates.into_iter().collect()))
@@ -339,7 +344,7 @@ mod tests {
         fs::remove_dir_all(root).expect("it can go");
     }
 
-    /// The sources are also compared if a student hands in only source folders, without a workspace.
+    /// A stale build is also detected if a student hands in only source folders, without a workspace around them.
     #[test]
     fn a_raft_without_a_workspace_is_one_too() {
         let (root, list) = built("handed-in");

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::units::seconds;
 
-/// Whether two runs of one seed shared a process, which narrows down why they can differ.
+/// Whether two runs of one seed took place in one process or in two. This decides which causes of nondeterminism the
+/// report suggests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Processes {
     /// Both runs took place in the same process.
@@ -21,7 +22,8 @@ pub(super) enum Processes {
     Two,
 }
 
-/// One step of a trace, in which the scheduler switches to a thread.
+/// One entry of a run's trace: the scheduler switches to a thread. It is stored in this form so that two runs can be
+/// compared.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Step {
     hash: u64,
@@ -31,7 +33,7 @@ struct Step {
     who: String,
 }
 
-/// Returns the path of the temporary file with this name.
+/// Returns the path of the trace file `name` in the system's temporary folder.
 pub(crate) fn path(name: &str) -> PathBuf {
     std::env::temp_dir().join(name)
 }
@@ -47,7 +49,8 @@ pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
     to.flush()
 }
 
-/// Reads the steps of a trace. A trace that was cut off ends with an error.
+/// Reads a trace from JSON, one thread switch at a time. `Ok(None)` marks its proper end, and a trace that was cut off
+/// ends with an error.
 fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<Step>>> {
     let steps = serde_json::Deserializer::from_reader(BufReader::new(from)).into_iter();
     steps.map(|step| step.map_err(io::Error::from)).chain([Err(io::ErrorKind::UnexpectedEof.into())])

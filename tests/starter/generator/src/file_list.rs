@@ -46,7 +46,8 @@ impl FileList {
         list.map_err(|error| format!("{}: {error}; restore the file with git, or use a newer `lab`", path.display()))
     }
 
-    /// Returns the list of handed-out files that is assumed for an old workspace without a list of its own.
+    /// Returns a built-in list of the files that earlier releases gave to students. An update uses it if the workspace
+    /// is too old to have a list of its own.
     pub(crate) fn former() -> Self {
         Self::parse(FORMER).expect("former.txt is a list")
     }

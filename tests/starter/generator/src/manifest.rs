@@ -8,7 +8,8 @@ use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value, value};
 
 use crate::Files;
 
-/// The version of the assignment's requirements that a new student workspace has to meet.
+/// The version of the lab assignment that is written into a new student workspace's `Cargo.toml`. It selects which
+/// requirements the tests enforce there.
 const HANDOUT: i64 = 3;
 /// The kinds of Cargo targets, each with the folder in which cargo looks for their files.
 const TARGETS: [(&str, &str); 4] =

@@ -73,7 +73,8 @@ fn lines_by_table(text: &str) -> Vec<BTreeSet<&str>> {
     text.split("\n[").map(|table| table.lines().collect()).collect()
 }
 
-/// Copies the entries that only `other` has into the TOML table `to`, recursively.
+/// Merges the student's old TOML table `other` into the new release's table `to`, by recursively copying the entries
+/// that `to` lacks. `has` says whether a file exists, so that workspace members that are gone are not copied.
 fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     for (name, item) in other {
         let (key, _) = other.get_key_value(name).expect("it was listed just now");

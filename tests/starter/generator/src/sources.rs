@@ -65,7 +65,8 @@ impl Sources {
         Course::parse(bytes.map(Vec::as_slice)).map_err(|error| format!("{COURSE_FILE}: {error}"))
     }
 
-    /// Removes the solutions of the crates that students never get solved, so that the files can be published.
+    /// Removes the solution of each crate that is never handed to students in solved form (those not in `given_solved`
+    /// of `course.toml`), so that the remaining files can be published.
     pub fn remove_secret_solutions(&mut self, course: &Course) {
         for package in self.student_crates(course).iter().filter(|name| !course.starter.given_solved.contains(name)) {
             self.files.retain(|path, _| !path.starts_with(Path::new(package).join("src")));

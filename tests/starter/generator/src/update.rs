@@ -15,7 +15,8 @@ use crate::file_list::{FILE_LIST, FileList};
 use crate::git::git;
 use crate::{Files, Sources, Starter, manifest, manifest_merge, write_over};
 
-/// The files that list the lab parts in an old workspace, whose `Cargo.toml` lacks that list. This constant is frozen.
+/// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
+/// `Cargo.toml` has no such list. These paths must not change.
 const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
 
 /// The changes that bring a student's workspace up to the current release.
@@ -127,8 +128,9 @@ impl Update {
     }
 }
 
-/// Returns the updated contents of an existing file: `newer`, merged with `older` for cargo's files and `.gitignore`.
-/// `is_ours` and `has` are passed to [`manifest_merge::merged`].
+/// Returns what an update writes to the existing file `path`: the release's version `newer`. For `Cargo.toml`,
+/// `Cargo.lock` and `.gitignore`, the student's additions in `older` are merged in. `is_ours` says whether a TOML key
+/// was handed out, and `has` whether a file exists, for [`manifest_merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],

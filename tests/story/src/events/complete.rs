@@ -10,8 +10,9 @@ use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent};
 /// The time within which changes to several network links count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
 
-/// Adds the fields `groups`, `led_to`, `answered_by` and `entry`, which depend on later events, to the events that lack
-/// them.
+/// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
+/// (`led_to`), and who answered a client with which log entry (`answered_by`, `entry`). They depend on later events.
+/// Fields that are already there stay.
 pub fn complete(record: &mut Record, servers: usize) {
     let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
@@ -51,7 +52,8 @@ pub(crate) fn link_changes<'a>(events: &'a [TypedEvent<'a>], servers: usize) -> 
     links.chunk_by(|one, next| next.at < one.at + TOGETHER).filter_map(change).collect()
 }
 
-/// Returns a `groups` field, which says which servers reach each other, for each event that changes the partition.
+/// Computes the network's partition after each link event that changes it. Returns the event's number with a `groups`
+/// field, which lists the sets of servers that reach each other.
 fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     let field = |change: LinkChange<'_>| {
         let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
@@ -60,7 +62,8 @@ fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     link_changes(&Trace::new(&group.record).events, group.servers()).into_iter().filter_map(field).collect()
 }
 
-/// Returns a `led_to` field for each timer event, with the first message or change of state that the timer caused.
+/// Finds what each timer caused when it fired. Returns the timer event's number with a `led_to` field, which has the
+/// number of the first message or change of state that followed from it.
 fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     use RaftEvent::{Append, Applied, Commit, Role, Send, Term, Timer};
     let mut led_to: BTreeMap<u64, Option<u64>> = BTreeMap::new();

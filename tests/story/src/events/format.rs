@@ -75,7 +75,8 @@ pub fn words(record: &Record, event: &Event) -> String {
     }
 }
 
-/// Describes an event straight from its raw fields, for the kinds whose fields `RaftEvent` does not decode.
+/// Describes an event in words by reading its fields by name. It is the fallback for the kinds of events whose fields
+/// `RaftEvent` does not decode.
 fn fields_in_words(event: &Event) -> String {
     let text = |name| event.text_of(name).unwrap_or_default();
     let call = event.number_of("call").unwrap_or_default();

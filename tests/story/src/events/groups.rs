@@ -13,8 +13,9 @@ use raft_interface::ServerId;
 
 use super::typed::{is, node_of, server_id};
 
-/// Returns the server groups of a recorded run. `servers` is the number of servers in the test's setup. A group with
-/// unknown nodes, or one that overlaps the previous group, can only come from a damaged file and is left out.
+/// Reads from a record which groups of servers the run had. The first group is the `servers` servers of the test's
+/// setup, and the test may have added more. A group with unknown nodes, or one that overlaps the previous group, can
+/// only come from a damaged file and is left out.
 pub fn topology(record: &Record, servers: usize) -> Topology {
     let mut topology = Topology::default();
     topology.groups.extend((servers > 0).then(|| GroupLayout::unnamed(servers)));
@@ -48,8 +49,9 @@ impl<'a> GroupRecord<'a> {
         topology.groups.iter().map(|group| Self::new(record, &topology, group.clone())).collect()
     }
 
-    /// Returns the recorded events of the server group that a finding names. If it names none, the group is that of the
-    /// thread at fault, else that of the test's setup, else the one that acted last.
+    /// Extracts the events of the server group that a finding is about, for tests with several groups. If the finding
+    /// names no group, it takes the group of the thread at fault, or else the test's initial group, or else the group
+    /// that acted last.
     pub(crate) fn of_finding(record: &'a Record, servers: usize, finding: &Finding) -> Self {
         let topology = topology(record, servers);
         let group_of = |event: &Event| Some(topology.locate(event.node?)?.0);
@@ -118,7 +120,7 @@ impl<'a> GroupRecord<'a> {
     }
 }
 
-/// True for the kinds of events whose fields `from` and `to` are nodes.
+/// True if events of this kind concern a message or a link, so that their fields `from` and `to` are node numbers.
 fn has_ends(kind: &str) -> bool {
     matches!(kind, "send" | "deliver" | "loss" | "duplicate" | "cut" | "heal" | "link")
 }

@@ -42,8 +42,9 @@ pub struct Header {
     /// The text of the run's `.run` file, or `None` if the seed alone determines the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
-    /// The number of servers that the test's setup has asked for: they are the first nodes. If the test has added groups, the
-    /// first line of the file has `groups` too, with the [layout](grading::topology::GroupLayout) of each.
+    /// The number of servers that the test starts with. They have the lowest node numbers. If the test adds further
+    /// groups of servers, the file's first line also has a field `groups`, with the
+    /// [layout](grading::topology::GroupLayout) of each.
     pub servers: usize,
     /// The name of each thread, by its number in the events.
     pub threads: Vec<ThreadName>,
@@ -80,7 +81,8 @@ pub struct Header {
 }
 
 impl Header {
-    /// Fills in the header's names and counts from `record`, and its verdict and evidence from the violation `broken`.
+    /// Fills in the header from a finished run. The names of threads and nodes and the event counts come from `record`.
+    /// The verdict and the evidence come from `broken`, the violation that failed the run, if any.
     pub fn take(&mut self, record: &Record, broken: Option<&Violation>) {
         self.threads.clone_from(&record.threads);
         self.nodes.clone_from(&record.nodes);
@@ -107,7 +109,8 @@ pub fn write_ndjson(header: &Header, record: &Record, to: &mut dyn Write) -> io:
     write_events(&header.evidence, record, to)
 }
 
-/// Writes each event as a JSON line, and adds the [evidence](Header::evidence) to the causes of the violation.
+/// Writes each event of `record` as a JSON line. `evidence` has the numbers of the events that are
+/// [evidence](Header::evidence) for the failure, and they are added to the causes of the `violation` event.
 ///
 /// # Errors
 ///

@@ -117,7 +117,8 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
     })
 }
 
-/// Checks that an event has the lists that its kind needs, with matching lengths, and returns it.
+/// Validates an event that was read from a file, and returns it unchanged. It fails if a list that the event needs is
+/// missing, or if parallel lists, such as the terms and the digests of entries, differ in length.
 fn whole(event: Event) -> Result<Event, String> {
     let count = |name| numbers(&event, name).len();
     let has_log = count("terms") == count("digests");
@@ -148,8 +149,8 @@ impl Recorded {
         usize::try_from(servers).unwrap_or_default()
     }
 
-    /// Returns the finding that ended the run. If the file stores no `finding` field, it is built from the violation
-    /// that [`broken`](Self::broken) returns.
+    /// Returns the finding that failed the recorded run, or `None` if it did not fail. If the file does not store the
+    /// whole finding, it is rebuilt from the less detailed violation that [`broken`](Self::broken) returns.
     pub fn finding(&self) -> Option<Finding> {
         Some(finding_of(&self.record, &self.broken()?))
     }

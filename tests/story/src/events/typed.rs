@@ -17,7 +17,7 @@ use super::why::origin;
 pub(crate) use grading::events::values::role_name;
 use grading::model::{Log, quorum};
 
-/// The recorded events of a run, both raw and decoded into typed values.
+/// A run's record together with its events decoded into `TypedEvent`s, so that explanations can match on their kinds.
 pub(crate) struct Trace<'a> {
     pub(crate) record: &'a Record,
     pub(crate) events: Vec<TypedEvent<'a>>,
@@ -29,7 +29,8 @@ pub(crate) struct TypedEvent<'a> {
     pub(crate) raw: &'a Event,
     pub(crate) number: u64,
     pub(crate) at: Duration,
-    /// The node that the event is about, or that caused it. Clients have the numbers after those of the servers.
+    /// The node on which the event happened. For a crash, a restart or a change of state, it is the affected server.
+    /// Clients are numbered after the servers.
     pub(crate) node: Option<ServerId>,
     pub(crate) what: RaftEvent<'a>,
 }
@@ -140,7 +141,8 @@ pub(crate) enum RaftEvent<'a> {
     Other,
 }
 
-/// The complete state of a server, as a `boot` or `state` event records it.
+/// A full copy of one server's Raft state, as a `boot` or a periodic `state` event records it. Other events record only
+/// changes.
 #[derive(Debug)]
 pub(crate) struct WholeState {
     pub(crate) state: ServerState,
@@ -202,7 +204,8 @@ impl<'a> Trace<'a> {
         self.events.get(self.events.binary_search_by_key(&number, |event| event.number).ok()?)
     }
 
-    /// Returns the trigger of an event: the nearest delivery, timer, client command, crash or restart among its causes.
+    /// Returns the event that triggered `event`. It follows the recorded causes back to the nearest message delivery,
+    /// timer, client command, crash or restart.
     pub(crate) fn origin(&self, event: &TypedEvent<'_>) -> Option<&TypedEvent<'a>> {
         self.event(origin(self.record, event.raw)?.number)
     }
@@ -424,7 +427,7 @@ fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
     all.iter().filter_map(|value| if let Value::Text(text) = value { Some(&**text) } else { None }).collect()
 }
 
-/// True if the field `name` is a true flag.
+/// True if `event` has a boolean field called `name`, and its value is true.
 pub(super) fn is(event: &Event, name: &str) -> bool {
     event.field(name) == Some(&Value::Flag(true))
 }

@@ -10,7 +10,7 @@ use super::format::line;
 use super::typed::node_of;
 use grading::check::{Finding, Kind, Rule};
 
-/// How far back a chain of causes is followed.
+/// The largest number of events that are visited when an event is traced back from cause to cause.
 const CHAIN_MAX: usize = 200;
 
 /// Lists every change of a server's `field`, as one line for each change with its cause below it.
@@ -55,13 +55,15 @@ pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event>
     successors(find(last), move |event| find(event.causes.last().copied())).take(CHAIN_MAX)
 }
 
-/// Returns the trigger of an event: the nearest delivery, timer, client command, crash or restart among its causes.
+/// Returns the event that triggered `event`. It follows the recorded causes back to the nearest message delivery,
+/// timer, client command, crash or restart.
 pub(super) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
     let is_origin = |event: &&Event| matches!(event.kind, "deliver" | "timer" | "call" | "restart" | "crash");
     chain(record, event.causes.last().copied()).find(is_origin)
 }
 
-/// True if an event is evidence for a finding: it is of a relevant kind, and at a time that the finding cites.
+/// True if `event` is one that `finding` points to as its evidence. A finding cites its evidence by time, so the event
+/// must have one of those times, and be of a kind that matters to the broken rule.
 pub(crate) fn is_evidence(event: &Event, finding: &Finding) -> bool {
     let is_relevant = match event.kind {
         "write" | "sync" => finding.kind == Kind::PromisedBeforePersisted,

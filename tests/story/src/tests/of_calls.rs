@@ -5,7 +5,7 @@ use super::*;
 struct Run {
     written: Written,
     invokes: Vec<u64>,
-    /// The number of the last request.
+    /// The RPC number of the last request that the client has sent.
     call: u64,
 }
 

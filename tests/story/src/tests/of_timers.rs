@@ -61,8 +61,8 @@ fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
     assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
 }
 
-/// The table of servers shows an election timer only if its last reset was surely recorded. A long recording drops such
-/// events first.
+/// The server table shows when an election timer fires only if the timer's last reset is certain to be in the record.
+/// In a long run, the recorder drops such events first.
 #[test]
 fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
     let mut written = Written::default();

@@ -16,8 +16,8 @@ pub(crate) const LOST_DISK: LabTest =
 pub(crate) const UNSYNCED_TICKETS: LabTest =
     LabTest { name: "unsynced_tickets_1a", body: |lab| take_tickets(lab, unsynced_server), ..tickets::TEST };
 
-/// Restarts server S1 of the Raft group `shard` with an empty disk, which fails the test. Injects irrelevant faults
-/// first.
+/// A sample lab test that must fail: it restarts a server of the Raft group named `shard` with an erased disk. It first
+/// injects unrelated faults, which shrinking should remove.
 fn lost_disk(testbed: &Testbed) {
     let controller = testbed.raft_group("controller", &Setup::reliable(3));
     let shard = testbed.raft_group("shard", &Setup::reliable(5));

@@ -15,7 +15,8 @@ use super::command::own_workspace;
 use super::html_pages::red;
 use super::root;
 
-/// Runs the sample course's `lab` command from `main.rs`, and returns its exit code and output.
+/// Runs the `lab` binary that is built from this folder's `main.rs` and contains its sample tests. Returns the exit
+/// code and all output.
 fn lab(arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_other-labs"));
     let output = command.args(arguments).current_dir(own_workspace()).env_remove("CARGO_TARGET_DIR").output();
@@ -23,8 +24,8 @@ fn lab(arguments: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
-/// Returns the report that a failing lab test gets under `cargo test`, by rerunning the calling test in another
-/// process.
+/// Returns the failure report that `cargo test` prints for the lab test `test`. To get it, this function runs the
+/// calling `#[test]` again in a child process, where the same call executes `test`.
 fn report_of_cargo_test(test: &'static LabTest) -> String {
     const FAILS: &str = "OTHER_LABS_FAIL";
     if std::env::var_os(FAILS).is_some() {
@@ -48,9 +49,9 @@ fn assert_has(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(words.contains(part), "`{part}` is missing from:\n{text}"));
 }
 
-/// Asserts that `test` fails under both `cargo test` and `lab`, with a report that contains the strings in `parts`.
-/// Returns the saved shrunk run, and the header of the full run's event log. Leaves that log's HTML page for the
-/// browser tests.
+/// Asserts that the lab test `test` fails under both `cargo test` and `lab`, with a report that contains each string in
+/// `parts`, and that `lab` exits with `exit_code`. Returns the text of the saved shrunk run, and the JSON header of the
+/// unshrunk run's record. Also writes that record's HTML page for the browser tests.
 fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Value) {
     assert_has(&report_of_cargo_test(test), parts);
     let files = [".html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));

@@ -10,7 +10,7 @@ pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         after: u64,
         /// How long all servers stay crashed, in milliseconds.
         down: u64,
-        /// A random number that selects the server that restarts later than the others, if there is one.
+        /// If `Some`, one server stays down when the others restart, and this random number selects which one.
         but: Option<usize>,
         next: usize,
         rest: u64,
@@ -49,8 +49,9 @@ pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a scenario that commits a command a thousand times the usual size, and then crashes all servers. A server
-/// that stores lengths in too few bits, or saves only what fits a buffer, cannot read its disk again (Persistent).
+/// Builds a scenario that commits a 100 kB command, a thousand times the usual size, and then crashes and restarts all
+/// servers. It exposes a server that cannot read its disk again because it stores lengths in too few bits, or saves
+/// only what fits a buffer (rule `Persistent`).
 pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const BYTES: usize = 100_000;
 
@@ -77,8 +78,9 @@ pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenari
     })
 }
 
-/// Builds a scenario in which a bare majority commits entries, and servers crash right after acknowledging them. If
-/// they restart without the entries, a majority lacks committed entries (Persistent).
+/// Builds a scenario that exposes followers that acknowledge entries before saving them. A bare majority commits
+/// entries, and servers crash right after acknowledging. If they restart without the entries, a majority lacks
+/// committed entries (rule `Persistent`).
 pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let commands = context.commands(rng, 1, 3);
     let after = rng.from(5, 40);
@@ -114,7 +116,8 @@ struct Move {
     after: u64,
     /// True if the fault hits the current leader. Otherwise it hits a random server, selected by the field `which`.
     leader: bool,
-    /// A random number that selects the affected server, or whose bits give the two sides of a partition.
+    /// A random number that chooses the target of this fault. It selects one server, or, for a partition, bit `i` says
+    /// on which side server `i` is.
     which: usize,
     action: Action,
 }

@@ -86,8 +86,9 @@ pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     Scenario { triggers: vec![voter, candidate], ..scenario }
 }
 
-/// Builds a scenario in which messages with a high term reach a candidate just as it asks for votes. They were held
-/// back from a server that received nothing, and so kept raising its term.
+/// Builds a scenario in which a candidate learns of a higher term just as it asks for votes. One server is kept from
+/// receiving, so it keeps raising its term. Its outgoing messages are held back, and released when a candidate sends
+/// its RequestVotes.
 pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let held = rng.from(600, 1400);

@@ -78,7 +78,8 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// What happens in the `old_leader` scenario to the second leader, which replaced the one that was cut off.
+/// The fault that the `old_leader` scenario inflicts on the new leader after it has replaced the cut-off old one: it is
+/// taken down, partly cut off, or left alone.
 #[derive(Clone, Copy)]
 enum End {
     Down(Down),
@@ -165,8 +166,9 @@ pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a scenario in which a follower's old replies reach a leader that has been re-elected in a later term. By then
-/// the entries that they acknowledge have been replaced (StaleReply).
+/// Builds a scenario in which a follower's delayed AppendEntries replies reach their leader only after it has been
+/// re-elected in a later term. The entries that they acknowledge have been replaced by then, so the leader must ignore
+/// them (rule `StaleReply`).
 pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // Entries for which L1 waits because an answer is held back go with the next heartbeat.
     const HEARTBEAT_MS: u64 = 110;
@@ -232,8 +234,9 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
     })
 }
 
-/// Gets the former leader `l1` re-elected, by isolating each other leader in turn. `l1` first gets time to catch up, or
-/// it would get no votes. Returns the server that was isolated last, and `l1` with its new term.
+/// Makes the former leader `l1` win an election again, by isolating the current leader `l2` and then each other winner
+/// in turn. `l1` gets time to catch up on the log in between, or it would get no votes. Returns the server that was
+/// isolated last, and `l1` with its new term.
 fn lead_again(director: &mut Director<'_>, l1: Leader, l2: Leader) -> Option<(usize, Leader)> {
     const TRIES: u32 = 5;
     const LEARN_MS: u64 = 150;

@@ -57,9 +57,10 @@ pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Sc
     })
 }
 
-/// Builds a scenario in which three leaders in turn begin to add or remove one server, and are cut off midway. If such
-/// changes skip the joint configuration, two of them have disjoint majorities (Ongaro, "bug in single-server membership
-/// changes", 2015). Otherwise the entries are replaced, and their servers have to forget them.
+/// Builds a scenario in which three leaders in turn begin to add or remove one server, and are cut off midway. It
+/// exposes a Raft that skips the joint configuration for such changes, since two leaders then have disjoint majorities
+/// (Ongaro, "bug in single-server membership changes", 2015). In a correct Raft the configuration entries are
+/// overwritten, and the servers that had them must forget those configurations.
 pub(super) fn rival_changes(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let changed = [(); 3].map(|()| rng.count(0, context.servers - 1));
     let (step, gives) = (rng.count(0, 1), rng.chance(0.7));

@@ -83,8 +83,8 @@ impl ScenarioKind {
         self.entry().1(rng, context)
     }
 
-    /// Returns true if the scenario needs a precise order of messages. It then mostly runs on a network without faults,
-    /// which would spoil that order.
+    /// Returns true if the scenario depends on a precise order of messages. Such a scenario is mostly played on a
+    /// reliable network, since lost or reordered messages would spoil that order.
     pub fn is_delicate(self) -> bool {
         use ScenarioKind::*;
         matches!(
@@ -107,8 +107,8 @@ impl ScenarioKind {
         matches!(self, Self::Bump | Self::LostAck)
     }
 
-    /// Returns true if the scenario activates its event-driven faults itself, with [`Director::arm_drawn`]. Those of
-    /// other scenarios are activated when the scenario begins.
+    /// Returns true if the scenario itself chooses when to activate its triggers (faults that fire on server events),
+    /// by calling [`Director::arm_drawn`]. For all other scenarios they are activated at the start.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
     }

@@ -87,8 +87,8 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     Scenario { triggers: crash.into_iter().collect(), ..scenario }
 }
 
-/// Submits commands to the servers other than `away`, and returns their last leader. Each round gives a number of
-/// commands, and whether to replace the leader after them.
+/// Submits commands while the server `away` is cut off, and returns the last leader of the other servers. Each pair in
+/// `rounds` is a number of commands to submit, and whether to force a change of leader after them.
 fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, bool)]) -> Option<Leader> {
     let mut leader = director.leader_but(Some(away), 0, NEXT_LIMIT_MS)?;
     for (commands, changes) in rounds {
@@ -180,9 +180,9 @@ pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a fault script that delays a follower's refusal of a snapshot until the sender leads again. The follower
-/// refused because its term was higher. By now the leader's term is as high, but the reply says nothing about the
-/// follower's log (StaleReply).
+/// Builds an adversary scenario in which a stale reply to InstallSnapshot must be ignored (StaleReply). A follower
+/// refuses the snapshot because its own term is higher, and its reply is delayed until the sender leads again. The
+/// leader's term is then at least as high, so the reply looks like a success although nothing was installed.
 pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;
     const LEARN_MS: u64 = 150;

@@ -45,8 +45,8 @@ pub(super) struct SweepPlan {
     pub(super) mode: Mode,
     #[serde(default)]
     pub(super) strictness: Strictness,
-    /// True if all these runs failed in an earlier `lab run` (`--failed`). They count as failed until they are
-    /// repeated.
+    /// True if this plan is for `lab run --failed`, so that all of its runs have failed before. If the command is
+    /// interrupted, those that it has not repeated still count as failed.
     #[serde(default)]
     pub(super) have_failed: bool,
     pub(super) runs: RunSet,
@@ -65,25 +65,27 @@ impl SweepPlan {
         }
     }
 
-    /// Reads the planned runs from the first line of the results file at `path`.
+    /// Reads the plan of a `lab run` (its tests, seeds and settings) from the first line of the results file at `path`.
     fn of(path: &Path) -> Option<Self> {
         let mut line = Vec::new();
         BufReader::new(File::open(path).ok()?).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).ok()?;
         serde_json::from_slice(&line).ok()
     }
 
-    /// Returns true if the plan has only one run, which a user has asked for in order to examine it.
+    /// Returns true if the user has asked for exactly one run, as is done to examine a failure. A `--failed` that
+    /// repeats only one run does not count.
     fn is_single(&self) -> bool {
         self.runs.len() == 1 && !self.have_failed
     }
 }
 
-/// The planned runs as earlier releases wrote them, in version 1 of the results file's format.
+/// The first line of a results file in the older format, version 1. It lists the tests and seeds that the `lab run` was
+/// to execute.
 #[derive(Deserialize)]
 struct PlanVersion1 {
     fingerprint: String,
     tests: Vec<String>,
-    /// The seed range as `A..B`, or `graded` if each test ran its default seeds for grading.
+    /// The seeds that the tests were to run under: a range as `A..B`, or `graded` for each test's default seeds.
     seeds: String,
     mode: Mode,
 }
@@ -103,7 +105,8 @@ impl PlanVersion1 {
     }
 }
 
-/// The fields that are read from the summary line at the end of `--json` output. Each run has a line of its own.
+/// The summary line at the end of the output of `lab run --json`, with only the fields that are needed to read that
+/// output back.
 #[derive(Deserialize)]
 struct SummaryLine {
     #[serde(rename = "summary")]
@@ -123,13 +126,15 @@ pub(super) struct SweepResults {
     pub(super) failed: RunSet,
     /// The wall time that the runs took together, without the pauses before `--resume`.
     pub(super) wall: Duration,
-    /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
+    /// The count of each test's runs that had to be stopped by force. With it, `lab run` skips the remaining seeds of a
+    /// test that keeps hanging.
     pub(super) fail_fast: FailFast,
     /// The number of lines in the results files that repeated a known run, and were not counted again.
     pub(super) repeated: u64,
     /// The runs that passed in one results file, and failed in another. They count as failed.
     pub(super) contradicted: RunSet,
-    /// The runs, by test and seed, whose only verdict so far is `Unknown`.
+    /// The test and seed of each run that has neither passed nor failed so far, because its verdict is `Unknown`. A
+    /// later result of the same run replaces that verdict.
     unknown: BTreeSet<(String, u64)>,
 }
 
@@ -159,8 +164,8 @@ impl SweepResults {
         self.mistakes.add_line(run, strictness, is_real);
     }
 
-    /// Merges a second result of the same run, and returns true if it replaces the first. A failure beats a pass, and a
-    /// pass beats an unknown result.
+    /// Handles a second result for a test and seed that is already counted, and returns true if it replaces the first.
+    /// A failure replaces a pass, and either replaces an unknown result.
     fn compare(&mut self, run: &RunSummary) -> bool {
         let has_failed = self.failed.contains(&run.test, run.seed);
         let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
@@ -182,19 +187,22 @@ impl SweepResults {
 /// The metadata of a results file of `lab run`, or of its `--json` output: everything except the runs' results.
 #[derive(Debug, Default)]
 pub(super) struct SweepFile {
-    /// The planned runs and their settings. It is `None` for `--json` output, which lacks them.
+    /// The runs that the `lab run` was to execute, and their settings, from the file's first line. It is `None` for
+    /// `--json` output, which has no such line.
     pub(super) plan: Option<SweepPlan>,
     /// A digest of the sources of the program that executed the runs.
     pub(super) sources: Option<String>,
-    /// A digest of the course's points and scoring weights when the results file was written.
+    /// A hash of the course's points and scoring weights when the results file was written, to detect that they have
+    /// changed since.
     course: Option<String>,
     /// The runs' `--strict` setting, which says which warnings count as failures.
     pub(super) strictness: Strictness,
     /// The number of runs in the results file.
     pub(super) runs: u64,
-    /// The number of runs in the summary that `--json` prints at the end.
+    /// The number of runs that the final summary line of `--json` output states, or `None` if the file has no such
+    /// line. A higher number than `runs` shows that lines are missing.
     pub(super) summed: Option<u64>,
-    /// The byte offset of the end of the last line that could be read.
+    /// The byte offset just after the last valid line of the results file. `--resume` appends from there.
     pub(super) end: u64,
     /// The number of damaged lines in the results file, and the line number of the first.
     pub(super) damaged: Option<(u64, u64)>,
@@ -254,8 +262,9 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     Ok(file)
 }
 
-/// Marks a run without steps or virtual time as `died`, so that it is not reported as the shortest failure. Such a run
-/// lost its process or was skipped, and `--json` output does not say so.
+/// Sets the `died` flag of a run's result if it shows no steps and no virtual time, which means that its process died
+/// or that it was skipped. `--json` output lacks that flag, and without it such a run would be named as the shortest
+/// failure.
 pub(super) fn mark_untimed(run: &mut RunLine) {
     run.died |= run.steps == 0 && run.virtual_us == 0;
 }
@@ -268,7 +277,8 @@ impl SweepFile {
         }
     }
 
-    /// Returns true if `results` has every run that this results file lists as planned.
+    /// Returns true if the `lab run` that wrote this file has finished, so that `results` has every run that the file
+    /// lists as planned.
     pub(super) fn is_complete(&self, results: &SweepResults) -> bool {
         self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
     }
@@ -291,7 +301,8 @@ impl SweepFile {
         }
     }
 
-    /// Adds planned runs that were read from the file. There may be several plans, if results files were concatenated.
+    /// Merges a header line of the results file, which lists planned runs, into the file's plan. A file has several if
+    /// results files were concatenated; it is an error if their sources or settings differ.
     fn add_plan(&mut self, plan: SweepPlan) -> Result<(), String> {
         self.course.clone_from(&plan.course);
         (self.sources, self.strictness) = (Some(plan.sources.clone()), plan.strictness);
@@ -308,7 +319,8 @@ impl SweepFile {
     }
 }
 
-/// Parses the first line of a results file, which lists the planned runs. Returns `None` for any other line.
+/// Parses `line` as the header of a results file, which lists the planned runs, in the current or the older format.
+/// Returns `None` if it is no header.
 fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, String> {
     #[derive(Deserialize)]
     struct Version {
@@ -394,7 +406,8 @@ mod tests {
         assert_eq!(counts(&reading(&[&first, &one, &two, &one]).expect("a record").1), (2, 0, 1));
     }
 
-    /// A run that is recorded both as passed and as failed counts as failed, whichever line comes first.
+    /// If a results file lists the same test and seed both as passed and as failed, that run counts as failed,
+    /// whichever line comes first.
     #[test]
     fn a_run_that_failed_somewhere_has_failed() {
         let first = first_line("5", "0..4") + "\n";
@@ -420,7 +433,8 @@ mod tests {
         assert_eq!(results.card.worst(), Some(Kind::Harness));
     }
 
-    /// A seed that was skipped, because its test kept hanging, is never named as the shortest failure.
+    /// The report card names the seed of a test's shortest failed run. It never names a seed that was skipped because
+    /// the test kept hanging.
     #[test]
     fn a_run_that_was_not_made_is_not_the_shortest() {
         let failed = run(0, "fail") + "\n";

@@ -17,7 +17,7 @@ use grading::watch::Strictness;
 pub(in crate::cli) struct RunSet(BTreeMap<String, RangeSet<u64>>);
 
 impl RunSet {
-    /// Adds runs of a test.
+    /// Adds the runs of `test` under each seed in `seeds` to the set.
     pub(in crate::cli) fn add(&mut self, test: &str, seeds: SeedRange) {
         if !seeds.is_empty() {
             self.0.entry(test.to_owned()).or_default().insert(seeds.first..seeds.end);
@@ -37,7 +37,7 @@ impl RunSet {
         self.0.is_empty()
     }
 
-    /// The seeds of a test.
+    /// Returns the ranges of seeds that the set has for `test`.
     fn seeds(&self, test: &str) -> impl Iterator<Item = SeedRange> {
         self.0
             .get(test)
@@ -70,8 +70,8 @@ impl RunSet {
         self
     }
 
-    /// Converts the runs to jobs for the workers. Whole tests come first, in registry order, and then those limited by
-    /// `--only`.
+    /// Converts the set to the ordered list of jobs that the worker processes execute. Whole tests come first, in
+    /// registry order, and then the single scenarios that `--only` selects.
     pub(in crate::cli) fn jobs(&self, registry: &Registry, strictness: Strictness) -> Jobs {
         let scenarios =
             self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| case.scenario.is_some());

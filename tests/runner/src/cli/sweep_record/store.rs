@@ -27,8 +27,8 @@ const LAST: &str = "last.ndjson";
 #[derive(Debug)]
 pub(in crate::cli) struct SweepStore {
     folder: PathBuf,
-    /// The default folder `target/lab`, if `folder` is another one. Results files there are read, but never added or
-    /// removed.
+    /// The default results folder `target/lab`, if it exists and `CARGO_TARGET_DIR` has moved `folder` elsewhere.
+    /// Results files there are still read, but never added or removed.
     usual: Option<PathBuf>,
 }
 
@@ -116,8 +116,8 @@ impl SweepStore {
         Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
     }
 
-    /// Returns the path of the newest results file. A file of a single run is skipped if `is_over` is true for it and
-    /// another file exists.
+    /// Returns the path of the newest results file, for `--resume` or `--failed`. It passes over a file with a single
+    /// run if `is_over` says that nothing in it is left to do, unless there is no other kind of file.
     pub(in crate::cli) fn last(
         &self,
         registry: &Registry,
@@ -132,8 +132,8 @@ impl SweepStore {
         chosen.map(|record| record.path.clone())
     }
 
-    /// Returns the numbers of the results files whose `lab run` was interrupted. Only those with the source digest
-    /// `sources` count.
+    /// Returns the numbers of the results files whose `lab run` was interrupted and can be resumed. Only files that
+    /// were written by a build with the source hash `sources` are considered.
     pub(in crate::cli) fn stopped(&self, sources: &str, registry: &Registry) -> Vec<u64> {
         let is_stopped = |record: &&StoredRecord| {
             let plan = SweepPlan::of(&record.path).filter(|plan| plan.sources == sources);
@@ -147,8 +147,8 @@ impl SweepStore {
         self.records().iter().filter(is_stopped).map(|record| record.number).collect()
     }
 
-    /// Removes the oldest results files. If the new plan has a single run, it also removes the files of earlier single
-    /// runs.
+    /// Deletes the oldest results files, so that the folder stays within its limits on their number and size. If the
+    /// new command (`begins`) has only one run, the files of earlier one-run commands are deleted too.
     fn prune(&self, records: &[StoredRecord], begins: &SweepPlan) {
         let mut bytes = 0;
         for (newer, record) in records.iter().filter(|record| record.path.parent() == Some(&self.folder)).enumerate() {

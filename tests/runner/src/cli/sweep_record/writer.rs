@@ -15,7 +15,8 @@ pub(in crate::cli) struct RecordWriter {
 }
 
 impl RecordWriter {
-    /// Locks a new results file, and writes its first line.
+    /// Starts writing a new results file: locks it against other commands, and writes `first_line`, which lists the
+    /// planned runs.
     pub(super) fn begin(path: PathBuf, file: File, first_line: &str) -> std::io::Result<Self> {
         // Some file systems have no locks. Then a command that resumes a running sweep makes its runs twice.
         let _ = file.try_lock();

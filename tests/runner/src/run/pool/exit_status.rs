@@ -18,11 +18,13 @@ pub(super) enum KillReason {
     Memory,
     /// The run printed too much.
     Output,
-    /// The process did not begin a requested run, or it closed its pipe without exiting.
+    /// The worker process was unresponsive: it did not begin a requested run in time, or it closed its output pipe
+    /// without exiting.
     Silent,
 }
 
-/// A process is not blamed for an out-of-memory kill if it used less than its memory limit divided by this number.
+/// The divisor of the memory limit that decides who is to blame when the OOM killer ends a worker. If the worker used
+/// less than this fraction of its limit, the host machine is to blame, and the run has no verdict.
 const SMALL_PART: u64 = 4;
 
 const SIGKILL: i32 = 9;

@@ -13,8 +13,8 @@ use crate::run::{Job, Mode, Run};
 /// The number of aborted runs in a row after which the remaining seeds of a test are skipped.
 const STOPPED_MAX: u32 = 3;
 
-/// The least time that an aborted run must have taken to count as a hang. Waiting for a processor is not included, or
-/// else a busy machine would decide which seeds are tried.
+/// How long an aborted run must have lasted to count as a hang. Time spent waiting for a CPU is not included, so that a
+/// busy machine does not cause seeds to be skipped.
 const WASTED_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// Counts the runs that had to be stopped, to skip a test that keeps hanging.
@@ -23,8 +23,8 @@ pub struct FailFast {
     is_disabled: bool,
     /// The current test, and how many of its latest runs in a row had to be stopped.
     streak: Option<(String, u32)>,
-    /// The tests whose remaining seeds are skipped. Each has the kind of its last failure, and a flag that the skipping
-    /// was announced.
+    /// The tests that hung so often that their remaining seeds are skipped. Each has the kind of its last failure, and
+    /// whether the user has been told of the skipping.
     given_up: BTreeMap<String, (Kind, bool)>,
 }
 
@@ -41,8 +41,8 @@ impl FailFast {
         }
     }
 
-    /// Updates the count of consecutive hangs with one run of `test`. `stopped` is the run's failure kind, if it was
-    /// aborted.
+    /// Counts one run of `test` towards the hangs in a row after which its other seeds are skipped. `stopped` is the
+    /// kind of failure if the run hung, and `None`, which resets the count, if it did not.
     pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
         let before = self.streak.take().filter(|(last, _)| last == test).map_or(0, |(_, count)| count);
         match stopped {

@@ -61,7 +61,8 @@ impl Setting {
     }
 }
 
-/// A function that runs a job in this process, in place of a worker process.
+/// The type of the function with which a pool runs a job if its workers are threads of this process, and not child
+/// processes.
 pub(crate) type Executor = fn(Job, Mode, &Task) -> Report;
 
 /// A set of workers that run tests. Each worker process is started on demand, and killed when the pool is dropped.
@@ -80,11 +81,13 @@ struct Assignment {
 
 /// What the threads of the workers tell the caller's thread.
 enum WorkerEvent {
-    /// Text that a run has printed, which the pool passes on to standard error.
+    /// Text that a run has printed. It is sent only if output is shown live, and the pool then writes it to standard
+    /// error.
     Printed(Vec<u8>),
     /// The worker has finished the assignment with this number.
     Finished { worker: usize, number: usize, report: Box<Report> },
-    /// A worker cannot start its process, for the given reason. It hands back its assignment, and takes no other.
+    /// A worker cannot start its child process, for the reason in the string. It returns its job for another worker to
+    /// run, and takes no more.
     Lost(Box<Assignment>, String),
 }
 
@@ -110,7 +113,8 @@ impl Pool {
         Self { launcher, slots: (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect(), events }
     }
 
-    /// Sets whether each worker process runs its first job of each test twice, and discards the first result.
+    /// Sets whether each worker process makes a warm-up run of each test, and discards its result.
+    /// `--check-determinism` uses this to expose state that outlives a run, such as a static.
     pub(super) fn rehearsing(mut self, rehearses: bool) -> Self {
         self.launcher.rehearses = rehearses;
         self
@@ -125,8 +129,8 @@ impl Pool {
         self.slots.len()
     }
 
-    /// Runs all jobs, and passes the results to `each` in order, until `each` breaks or a signal arrives. `begins` is
-    /// called before each run, with the number of its worker.
+    /// Runs all jobs on the workers, and passes the results to `each` in job order. It stops early if `each` returns
+    /// `Break`, or on Ctrl-C. `begins` is called before each run, with the number of its worker.
     ///
     /// A run whose process dies or is killed fails, and the other runs go on. A run that the machine does not let
     /// finish is tried again. Once `fail_fast` has given up a test, its other jobs fail without being run.
@@ -155,13 +159,15 @@ impl Pool {
         Some(Report { saved: Some(saved.clone()), ..report })
     }
 
-    /// Runs a job in a new process, so that no state of an earlier run can affect it.
+    /// Runs a job in a new worker process, so that no state of an earlier run can affect it. `task` says how to run it.
+    /// Returns `None` after a signal such as Ctrl-C, or if the run gets no verdict.
     pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
         self.slots.fill_with(WorkerSlot::default);
         self.run_batch(job, vec![task])?.pop()
     }
 
-    /// Runs several tasks for one job. Returns `None` after a signal, or if a task gets no verdict.
+    /// Runs one job several times in parallel, once for each of `tasks`, and returns the results in order. Returns
+    /// `None` after a signal such as Ctrl-C, or if one of the runs gets no verdict.
     pub(super) fn run_batch(&mut self, job: Job, tasks: Vec<Task>) -> Option<Vec<Report>> {
         let (count, requests) = (tasks.len(), tasks.into_iter().map(|task| (job, task)));
         let reports = self.collect(requests, &mut FailFast::disabled(), |_, _| {}).ok()?;
@@ -259,13 +265,14 @@ impl Drop for CancelOnDrop<'_> {
 struct Queue<I: Iterator> {
     requests: std::iter::Peekable<I>,
     ahead_max: usize,
-    /// How many results were delivered.
+    /// How many results have been passed to the caller so far.
     delivered: usize,
     /// The jobs that were taken from `requests`, and whose results are not delivered yet.
     pending: VecDeque<Job>,
-    /// The assignments that were handed back by workers that could not start a process.
+    /// The jobs that need another worker, because their first worker could not start a process.
     returned: Vec<Assignment>,
-    /// The results that wait until all earlier ones are delivered, keyed by assignment number.
+    /// The results that are held back until those of all earlier jobs are delivered, keyed by the job's position in the
+    /// order.
     finished: BTreeMap<usize, Report>,
 }
 
@@ -288,8 +295,9 @@ impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
         self.returned.pop()
     }
 
-    /// Returns the next result in request order, if it is ready. `fail_fast` sees the results in this order, so that
-    /// the speed of the workers does not decide which seeds count.
+    /// Returns the result of the oldest pending job, if it is ready. It also passes the result to `fail_fast`, which
+    /// skips tests that keep hanging. Doing so in job order keeps the speed of the workers from deciding which seeds
+    /// are skipped.
     fn pop_result(&mut self, fail_fast: &mut FailFast, mode: Mode) -> Option<Report> {
         let job = *self.pending.front()?;
         let report = match fail_fast.skipped_run(job, mode) {

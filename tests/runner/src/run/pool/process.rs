@@ -28,7 +28,8 @@ pub(crate) const AS_WORKER: &str = "LAB_WORKER";
 /// How much is read from a pipe at once: the capacity of a pipe on Linux.
 const READ_BYTES: usize = 64 * 1024;
 
-/// The most time that is charged to a worker between two checks. A longer gap means that this process was suspended.
+/// The most time that counts towards a worker's time limit between two checks of its limits. A longer gap means that
+/// this process was suspended, which is not the worker's fault.
 const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 
 /// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
@@ -37,13 +38,13 @@ const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often a process that has closed its pipe is polled for its exit.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// An event that the reader thread reports from a worker's output pipe.
+/// What the thread that reads a worker's output pipe has found there: a reply, too much output, or the end of the pipe.
 enum PipeEvent {
     /// The worker has sent a reply. The `Output` is what it printed before that.
     Reply(WorkerReply, Output),
-    /// The output of the current run has passed the limit.
+    /// The current run has printed more than the limit on output allows.
     Flooded,
-    /// The pipe was closed. The `Output` is what the worker printed since its last reply.
+    /// The worker's output pipe was closed. The `Output` is what the worker printed since its last reply.
     Closed(Output),
 }
 
@@ -62,21 +63,24 @@ pub(super) struct Process {
     events: Receiver<PipeEvent>,
     /// When the current run began.
     began: Option<Instant>,
-    /// How many runs the process has completed.
+    /// How many runs this worker process has completed so far.
     runs_before: u64,
-    /// The tests for which this process has done its warm-up run, whose result `--check-determinism` discards.
+    /// The tests of which this process has made a warm-up run. `--check-determinism` makes such a run, and discards its
+    /// result, to expose state that outlives a run.
     pub(super) rehearsed: BTreeSet<String>,
     /// When the limits were last checked.
     checked: Instant,
-    /// The time since the last request or reply.
+    /// Times the worker since the last request or reply, to enforce its wall-clock limit.
     stopwatch: Stopwatch,
     /// The most memory that the process had at a check, in KiB.
     resident_kib: u64,
-    /// How many processes the system had ended for lack of memory when this process started.
+    /// The system's count of OOM kills when this worker started. If the count has risen when the worker dies, the OOM
+    /// killer may have ended it.
     oom_kills: u64,
     killed: Option<KillReason>,
     exit_status: Option<ExitStatus>,
-    /// Measures how long the worker process has waited for a processor.
+    /// Measures how long the worker process waits for a CPU on a busy machine. That time does not count towards its
+    /// time limit.
     load: Load,
 }
 
@@ -120,8 +124,9 @@ impl Process {
         })
     }
 
-    /// Runs a job in this worker, and returns the report, and the process too if it can be reused. An error means that
-    /// the run was cancelled, or says how the process ended before it began the run.
+    /// Sends a job to this worker process and waits for the result. The process is returned too if it can run another
+    /// job. The error is empty if the run was cancelled, and otherwise says how the process died before it began the
+    /// run.
     pub(super) fn run(
         mut self,
         job: Job,
@@ -264,8 +269,9 @@ fn own_program() -> std::io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
 }
 
-/// Reads a worker's pipe until it closes, and sends the replies to `events`. Printed text is forwarded to `shown`, up
-/// to `bytes_max` bytes per run.
+/// Reads a worker's output pipe until it closes, and sends the worker's replies to `events`. Text that the test prints
+/// goes to the channel `shown`, if there is one. A run that prints more than `bytes_max` bytes is announced as
+/// `Flooded`.
 fn read_pipe(
     mut pipe: PipeReader,
     mut decoder: Decoder,

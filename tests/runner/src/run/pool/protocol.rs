@@ -16,9 +16,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::run::{FailureSignature, Job, Mode, Report, Saved, TestCase};
 
-/// The largest write to a pipe that POSIX guarantees to be atomic, in bytes.
+/// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
+/// size is atomic, so other output cannot land inside a frame.
 const FRAME_BYTES_MAX: usize = 512;
-/// The byte that marks a frame as the last of its message. `MORE` marks a frame that has a successor.
+/// The byte that marks the last piece of a worker's reply, which is sent through the pipe in pieces (frames). All
+/// earlier pieces are marked with `MORE`.
 const LAST: u8 = b'.';
 const MORE: u8 = b'+';
 
@@ -56,14 +58,16 @@ impl WorkerRequest {
 /// What a worker is to do with a job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// Runs the test exactly as its seed determines, without shrinking, in the pool's mode.
+    /// Runs the test once under its seed, with no fault or preemption left out. The pool's `Mode` says how, for example
+    /// simulated or on OS threads.
     Seed,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
-    /// Runs the test under its seed, and writes the trace to the temporary file of this name.
+    /// Runs the test under its seed, and writes its trace (the scheduler's thread switches) to the temporary file of
+    /// this name.
     Traced(String),
-    /// Runs one candidate run of shrinking. If `wanted` is set, the result lists the run's random decisions only if it
-    /// has that failure.
+    /// Runs one attempt at shrinking a failed run, with only the faults and preemptions that `trial` keeps. If `wanted`
+    /// is set, the result lists the run's random decisions only if the run fails in that same way.
     Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
     /// Replays a shrunk run, and fills in the descriptive fields of its `.run` file.
     Describe(Saved),
@@ -114,9 +118,10 @@ pub(super) struct Decoder {
     token: String,
     /// The bytes of the current line, whose newline has not arrived yet.
     line: Vec<u8>,
-    /// True if the previous line was empty. That may be the newline that starts a frame, and not test output.
+    /// True if the previous line was empty, and is being held back. Each piece of a worker's reply begins with a
+    /// newline, so only the next line shows whether the test printed the empty one.
     blank: bool,
-    /// The part of an unfinished message that has arrived.
+    /// The bytes received so far of a worker's reply, which arrives in several pieces.
     message: Vec<u8>,
 }
 
@@ -170,7 +175,7 @@ impl Decoder {
         }
     }
 
-    /// Returns the unfinished last line, after the stream has ended.
+    /// Consumes the decoder after the pipe has closed, and returns the last printed line if it had no newline.
     pub(super) fn rest(self) -> Option<Vec<u8>> {
         (!self.line.is_empty()).then_some(self.line)
     }
@@ -183,7 +188,7 @@ mod tests {
     use super::*;
     use crate::run::Run;
 
-    /// Builds a report that is large enough to need many frames.
+    /// Builds a sample result that is so large that a worker has to send it in many pieces (frames).
     fn result() -> Report<()> {
         let finding = Finding::quoting(Code::Panic, "line\nend \"\u{e9}\"".repeat(500));
         let mut run = Run::sample("reelection_2a", 0, Some(finding));

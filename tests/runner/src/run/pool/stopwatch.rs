@@ -7,20 +7,25 @@
 
 use std::time::Duration;
 
-/// How long a run is timed before its waits for a processor are measured and subtracted. Most runs are over by then.
+/// How long a run lasts before the stopwatch begins to subtract the time that its process waits for a CPU. Most runs
+/// are over by then, and need no such measurement.
 const SHORT_RUN: Duration = Duration::from_millis(200);
 
-/// A process counts as starved if, for a whole time limit, it could use less than the limit divided by this number.
+/// The divisor of the time limit that defines starvation. A worker is starved of CPU if, for as long as the limit, it
+/// could use less than this fraction of that time.
 const STARVED_PARTS: u32 = 1000;
 
-/// Measures how much time a worker process could use since its last message.
+/// Times a worker process against its wall-clock limit, since its last message. Time in which the process waits for a
+/// CPU does not count.
 #[derive(Debug, Default)]
 pub(super) struct Stopwatch {
     /// The wall time up to the last check, without the time that the process waited for a processor.
     pub(super) usable: Duration,
-    /// The wall time since the process last had a notable amount of processor time.
+    /// The wall time for which the process has had almost no CPU time. If this exceeds the time limit, the process
+    /// counts as starved.
     starving: Duration,
-    /// How much of the time in `starving` the process did not spend waiting for a processor.
+    /// The little time that the process could use, not waiting for a CPU, during the period that `starving` measures.
+    /// Once it is enough, both are reset.
     usable_while_starving: Duration,
 }
 
@@ -35,12 +40,14 @@ pub(super) enum TimeLeft {
 }
 
 impl Stopwatch {
-    /// True if the run has lasted long enough that waits for a processor must be measured and subtracted.
+    /// True if the run has lasted so long that the caller has to measure the machine's load, so that the time spent
+    /// waiting for a CPU can be subtracted.
     pub(super) fn needs_load(&self) -> bool {
         self.usable >= SHORT_RUN
     }
 
-    /// Adds `passed` wall time, of which the process could use `usable`, and returns whether `limit` is exceeded.
+    /// Advances the stopwatch, and returns whether the process is within the time limit `limit`, over it, or starved of
+    /// CPU. `passed` is the wall time since the last call, and `usable` is the part of it not spent waiting for a CPU.
     pub(super) fn advance(&mut self, passed: Duration, usable: Duration, limit: Duration) -> TimeLeft {
         self.usable += usable;
         self.starving += passed;
@@ -66,7 +73,8 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(60);
     const INTERVAL: Duration = Duration::from_millis(50);
 
-    /// Returns after how many seconds, and why, a process is stopped if it gets only `1 / parts` of a processor.
+    /// Feeds a stopwatch as if a process got only `1 / parts` of a CPU. Returns after how many seconds that process
+    /// would be killed, and why.
     fn ended(parts: u32) -> (u64, TimeLeft) {
         let mut stopwatch = Stopwatch::default();
         let mut passed = Duration::ZERO;

@@ -12,7 +12,8 @@ use crate::run::{Job, Report, interrupted, once};
 
 /// How many processes in a row may die before they begin a run, until the worker gives up starting new ones.
 const FALSE_STARTS_MAX: u32 = 3;
-/// The pause after a worker process fails to start, so that other processes can end and free resources.
+/// How long to wait before another try after a worker process has failed to start. Other processes may end meanwhile
+/// and free resources.
 const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
 
 /// The kind of worker that executes the jobs of a pool.
@@ -21,7 +22,7 @@ pub(super) enum WorkerKind {
     Command,
     /// A process of a test program, which runs the `#[test]` of this name.
     Test(String),
-    /// A thread of this process, which calls the given function.
+    /// Each worker is a thread of this process, which runs a job by calling the given function.
     InProcess(Executor),
 }
 
@@ -29,7 +30,8 @@ pub(super) enum WorkerKind {
 pub(super) struct Launcher {
     pub(super) setting: Setting,
     pub(super) kind: WorkerKind,
-    /// True if each process runs its first job of each test twice, and discards the first result.
+    /// True if each worker process makes a warm-up run of each test, and discards its result. `--check-determinism`
+    /// uses this to expose state that outlives a run, such as a static.
     pub(super) rehearses: bool,
     pub(super) events: Sender<WorkerEvent>,
 }
@@ -59,8 +61,8 @@ impl WorkerSlot {
         }
     }
 
-    /// Runs a job, and starts a new process if the current one dies before the run begins. An error means that the run
-    /// was cancelled, or says why no process starts.
+    /// Runs a job in this worker's process. If that process dies before the run begins, a new one is started. Returns
+    /// an error if the run was cancelled, or if several new processes in a row die that way.
     fn attempt(
         &mut self,
         launcher: &Launcher,
