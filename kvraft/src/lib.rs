@@ -72,14 +72,14 @@
 //!
 //! | file | contains |
 //! |---|---|
-//! | `tuning.rs` | the limits and timeouts that a real cluster sets |
+//! | `configured_limits.rs` | the limits and timeouts that a real cluster sets |
 //! | `batched_reads.rs` | a thread that confirms the leadership once for many reads |
 //! | `snapshot_policy.rs` | the rule that lets the log of a large store grow longer |
 //! | `background_snapshots.rs` | a thread that encodes a snapshot while commands go on |
 //! | `cow_map.rs` | a copy-on-write map, which that thread shares with the store |
 //! | `admission.rs` | a server's limits on the size of a command and on uncommitted bytes |
-//! | `budget.rs` | the leader's account of uncommitted bytes, and the queue for large writes |
-//! | `preflight.rs` | a clerk's question whether the leader has room for a command |
+//! | `uncommitted_bytes_limit.rs` | the leader's account of uncommitted bytes, and the queue for large writes |
+//! | `clerk_admission_check.rs` | a clerk's question whether the leader has room for a command |
 //! | `backoff.rs` | a clerk's growing pauses between tries |
 //! | `call_failure.rs` | an error that says when a limit has ended a call |
 //!

@@ -1,6 +1,6 @@
 //! Deprecated names of types and methods, kept so that older programs still compile.
 
-use crate::end::{ClientEnd, Transport};
+use crate::client_end::{ClientEnd, Transport};
 /// The former name of `CallPhase`. It is a re-export, since `use` cannot import variants through a type alias.
 #[doc(hidden)]
 pub use crate::observe::CallPhase as Moment;

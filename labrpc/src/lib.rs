@@ -57,7 +57,7 @@
 //! | `call_trace.rs` | the events that a call adds to the record of a run |
 //! | `network_state.rs` | the servers, switches and counts of a network |
 //! | `call.rs` | one simulated call, from its request to its reply |
-//! | `end.rs` | [`ClientEnd`], with which a program makes calls |
+//! | `client_end.rs` | [`ClientEnd`], with which a program makes calls |
 //! | `network.rs` | [`Network`], with which a test connects nodes |
 //! | `tcp/` | calls between real processes, which no lab needs |
 //! | `compat.rs` | former names |
@@ -68,10 +68,10 @@ mod arrival_faults;
 mod call;
 mod call_id;
 mod call_trace;
+mod client_end;
 mod codec;
 mod compat;
 mod connection_error;
-mod end;
 mod error;
 mod network;
 mod network_state;
@@ -81,9 +81,9 @@ pub mod tcp;
 mod unreliable;
 
 pub use arrival_faults::Arrival;
+pub use client_end::ClientEnd;
 pub use codec::{DecodeError, decode, encode};
 pub use compat::*;
-pub use end::ClientEnd;
 pub use error::CallError;
 pub use network::Network;
 pub use network_state::Traffic;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use labsim::node::Node;
 
 use crate::arrival_faults::Arrival;
-use crate::end::ClientEnd;
+use crate::client_end::ClientEnd;
 use crate::network_state::{NetworkState, Server, Traffic};
 use crate::observe::ObservedMessage;
 use crate::service::Service;

@@ -28,8 +28,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::clock::{millis, nanos};
 use crate::base::decision::Drawn;
+use crate::base::node_clock::{millis, nanos};
 use crate::dispatch;
 use crate::world::Decisions;
 

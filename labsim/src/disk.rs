@@ -17,25 +17,25 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::directory::{Content, Directory};
+use self::folder_storage::{Content, Directory};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::Life;
-use crate::base::mode::{Mode, mode};
-use crate::world::disks::DiskEntry;
+use crate::world::disk_contents::DiskEntry;
 use crate::world::watchers::DiskObserver;
 use crate::{decision, dispatch, real, record, sim};
 
-mod blob;
-mod directory;
+mod durable_images;
 mod error;
-mod image;
-mod journal;
+mod folder_storage;
+mod journal_format;
+mod journal_writer;
+mod large_files;
 mod permissions;
 mod retry;
-mod writer;
 
+pub use self::durable_images::{image_of, version_of};
 pub use self::error::OpenError;
-pub use self::image::{image_of, version_of};
-pub use crate::world::image::Image;
+pub use crate::world::disk_image::Image;
 pub use crate::world::watchers::{Change, Written};
 
 /// The name of the file in which [`Disk::save`] keeps Raft's state.
@@ -89,7 +89,7 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 ///
 /// Fails for the reasons that [`OpenError`] lists.
 pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
-    directory::read_files(folder.as_ref())
+    folder_storage::read_files(folder.as_ref())
 }
 
 /// Reads the [id](Disk::id) of a disk that is stored in a real folder. Like [`read_folder`], it takes no lock and
@@ -99,7 +99,7 @@ pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>
 ///
 /// Fails for the reasons that [`OpenError`] lists.
 pub fn read_folder_id(folder: impl AsRef<Path>) -> Result<u32, OpenError> {
-    directory::read_id(folder.as_ref())
+    folder_storage::read_id(folder.as_ref())
 }
 
 /// A handle to a node's disk, which is valid until the node crashes. Clones are the same disk.

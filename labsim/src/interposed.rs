@@ -99,7 +99,7 @@ mod glibc {
 
     pub use libc::{pthread_attr_t, pthread_t, timespec};
 
-    use crate::base::mode::{Mode, mode, set_mode};
+    use crate::base::execution_mode::{Mode, mode, set_mode};
     use crate::sim;
 
     /// The start routine of a POSIX thread.

@@ -185,8 +185,8 @@ pub use base::failure::{Failure, FailureKind, ThreadStack};
 #[doc(hidden)]
 pub use base::load;
 pub use base::outcome::{Outcome, Trace, TraceStep};
-pub use base::rules::{LeftBehind, Rules};
 pub use base::scheduler::{Preemption, Scheduler};
+pub use base::tolerance_rules::{LeftBehind, Rules};
 pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};

@@ -15,11 +15,11 @@
 use std::panic::Location;
 use std::time::Duration;
 
-use crate::base::clock::millis;
 use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::event::Class;
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::NodeId;
-use crate::base::mode::{Mode, mode};
+use crate::base::node_clock::millis;
 use crate::node::Node;
 use crate::sync::{Condvar, Mutex};
 use crate::world::World;

@@ -22,10 +22,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use crate::base::clock::NodeClock;
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{Down, Life};
 use crate::base::load;
-use crate::base::mode::{Mode, mode};
+use crate::base::node_clock::NodeClock;
 use crate::disk::Disk;
 use crate::sim::{self, Core};
 use crate::thread::{self, JoinHandle};
@@ -33,7 +33,7 @@ use crate::world::World;
 use crate::{dispatch, real, record, time};
 
 pub use crate::base::ids::NodeId;
-pub use crate::dispatch::visit::{Crashed, visit};
+pub use crate::dispatch::direct_node_calls::{Crashed, visit};
 
 /// A handle to a simulated machine of the current run. Copies name the same machine.
 ///
@@ -71,7 +71,7 @@ impl Node {
 
     /// The machine that the calling thread belongs to, if any.
     pub fn current() -> Option<Self> {
-        dispatch::visit::acting_life().ok().flatten().map(|life| Self { id: life.node })
+        dispatch::direct_node_calls::acting_life().ok().flatten().map(|life| Self { id: life.node })
     }
 
     /// Runs `call` on the calling thread as if that thread belonged to this node, so a test can call a server's code
@@ -94,7 +94,7 @@ impl Node {
     /// If the node is down, and in the cases of [`visit`].
     #[track_caller]
     pub fn visit<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
-        dispatch::visit::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, call)
+        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, call)
     }
 
     /// The node's number.

@@ -9,7 +9,7 @@
 use std::fmt;
 use std::time::UNIX_EPOCH;
 
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::sim::Core;
 use crate::{dispatch, record};
 

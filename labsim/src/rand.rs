@@ -18,10 +18,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::base::stream::{below_with, between_with, chance_of};
+use crate::base::random_stream::{below_with, between_with, chance_of};
 use crate::dispatch;
 
-pub use crate::base::stream::Stream;
+pub use crate::base::random_stream::Stream;
 
 /// Draws 64 random bits from the random stream of the calling thread's node.
 pub fn next_u64() -> u64 {

@@ -5,7 +5,7 @@
 use std::panic::Location;
 
 use crate::base::config::Config;
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::outcome::Outcome;
 use crate::{dispatch, real, sim, thread};
 

@@ -23,8 +23,8 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::sync::OnceLock;
 
-use crate::base::clock::{Seconds, nanos};
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
+use crate::base::node_clock::{Seconds, nanos};
 use crate::real;
 
 pub use std::time::Duration;

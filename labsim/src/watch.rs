@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
-use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core};
 use crate::world::watchers::Listener;
 use crate::{dispatch, real};
@@ -111,7 +111,7 @@ pub struct Watch {
 
 impl Watch {
     pub(crate) fn of_current_node() -> Self {
-        Self { owner: dispatch::visit::acting_life().ok().flatten().map(|life| life.node) }
+        Self { owner: dispatch::direct_node_calls::acting_life().ok().flatten().map(|life| life.node) }
     }
 
     /// Publishes a value to all listeners that have subscribed to the type `V`. The closure `view` builds the value,

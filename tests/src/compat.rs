@@ -54,7 +54,7 @@ pub mod events {
 
 pub(crate) mod harness {
     #[doc(hidden)]
-    pub use crate::observed::ServerEvent as Happening;
+    pub use crate::observed_events::ServerEvent as Happening;
     use grading::harness;
     #[doc(hidden)]
     pub use grading::harness::{Events, Reports, advice};
@@ -118,9 +118,9 @@ pub(crate) mod suites {
 }
 
 pub(crate) mod watch {
-    use crate::observed;
+    use crate::observed_events;
     #[doc(hidden)]
-    pub use crate::observed::RaftMessage as Said;
+    pub use crate::observed_events::RaftMessage as Said;
     use grading::watch;
     #[doc(hidden)]
     pub use grading::watch::{
@@ -142,6 +142,6 @@ pub(crate) mod watch {
         Sight = watch::Goal;
         Sights = watch::Coverage;
         Step = watch::ViewDiff;
-        Wire<'a> = observed::MessageEvent;
+        Wire<'a> = observed_events::MessageEvent;
     }
 }

@@ -1,7 +1,7 @@
 //! Links the tests of the labs with the Raft and the key-value service of this workspace.
 //!
 //! The tests themselves are in the crate [`grading`], the code that runs them in [`runner`], and the check of histories
-//! in [`linear`]. Here they meet the student's programs (`student.rs`). `cargo lab` and `cargo test 2a` start here.
+//! in [`linear`]. Here they meet the student's programs (`student_adapter.rs`). `cargo lab` and `cargo test 2a` start here.
 //!
 //! This file lists what a test of your own needs; `tests/README.md` has examples. `compat.rs` keeps the names that
 //! earlier releases exported besides.
@@ -9,9 +9,9 @@
 //! Boundary: joins the crates. Everything that it exports is theirs, except for the events with a student's own types.
 
 mod compat;
-mod observed;
+mod observed_events;
 mod parts;
-mod student;
+mod student_adapter;
 
 pub mod linear {
     //! Checks whether a history of clients is linearizable, and reads histories from files.
@@ -46,7 +46,7 @@ pub mod cli {
 pub mod harness {
     //! The servers under test: a Raft group, and a testbed for further groups.
     pub use crate::compat::harness::*;
-    pub use crate::observed::ServerEvent;
+    pub use crate::observed_events::ServerEvent;
     pub use grading::harness::{
         Client, ClientHandle, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching,
         WeakLab, command,
@@ -73,7 +73,7 @@ pub mod suites {
 pub mod watch {
     //! The Raft messages that a test can observe, and the coverage goals that it is meant to reach.
     pub use crate::compat::watch::*;
-    pub use crate::observed::{MessageEvent, RaftMessage};
+    pub use crate::observed_events::{MessageEvent, RaftMessage};
     pub use grading::watch::Goal;
 }
 

@@ -1,5 +1,5 @@
 // Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
-// `UPDATE_COPIES=1 cargo test -p course --test project copies` does in the repository with the solution.
+// `UPDATE_COPIES=1 cargo test -p course --test project copied_file` does in the repository with the solution.
 
 //! The parts of this workspace, as a constant.
 

@@ -20,7 +20,7 @@ use labsim::note;
 use parking_lot::Mutex;
 
 use crate::cluster_id::{ClusterId, Introduction};
-use crate::identity::{LearnError, REPLACE, StoredIdentity};
+use crate::identity_file::{LearnError, REPLACE, StoredIdentity};
 
 /// The name of the RPC method that proposes a new configuration to the leader.
 pub(crate) const CHANGE: &str = "cluster.Change";

@@ -13,8 +13,8 @@ use kvraft::Clerk;
 
 use crate::backup_format::{self, Files};
 use crate::discovery::{self, ANSWER_TIME, Survey};
-use crate::identity::Identity;
-use crate::{client_connection, offline_raft, say};
+use crate::identity_file::Identity;
+use crate::{client_connection, offline_data_access, say};
 
 const POLL: Duration = Duration::from_millis(200);
 
@@ -51,7 +51,7 @@ impl Backup {
     fn copy(&self, identity: &Identity, needed: (u64, u64)) -> Result<Arc<Files>> {
         let files = Arc::new(identity.read_data(&self.dir)?);
         ensure!(
-            offline_raft::inspect(&files, &identity.first)?.last >= Some(needed),
+            offline_data_access::inspect(&files, &identity.first)?.last >= Some(needed),
             "{} lacks writes that the cluster has acknowledged; try again, or use the folder of another server",
             self.dir.display()
         );

@@ -12,9 +12,9 @@ use labrpc::tcp::Trouble;
 use parking_lot::Mutex;
 
 use crate::discovery::{self, NoReplyError, Survey};
-use crate::history::{Call, History};
-use crate::load::Load;
-use crate::member::Member;
+use crate::history_recorder::{Call, History};
+use crate::load_generator::Load;
+use crate::membership_commands::Member;
 use crate::value_argument::Value;
 use crate::{say, status};
 

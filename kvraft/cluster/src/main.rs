@@ -3,14 +3,14 @@
 //!
 //! | file | is |
 //! |---|---|
-//! | `serve.rs`, `identity.rs`, `metrics.rs`, `tuning.rs`, `connection_limits.rs`, `listen_warning.rs` | one server |
+//! | `serve.rs`, `identity_file.rs`, `metrics.rs`, `tuning_flags.rs`, `connection_limits.rs`, `listen_warning.rs` | one server |
 //! | `metrics_exporter.rs`, `shutdown.rs`, `removal_detection.rs` | its page of metrics, and how it ends |
-//! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_raft.rs` | backups |
+//! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_data_access.rs` | backups |
 //! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | who talks to whom |
 //! | `discovery.rs`, `status.rs` | how servers are found, and what they say of themselves |
-//! | `client.rs`, `history.rs`, `load.rs`, `value_argument.rs` | clients |
-//! | `member.rs`, `feature_detection.rs` | changes of members, and whether this workspace's Raft can make them |
-//! | `up.rs`, `shell.rs` | a cluster on this machine |
+//! | `client.rs`, `history_recorder.rs`, `load_generator.rs`, `value_argument.rs` | clients |
+//! | `membership_commands.rs`, `raft_feature_probe.rs` | changes of members, and whether this workspace's Raft can make them |
+//! | `local_cluster.rs`, `shell.rs` | a cluster on this machine |
 //!
 //! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
 
@@ -23,23 +23,23 @@ mod client_connection;
 mod cluster_id;
 mod connection_limits;
 mod discovery;
-mod feature_detection;
-mod history;
-mod identity;
+mod history_recorder;
+mod identity_file;
 mod listen_warning;
-mod load;
-mod member;
+mod load_generator;
+mod local_cluster;
+mod membership_commands;
 mod metrics;
 mod metrics_exporter;
-mod offline_raft;
+mod offline_data_access;
+mod raft_feature_probe;
 mod removal_detection;
 mod restore;
 mod serve;
 mod shell;
 mod shutdown;
 mod status;
-mod tuning;
-mod up;
+mod tuning_flags;
 mod value_argument;
 
 use std::io::Write;
@@ -68,7 +68,7 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Command {
     /// Start a cluster on this machine, and a shell to use it
-    Up(up::Up),
+    Up(local_cluster::Up),
     /// Run one server of a cluster in this process
     Serve(serve::Serve),
     /// Copy the data of a running cluster into a file

@@ -16,8 +16,8 @@ use raft_config::{Configuration, Servers};
 
 use crate::backup::{parent, sync_folder};
 use crate::backup_format::{self, Files};
-use crate::identity::{Identity, StoredIdentity};
-use crate::{feature_detection, offline_raft, say};
+use crate::identity_file::{Identity, StoredIdentity};
+use crate::{offline_data_access, raft_feature_probe, say};
 
 #[derive(Args)]
 #[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
@@ -61,7 +61,7 @@ impl Restore {
         let identity = Identity::read(&self.source)?;
         let files = Arc::new(identity.read_data(&self.source)?);
         // Without a view, only the files can tell.
-        let last = offline_raft::inspect(&files, &identity.first)?.last;
+        let last = offline_data_access::inspect(&files, &identity.first)?.last;
         ensure!(
             last.map_or(!files.is_empty(), |(_, index)| index > 0),
             "this server has never taken an entry; use the folder of a server that was a member"
@@ -93,17 +93,17 @@ fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(A
     let members = |servers: &[Identity]| Servers::from_iter(servers.iter().map(|new| (new.id, new.named_address())));
     let servers = Identity::of_new_cluster(addresses, 0, disk_ids);
     let first = Vec::from_iter(members(&servers).into_values());
-    let stored = offline_raft::inspect(&files, &first)?.configurations;
+    let stored = offline_data_access::inspect(&files, &first)?.configurations;
     if stored.iter().all(|latest| latest.configuration == Configuration::Stable(members(&servers))) {
         return Ok((files, servers));
     }
 
-    feature_detection::changes_members()
+    raft_feature_probe::changes_members()
         .context("the data names the old servers, and only a change of members can replace them")?;
     let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
     let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);
-    let files = Arc::new(offline_raft::replace_members(&files, &first, members(&servers))?);
-    let latest = offline_raft::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
+    let files = Arc::new(offline_data_access::replace_members(&files, &first, members(&servers))?);
+    let latest = offline_data_access::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
     ensure!(
         latest == Some(Configuration::Stable(members(&servers))),
         "this workspace's Raft has not saved the new members"

@@ -19,13 +19,13 @@ use raft_config::{Configuration, Latest};
 
 use crate::access_control::{CHANGE, RESERVE, ServerGate};
 use crate::discovery::{self, Survey};
-use crate::identity::{Identity, REPLACE, StoredIdentity, open_disk};
+use crate::identity_file::{Identity, REPLACE, StoredIdentity, open_disk};
 use crate::metrics::Metrics;
 use crate::removal_detection::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
-use crate::tuning::Tuning;
-use crate::{client_connection, connection_limits, feature_detection, listen_warning, metrics_exporter};
+use crate::tuning_flags::Tuning;
+use crate::{client_connection, connection_limits, listen_warning, metrics_exporter, raft_feature_probe};
 
 /// How often the server checks whether it is the leader, and whether it has to exit.
 const POLL: Duration = Duration::from_millis(100);
@@ -147,7 +147,7 @@ impl Serve {
 
     fn new_identity(&self, cluster: &[String]) -> Result<Identity> {
         if let Some(address) = self.join.clone() {
-            feature_detection::changes_members()?;
+            raft_feature_probe::changes_members()?;
             let survey = Survey::all(cluster)?;
             let (id, first) = (survey.next_id()?, survey.answers[0].identity.first.clone());
             let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
@@ -192,7 +192,7 @@ fn service(
         })
         .method(RESERVE, move |(least, token): (u32, u32)| numbers.reserve(least, token))
         .method(CHANGE, move |change: Configuration| {
-            feature_detection::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
+            raft_feature_probe::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
 }
 

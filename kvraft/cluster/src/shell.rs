@@ -7,9 +7,9 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Parser;
 
 use crate::client::{Client, Request};
-use crate::member::{self, Member};
-use crate::up::LocalCluster;
-use crate::{complain, feature_detection, say};
+use crate::local_cluster::LocalCluster;
+use crate::membership_commands::{self, Member};
+use crate::{complain, raft_feature_probe, say};
 
 const QUOTE_BYTES_MAX: usize = 64 << 10;
 
@@ -20,17 +20,17 @@ enum Line {
     Request(Request),
     /// Shut a server down gracefully, as SIGTERM does; a leader transfers its leadership first
     Stop {
-        #[arg(value_parser = member::server)]
+        #[arg(value_parser = membership_commands::server)]
         server: u32,
     },
     /// Kill a server's process, as kill -9 does
     Kill {
-        #[arg(value_parser = member::server)]
+        #[arg(value_parser = membership_commands::server)]
         server: u32,
     },
     /// Restart a stopped or killed server from its data folder
     Start {
-        #[arg(value_parser = member::server)]
+        #[arg(value_parser = membership_commands::server)]
         server: u32,
     },
     /// Stop all servers; their data stays
@@ -114,7 +114,7 @@ fn obey(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<Co
 fn change(member: Member, local: &mut LocalCluster) -> Result<()> {
     match member {
         Member::Add { address: None } => {
-            feature_detection::changes_members()?;
+            raft_feature_probe::changes_members()?;
             Member::Add { address: Some(local.start_new()?) }.run(&local.addresses())
         }
         Member::Add { .. } => member.run(&local.addresses()),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::discovery::Survey;
-use crate::identity::Identity;
+use crate::identity_file::Identity;
 use crate::say;
 
 #[derive(Serialize, Deserialize)]

@@ -15,7 +15,7 @@
 //! The reply for a dropped command is [`Refusal::Lost`](crate::Refusal::Lost), which every clerk understands as "not
 //! executed". A clerk that wants the reason calls `Admit`, and gets a [`Verdict`].
 //!
-//! The bytes are counted in `budget.rs`, and the clerk's side is in `preflight.rs`.
+//! The bytes are counted in `uncommitted_bytes_limit.rs`, and the clerk's side is in `clerk_admission_check.rs`.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ use raft_config::Limits;
 use serde::{Deserialize, Serialize};
 
 use super::Cause;
-use super::budget::{Budget, Charge};
+use super::uncommitted_bytes_limit::{Budget, Charge};
 use crate::message::{Command, Request, SessionId, Write, WriteOutcome};
 use crate::pending_calls::Callback;
 use crate::replica::{Replica, SubmitError};

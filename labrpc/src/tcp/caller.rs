@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 
 use super::frame::{self, Frame, Frames, Kind};
-use super::host::Host;
 use super::outbox::Outbox;
-use super::stream::{self, Input};
+use super::process_settings::Host;
+use super::socket_halves::{self, Input};
+use crate::client_end::{ClientEnd, OnReply, RemoteCaller, Transport};
 use crate::connection_error::Trouble;
-use crate::end::{ClientEnd, OnReply, RemoteCaller, Transport};
 use crate::error::CallError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -196,7 +196,7 @@ impl Shared {
     /// Does the handshake, and then reads replies. No request is sent before both sides have accepted each other.
     fn converse(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
         stream.set_nodelay(true)?;
-        let (input, mut output) = stream::halves(stream, GREETING_TIME);
+        let (input, mut output) = socket_halves::halves(stream, GREETING_TIME);
         let silences = Arc::new(AtomicU32::new(0));
         let mut frames = Frames::new(PingingReader { input, outbox, silences: &silences });
         #[cfg(feature = "tls")]

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::gate::Gate;
+use super::admission_policy::Gate;
 use crate::connection_error::printable;
 
 /// The maximum number of remembered log lines. A further line replaces one that is older than [`PERIOD`], or is

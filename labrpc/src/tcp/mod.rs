@@ -40,33 +40,33 @@
 //!
 //! Boundary: sockets, on threads outside of any simulation.
 
-#[cfg(feature = "tls")]
-mod authority;
+mod admission_policy;
 mod caller;
+#[cfg(feature = "tls")]
+mod certificate_authority;
 mod connections;
 mod frame;
-mod gate;
-mod host;
 mod limits;
 mod log_dedup;
 mod outbox;
+mod process_settings;
 mod server;
-mod session;
-mod stream;
+mod server_connection;
+mod socket_halves;
 mod thread_pool;
 #[cfg(feature = "tls")]
 mod tls;
 
+pub use self::admission_policy::{Gate, Pass, Role, Visitor};
 #[cfg(feature = "tls")]
-pub use self::authority::{Authority, Credentials};
-pub use self::gate::{Gate, Pass, Role, Visitor};
-pub use self::host::Host;
+pub use self::certificate_authority::{Authority, Credentials};
 pub use self::limits::Limits;
+pub use self::process_settings::Host;
 pub use self::server::{Server, Serving};
 #[cfg(feature = "tls")]
 pub use self::tls::{SERVER_NAME, Tls};
+use crate::client_end::ClientEnd;
 pub use crate::connection_error::Trouble;
-use crate::end::ClientEnd;
 
 /// Returns a `ClientEnd` that calls the server at `address`. It connects at its first call.
 ///

@@ -11,7 +11,7 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use super::frame::{BUFFER_BYTES_MAX, BYTES_MAX, Frame};
 use super::limits::{Budget, SMALL_BYTES, Share};
-use super::stream::Output;
+use super::socket_halves::Output;
 
 /// The outbox is full when this many bytes are waiting.
 const WAITING_BYTES_MAX: usize = 64 << 20;

@@ -8,9 +8,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::connections::{ConnectionKind, Connections};
-use super::host::Host;
 use super::limits::{Budget, Limits};
-use super::session;
+use super::process_settings::Host;
+use super::server_connection;
 use super::thread_pool::Pool;
 use crate::service::Service;
 
@@ -172,7 +172,7 @@ impl Shared {
     fn start_session(self: &Arc<Self>, stream: Arc<TcpStream>) -> io::Result<JoinHandle<()>> {
         self.make_room(ConnectionKind::Client, self.limits.clients.saturating_sub(1));
         let (shared, last_use) = (Arc::clone(self), self.connections.add(&stream));
-        super::spawn("connection", move || session::run(shared, &stream, last_use))
+        super::spawn("connection", move || server_connection::run(shared, &stream, last_use))
     }
 
     /// Closes the longest-idle connection of `kind` (client or peer), if more than `most` of them are open.

@@ -23,8 +23,8 @@ use rustls::{
     ServerConnection,
 };
 
-use super::gate::Role;
-use super::stream::{Input, Output, Socket};
+use super::admission_policy::Role;
+use super::socket_halves::{Input, Output, Socket};
 use crate::connection_error::refusal;
 
 /// The DNS name that marks a certificate as a server's certificate. No real host has this name.
@@ -258,7 +258,7 @@ mod tests {
         let caller = Tls { calling: Arc::new(calling), ..server.clone() };
 
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let halves = |stream| stream::halves(&Arc::new(stream), Duration::from_secs(600));
+        let halves = |stream| socket_halves::halves(&Arc::new(stream), Duration::from_secs(600));
         let (mut input, mut output) = halves(TcpStream::connect(listener.local_addr().unwrap()).unwrap());
         let calling =
             std::thread::spawn(move || caller.connect(&mut input, &mut output).and_then(|()| input.read(&mut [0])));

@@ -14,7 +14,7 @@
 //! | `isolation_and_leaks.rs` | nothing is shared, and nothing is left when a run is over |
 //! | `recorded_events.rs` | the events of calls in the record of a run |
 //! | `determinism.rs` | one seed is one run, and streams are independent |
-//! | `fault_shrinking.rs`, `faults.rs` | shrinking leaves faults out; faults of your own |
+//! | `fault_shrinking.rs`, `fault_effects.rs` | shrinking leaves faults out; faults of your own |
 //! | `nonblocking_calls.rs` | `call_then` and `method_later` |
 //! | `os_threads.rs` | the same calls on OS threads |
 //! | `tcp.rs`, `tcp_gates.rs`, `tcp_limits.rs` | calls over TCP |
@@ -22,8 +22,8 @@
 mod crashes;
 mod delays_and_losses;
 mod determinism;
+mod fault_effects;
 mod fault_shrinking;
-mod faults;
 mod handlers;
 mod isolation_and_leaks;
 mod links;

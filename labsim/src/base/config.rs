@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::rules::Rules;
 use super::scheduler::{Preemption, Scheduler};
+use super::tolerance_rules::Rules;
 
 /// The configuration of a run. Everything that is not fixed here is drawn from the seed.
 ///

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::clock::{Seconds, nanos};
 use super::ids::CallSite;
 use super::load::REFUSED;
-use super::stack::Stack;
-use crate::base::stack;
+use super::node_clock::{Seconds, nanos};
+use super::stack_traces::Stack;
+use crate::base::stack_traces;
 
 /// The first thing that went wrong in a run, caught where it happened.
 ///
@@ -179,7 +179,7 @@ impl Failure {
             let resolving = std::thread::Builder::new().spawn(|| self.with_stacks()).expect(REFUSED);
             self = resolving.join().expect("reading symbols does not panic");
         }
-        self.place = self.place.map(|place| stack::from_workspace(Path::new(&place)).display().to_string());
+        self.place = self.place.map(|place| stack_traces::from_workspace(Path::new(&place)).display().to_string());
         self
     }
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::event::Field;
-use super::stream::Stream;
+use super::random_stream::Stream;
 
 /// The faults and delays of the network from one node to another. By default the link is up, and has none.
 #[derive(Clone, PartialEq, Debug)]

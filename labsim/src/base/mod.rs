@@ -2,22 +2,22 @@
 //!
 //! Boundary: knows no world and runs no thread.
 
-pub(crate) mod clock;
 pub(crate) mod config;
 pub(crate) mod decision;
 pub(crate) mod event;
+pub(crate) mod execution_mode;
 pub(crate) mod failure;
 pub(crate) mod ids;
 pub(crate) mod link;
 pub mod load;
-pub(crate) mod mode;
+pub(crate) mod node_clock;
 pub(crate) mod note;
 pub(crate) mod outcome;
-pub(crate) mod rules;
+pub(crate) mod random_stream;
 pub(crate) mod scheduler;
-pub(crate) mod stack;
-pub(crate) mod statics;
+pub(crate) mod stack_traces;
+pub(crate) mod static_addresses;
 pub(crate) mod std_use_hints;
-pub(crate) mod stream;
 pub(crate) mod thread_hazards;
+pub(crate) mod tolerance_rules;
 pub(crate) mod unwinding;

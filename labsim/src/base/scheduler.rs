@@ -2,7 +2,7 @@
 //!
 //! `sim/ready_queue.rs` implements them.
 
-use super::stream::scramble;
+use super::random_stream::scramble;
 
 /// How a run chooses the next thread.
 ///

@@ -26,11 +26,11 @@ use std::panic::{Location, RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::alarm::Alarm;
-use self::choose::Side;
+use self::os_thread_timer::Alarm;
 use self::simulated::{Channel, Unread};
+use self::simulated_select::Side;
 use self::unread_cleanup::Gate;
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::sync::{Timeout, opaque};
 use crate::time::Instant;
 use crate::{dispatch, sim};
@@ -39,14 +39,14 @@ use crate::{dispatch, sim};
 pub use crate::{select, select_biased};
 pub use crossbeam_channel::{RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError};
 
-mod alarm;
-mod choose;
 mod iter;
 mod macros;
+mod os_thread_timer;
 mod os_threads;
 mod rendezvous;
 mod select;
 mod simulated;
+mod simulated_select;
 mod timers;
 mod unread_cleanup;
 

@@ -7,7 +7,7 @@
 use crossbeam_channel::{Receiver, RecvTimeoutError, SendTimeoutError, Sender, select};
 
 use super::mode_outside;
-use crate::base::mode::Mode;
+use crate::base::execution_mode::Mode;
 use crate::sync::Timeout;
 use crate::{dispatch, real};
 

@@ -12,12 +12,12 @@
 //! message and the receiver's own code there is no step at which the receiver could be killed. If
 //! it is killed later, it had the message: a sender must be prepared for that with any channel.
 //!
-//! Selections are in `choose.rs`.
+//! Selections are in `simulated_select.rs`.
 
 use crossbeam_channel::SendTimeoutError;
 
-use super::choose::{Claim, Selectable, Side};
 use super::simulated::{Channel, Queue};
+use super::simulated_select::{Claim, Selectable, Side};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, Waiter};

@@ -1,7 +1,7 @@
 //! The `Select` type, which waits for several sends and receives, and takes the first that is ready.
 //!
 //! [`Select`] is the list of operations, [`SelectedOperation`] the one that was claimed for the
-//! thread, which has to finish it. In a simulation `choose.rs` claims; outside, crossbeam does.
+//! thread, which has to finish it. In a simulation `simulated_select.rs` claims; outside, crossbeam does.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use std::time::Duration;
 use crossbeam_channel::{RecvError, SendError};
 use send_wrapper::SendWrapper;
 
-use super::alarm::Alarm;
-use super::choose::{Claim, Operation, Side, await_ready, choose};
+use super::os_thread_timer::Alarm;
+use super::simulated_select::{Claim, Operation, Side, await_ready, choose};
 use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, WaitKind};
 use crate::sync::Timeout;

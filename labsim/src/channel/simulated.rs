@@ -8,9 +8,9 @@ use std::time::Duration;
 use crossbeam_channel::{RecvTimeoutError, SendTimeoutError, TrySendError};
 use parking_lot::Mutex;
 
-use super::choose::{Claim, Operation, Selectable, Side, choose};
 use super::drop_unread;
 use super::rendezvous::Meeting;
+use super::simulated_select::{Claim, Operation, Selectable, Side, choose};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;

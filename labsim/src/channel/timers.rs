@@ -1,16 +1,16 @@
 //! Creates channels that deliver the time when a timer fires: `after`, `at`, `tick` and `Timer`. `never` delivers
 //! nothing.
 //!
-//! When a message is due is decided in `simulated.rs` and `alarm.rs`.
+//! When a message is due is decided in `simulated.rs` and `os_thread_timer.rs`.
 
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::alarm::Alarm;
+use super::os_thread_timer::Alarm;
 use super::simulated::{Channel, Clock, Unread};
 use super::{Receiver, ReceiverKind, mode_outside};
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::time::Instant;
 use crate::{dispatch, sim};
 

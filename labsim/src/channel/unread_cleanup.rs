@@ -10,7 +10,7 @@ use crossbeam_channel::{Receiver, SendTimeoutError, Sender, select_biased};
 use parking_lot::{Mutex, RwLock};
 
 use super::{drop_unread, mode_outside};
-use crate::base::mode::Mode;
+use crate::base::execution_mode::Mode;
 use crate::sync::Timeout;
 use crate::{dispatch, real};
 

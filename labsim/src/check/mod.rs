@@ -2,7 +2,7 @@
 //!
 //! Boundary: chooses which runs to make, and leaves each run to `simulate`.
 
-mod report;
+mod failure_report;
 mod shrinking;
 
 use std::ops::{Range, RangeInclusive};
@@ -10,7 +10,7 @@ use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use self::report::warn_if_unseen;
+use self::failure_report::warn_if_unseen;
 use self::shrinking::Program;
 use crate::base::config::Config;
 use crate::base::ids::CallSite;
@@ -139,7 +139,8 @@ impl Check {
         let place = Location::caller();
         if let Some(path) = std::env::var_os("LAB_RUN").filter(|path| !path.is_empty()) {
             let file = RunFile::read(path.as_ref()).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
-            let Some(report) = report::of_file(&self.program(file.seed, body, place), &file, path.as_ref()) else {
+            let Some(report) = failure_report::of_file(&self.program(file.seed, body, place), &file, path.as_ref())
+            else {
                 return;
             };
             panic!("{report}");
@@ -147,7 +148,8 @@ impl Check {
         let outcome = self.clone().sweep(body, place);
         if let Err(failure) = &outcome.result {
             let (seed, passed) = (outcome.seed, outcome.seed - self.seeds.start());
-            let report = report::of_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
+            let report =
+                failure_report::of_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
             panic!("seed {seed} fails, after {passed} that passed: {report}");
         }
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));

@@ -53,7 +53,7 @@ impl fmt::Display for OpenError {
                 f,
                 "{} has format {version}, and this release reads up to {}; use the release that wrote it",
                 file.display(),
-                super::journal::VERSION
+                super::journal_format::VERSION
             ),
         }
     }

@@ -4,15 +4,15 @@
 
 use std::time::Duration;
 
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Life};
-use crate::base::mode::{Mode, mode};
 use crate::real;
 use crate::sim::{self, Core};
 use crate::world::World;
 
+pub(crate) mod direct_node_calls;
 pub(crate) mod panic_hook;
-pub(crate) mod visit;
 
 /// Lets the scheduler act before a non-blocking operation. In a simulation, another thread may be scheduled here. In a
 /// real-time run, the thread stops here if its node is paused or has crashed.

@@ -7,9 +7,9 @@
 use std::panic::PanicHookInfo;
 use std::sync::Once;
 
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
-use crate::base::mode::{Mode, mode};
-use crate::base::stack;
+use crate::base::stack_traces;
 use crate::base::unwinding::{is_nested, message};
 use crate::{dispatch, real, sim};
 
@@ -42,7 +42,7 @@ fn describe(info: &PanicHookInfo<'_>) -> Failure {
     let wanted = std::env::var_os("RUST_BACKTRACE").map_or(is_recorded, |value| value != "0");
     Failure {
         place: info.location().map(ToString::to_string),
-        addresses: if wanted { stack::addresses() } else { Vec::new() },
+        addresses: if wanted { stack_traces::addresses() } else { Vec::new() },
         ..dispatch::failure(FailureKind::Panic, format!("panicked: {message}"))
     }
 }

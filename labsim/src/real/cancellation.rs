@@ -15,10 +15,10 @@ use crossbeam_channel::{Receiver, Sender, TryRecvError};
 use parking_lot::Mutex;
 
 use super::wait::Parker;
-use crate::base::clock::NodeClock;
+use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::failure::Failure;
 use crate::base::ids::Life;
-use crate::base::mode::{Mode, mode, set_mode};
+use crate::base::node_clock::NodeClock;
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::world::World;
 

@@ -8,7 +8,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError};
 use parking_lot::Mutex;
 
 use super::cancellation::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 
 /// Lets other threads wait for the end of an OS thread.
 pub(crate) struct Ended {

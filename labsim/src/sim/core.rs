@@ -3,7 +3,7 @@
 //! Fields that every step uses are in cells. The others are borrowed for a few lines at a time, and
 //! never while other code runs.
 //!
-//! The next thread is picked in `schedule.rs`.
+//! The next thread is picked in `scheduler_loop.rs`.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -20,14 +20,14 @@ use super::ready_queue::Ready;
 use super::signals::OsThread;
 use super::thread_table::Schedule;
 use super::watchdog::{Ended, Pulse};
-use crate::base::clock::nanos;
 use crate::base::config::Config;
 use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind, RawStack};
 use crate::base::ids::{CallSite, Life};
+use crate::base::node_clock::nanos;
 use crate::base::outcome::Trace;
+use crate::base::random_stream::scramble;
 use crate::base::scheduler::Scheduler;
-use crate::base::stream::scramble;
 use crate::base::thread_hazards::HazardListener;
 use crate::world::World;
 use crate::world::recorder::Recorder;

@@ -6,10 +6,10 @@ use std::time::Duration;
 use super::core::Core;
 use super::fiber::Fiber;
 use super::slot::{Slot, Status, WaitKind};
-use crate::base::clock::Seconds;
 use crate::base::failure::{Failure, FailureKind, RawStack};
 use crate::base::ids::{CallSite, Life, NodeId};
-use crate::base::stack;
+use crate::base::node_clock::Seconds;
+use crate::base::stack_traces;
 use crate::base::thread_hazards::{WaitReason, WaitingThread};
 
 /// The most threads that a deadlock report lists.
@@ -83,7 +83,7 @@ impl Core {
         );
         // The second lock may be in a correct method. The mistake is then in its caller, which the
         // stack shows.
-        let (addresses, place_text) = (stack::addresses(), Some(place.to_string()));
+        let (addresses, place_text) = (stack_traces::addresses(), Some(place.to_string()));
         self.fail_with(Failure { addresses, place: place_text, ..self.failure(FailureKind::Deadlock, message) });
         self.stop_here(place);
     }

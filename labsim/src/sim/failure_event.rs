@@ -1,7 +1,7 @@
 //! Records the `fail` event of a run, which lists the locks that threads hold at the failure, and what they wait for.
 
-use super::causes::Causes;
 use super::core::Core;
+use super::event_causes::Causes;
 use super::slot::{Held, Slot, Status, WaitKind};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;

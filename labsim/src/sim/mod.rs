@@ -1,6 +1,6 @@
 //! The core of the simulator, which runs threads as fibers under a scheduler, with a virtual clock and crashes.
 //!
-//! Begin with `schedule.rs`. One simulation runs on one OS thread, and its state is that thread's: [`with`] finds it
+//! Begin with `scheduler_loop.rs`. One simulation runs on one OS thread, and its state is that thread's: [`with`] finds it
 //! without an argument, which is how a student's `Mutex::lock` reaches the scheduler. `docs/inside.md` explains the
 //! parts, and names their files.
 //!
@@ -11,9 +11,9 @@
 
 use std::any::Any;
 
+use self::host_os_thread::run_on_new_thread;
 #[cfg(not(unix))]
 use self::no_signals as signals;
-use self::worker::run_on_new_thread;
 use crate::base::config::Config;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
@@ -21,53 +21,53 @@ use crate::base::outcome::Outcome;
 use crate::base::std_use_hints::{Effect, hints_near};
 
 mod busy_loops;
-mod causes;
 mod core;
 mod crash;
-mod current;
+mod current_simulation;
 mod deadlock_report;
-mod decide;
-mod end;
+mod end_of_run;
+mod event_causes;
 mod exit;
 mod failure_event;
 mod fiber;
 mod held_locks;
+mod host_os_thread;
 mod lock_graph;
 mod lock_order;
-mod nested;
+mod nested_simulations;
 #[cfg(not(unix))]
 mod no_signals;
+mod node_pausing;
 mod object_binding;
 mod panics;
-mod pause;
 mod preemption;
 mod random_streams;
 mod ready_queue;
-mod schedule;
+mod scheduler_loop;
+mod shrinking_decisions;
 mod signal_mailbox;
 #[cfg(unix)]
 mod signals;
 mod slot;
 mod spawn;
 mod statics_lease;
-mod stuck;
+mod stuck_thread_detection;
+mod thread_blocking;
 mod thread_locals;
 mod thread_table;
 mod timers;
-mod wait;
-mod waiters;
+mod wait_list;
 mod watchdog;
-mod worker;
 
-pub(crate) use self::causes::Causes;
 pub(crate) use self::core::{Core, OUTSIDE};
-pub(crate) use self::current::{inside, with};
+pub(crate) use self::current_simulation::{inside, with};
+pub(crate) use self::event_causes::Causes;
 pub use self::exit::exit;
 pub(crate) use self::object_binding::Owner;
 pub(crate) use self::ready_queue::Point;
 pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
-pub(crate) use self::waiters::WaitList;
+pub(crate) use self::wait_list::WaitList;
 
 pub(crate) fn simulate<T: Send + 'static>(
     config: Config,
@@ -81,7 +81,7 @@ pub(crate) fn simulate<T: Send + 'static>(
 /// Runs `body` in a new simulation and returns the outcome. If the run fails, adds source locations and hints to the
 /// failure. `body` has to catch its own panic and tell the simulation about it.
 fn run(config: Config, body: Box<dyn FnOnce() + Send>, place: CallSite) -> Outcome<()> {
-    nested::run_inside(place, |outer| {
+    nested_simulations::run_inside(place, |outer| {
         let is_nested = !outer.is_empty();
         let mut outcome = run_on_new_thread(config, outer, body);
         outcome.result = outcome.result.map_err(|failure| failure.resolved(is_nested));

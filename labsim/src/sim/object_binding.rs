@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::core::{Core, OUTSIDE};
 use super::statics_lease;
 use crate::base::ids::CallSite;
-use crate::base::statics;
+use crate::base::static_addresses;
 
 /// Records which simulation a synchronization object belongs to: the one that used it first.
 ///
@@ -68,14 +68,14 @@ impl Owner {
     /// that this run may take over from earlier runs, so that its state has to be reset.
     #[cold]
     fn move_in(&self, core: &Core, place: CallSite) -> bool {
-        let is_lent = statics::address_of(self).is_some() && core.lease_statics();
+        let is_lent = static_addresses::address_of(self).is_some() && core.lease_statics();
         self.bind(core.id, core.new_serial(), is_lent, place);
         is_lent
     }
 
     #[cold]
     fn move_out(&self, place: CallSite) {
-        let is_free = || statics::address_of(self).is_some() && statics_lease::holder() != Some(self.run_id());
+        let is_free = || static_addresses::address_of(self).is_some() && statics_lease::holder() != Some(self.run_id());
         self.bind(OUTSIDE, 0, self.run_id() != 0 && is_free(), place);
     }
 

@@ -11,11 +11,11 @@ use super::random_streams::Draws;
 use super::ready_queue::Point;
 use super::slot::WaitKind;
 use super::thread_table::Schedule;
-use crate::base::clock::millis;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
+use crate::base::node_clock::millis;
 use crate::base::scheduler::Scheduler;
-use crate::base::stack;
+use crate::base::stack_traces;
 use crate::world::Remark;
 
 /// The least virtual time that a step costs, in nanoseconds. The cost is in `512..1536`, about a microsecond.
@@ -236,7 +236,7 @@ impl Core {
     #[cold]
     fn show_stack(&self) {
         while self.showing_stack.get() {
-            *self.shown_stack.borrow_mut() = stack::addresses();
+            *self.shown_stack.borrow_mut() = stack_traces::addresses();
             fiber::suspend();
         }
     }

@@ -8,7 +8,7 @@
 //! `ready_queue.rs` and `preemption.rs` base their choices on these numbers.
 
 use crate::base::ids::Life;
-use crate::base::stream::{fnv1a, scramble};
+use crate::base::random_stream::{fnv1a, scramble};
 
 /// The most counters that a thread keeps of the threads it has spawned, one for each combination of thread name and
 /// node. Further combinations share the last counter. The counts go into the seeds of the children's random numbers.

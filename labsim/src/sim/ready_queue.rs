@@ -11,8 +11,8 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::random_streams::Draws;
+use crate::base::random_stream::scramble;
 use crate::base::scheduler::{Preemption, Scheduler};
-use crate::base::stream::scramble;
 
 /// The length of a scheduling *round* in virtual nanoseconds (about 130 steps). Thread priorities stay fixed within a
 /// round, and a thread that became ready in an earlier round runs first. For that, its rank in the ready queue is the

@@ -4,11 +4,11 @@
 //! memory that was allocated before: a few hundred atomics for each run. The handler fills them in
 //! and sets `state` last; the watchdog, on another OS thread, reads `state` first.
 //!
-//! Raising and handling signals is in `signals.rs`, turning addresses into text in `stack.rs`.
+//! Raising and handling signals is in `signals.rs`, turning addresses into text in `stack_traces.rs`.
 
 use std::sync::atomic::{AtomicU8, AtomicU32, AtomicUsize, Ordering, fence};
 
-use crate::base::stack::DEPTH_MAX;
+use crate::base::stack_traces::DEPTH_MAX;
 
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;

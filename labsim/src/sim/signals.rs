@@ -18,10 +18,10 @@ use std::ptr;
 use std::sync::Once;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::current::with;
+use super::current_simulation::with;
 use super::fiber;
 use super::signal_mailbox::Caught;
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 
 /// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.
 const ASK: libc::c_int = libc::SIGURG;

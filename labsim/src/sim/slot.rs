@@ -147,7 +147,7 @@ pub(super) struct Slot {
     pub(super) returns_if_killed: bool,
     /// The thread's stack is larger than usual, and does not go back to the pool.
     pub(super) has_own_stack: bool,
-    // While the run is recorded; see `causes.rs`.
+    // While the run is recorded; see `event_causes.rs`.
     /// The id of the thread's latest event in the run's record, or 0 if there is none. The thread's next event names it
     /// as its cause.
     pub(super) cause: u64,

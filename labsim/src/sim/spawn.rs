@@ -9,7 +9,7 @@ use std::sync::atomic::{Ordering, compiler_fence};
 use corosensei::stack::DefaultStack;
 
 use super::core::Core;
-use super::current::with;
+use super::current_simulation::with;
 use super::fiber::Fiber;
 use super::random_streams::Draws;
 use super::slot::{Slot, Status, ThreadKey, Waiter};

@@ -1,6 +1,6 @@
 //! Holds the scheduler's table of threads: the ready ones, the waiting ones, and the timers that end waits.
 //!
-//! The next thread is picked in `schedule.rs`.
+//! The next thread is picked in `scheduler_loop.rs`.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;

@@ -77,7 +77,7 @@ impl FromIterator<Timer> for Timers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::stream::scramble;
+    use crate::base::random_stream::scramble;
 
     #[test]
     fn timers_come_out_in_the_order_of_a_sorted_list() {

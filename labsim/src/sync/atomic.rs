@@ -23,9 +23,9 @@ use std::fmt;
 use std::panic::Location;
 
 use super::static_reset::{Operation, Word, note_store, on_copy};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
-use crate::base::statics;
+use crate::base::static_addresses;
 use crate::dispatch;
 use crate::sim::Point;
 
@@ -37,7 +37,7 @@ pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 #[track_caller]
 fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> R {
     if mode() == Mode::Simulated
-        && let Some(address) = statics::address_of(word)
+        && let Some(address) = static_addresses::address_of(word)
     {
         return on_copy(word, address, kind, Location::caller(), operation);
     }

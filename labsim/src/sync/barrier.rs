@@ -5,7 +5,7 @@
 use std::panic::Location;
 
 use super::monitor::Monitor;
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, WaitKind};

@@ -8,14 +8,14 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use super::acquire_and_release::{FREE, Hold, LockRequest, MappedGuard};
 use super::lock_macros::{HELD, Observable};
-use super::locking::{FREE, Hold, LockRequest, MappedGuard};
 use super::mutex::{Locked, MutexGuard, Unobserved};
 use super::mutex_state::Exclusive;
 use super::opaque;
-use super::waiting::{Chosen, Timeout};
+use super::timed_lock_waits::{Chosen, Timeout};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Owner, WaitKind, WaitList};
 use crate::time::Instant;
 use crate::{dispatch, real};
@@ -262,7 +262,7 @@ impl Condvar {
 
     /// Implements all waits on a `Condvar`: releases the guard `held`, waits for a notification, and takes `lock`
     /// again. `end_section` sees the data just before the release. A simulation calls `check` now and then during the
-    /// wait, with no other thread running, to detect a missed notification (see `sim/stuck.rs`).
+    /// wait, with no other thread running, to detect a missed notification (see `sim/stuck_thread_detection.rs`).
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,

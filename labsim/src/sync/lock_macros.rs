@@ -2,14 +2,14 @@
 //!
 //! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
 //!
-//! The actual locking and unlocking is in `locking.rs`.
+//! The actual locking and unlocking is in `acquire_and_release.rs`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
-use super::locking::MappedGuard;
+use super::acquire_and_release::MappedGuard;
 use super::static_reset::for_writing;
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::sim;
 
 pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";

@@ -36,12 +36,12 @@
 //! Boundary: shared state between threads of one world. Threads are in
 //! [`thread`](crate::thread), messages in [`channel`](crate::channel).
 
+mod acquire_and_release;
 pub mod atomic;
 mod barrier;
 mod condvar;
 mod lazy;
 mod lock_macros;
-mod locking;
 mod monitor;
 mod mutex;
 mod mutex_state;
@@ -50,7 +50,7 @@ mod once;
 mod rwlock;
 mod rwlock_state;
 mod static_reset;
-mod waiting;
+mod timed_lock_waits;
 
 pub use std::sync::{Arc, Weak};
 
@@ -66,11 +66,11 @@ macro_rules! opaque {
 }
 pub(crate) use opaque;
 
+pub use self::acquire_and_release::{MappedGuard, assert_no_lock_held, brief_wait, last_section, locks_held};
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub use self::lazy::{LazyLock, OnceLock};
 pub(crate) use self::lock_macros::made_by_new;
-pub use self::locking::{MappedGuard, assert_no_lock_held, brief_wait, last_section, locks_held};
 pub(crate) use self::mutex::{Locked, Unobserved};
 pub use self::mutex::{MappedMutexGuard, Mutex, MutexGuard};
 pub use self::mutex_variants::{
@@ -82,7 +82,7 @@ pub use self::rwlock::{
     RwLockWriteGuard,
 };
 pub(crate) use self::static_reset::{for_writing, is_refused_reset};
-pub(crate) use self::waiting::{Timeout, wait_in};
+pub(crate) use self::timed_lock_waits::{Timeout, wait_in};
 
 macro_rules! constructors {
     ($($name:ident: $lock:ident),*) => {$(

@@ -8,9 +8,9 @@
 use std::panic::RefUnwindSafe;
 
 use super::Condvar;
-use super::waiting::wait_in;
+use super::timed_lock_waits::wait_in;
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
 use crate::sim::{self, Core, WaitKind};
 
 #[derive(Debug)]

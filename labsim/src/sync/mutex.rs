@@ -5,12 +5,12 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
 use super::lock_macros::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::locking::{ENDLESS, LockRequest, MappedGuard};
 use super::mutex_state::Exclusive;
 use super::static_reset::reset_data;
-use super::waiting::Timeout;
-use crate::base::mode::{Mode, mode};
+use super::timed_lock_waits::Timeout;
+use crate::base::execution_mode::{Mode, mode};
 use crate::sim::{self, Core};
 use crate::time::Instant;
 use crate::watch::Watch;
@@ -156,7 +156,7 @@ impl<T: ?Sized> Mutex<T> {
     fn take(&self, timeout: Timeout) -> Locked<'_, T> {
         let held = self.inner.take(timeout)?;
         if self.observer.as_ref().is_some_and(|observer| observer.is_half_done.load(Ordering::Relaxed)) {
-            dispatch::visit::end_visit();
+            dispatch::direct_node_calls::end_visit();
         }
         Some(held)
     }

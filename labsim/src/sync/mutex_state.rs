@@ -9,7 +9,7 @@ use std::panic::Location;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 
-use super::waiting::{Heir, Timeout, take, wait_in};
+use super::timed_lock_waits::{Heir, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};

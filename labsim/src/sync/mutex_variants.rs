@@ -5,11 +5,11 @@
 use std::panic::Location;
 use std::time::Duration;
 
+use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
 use super::lock_macros::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::locking::{ENDLESS, LockRequest, MappedGuard};
 use super::mutex_state::Exclusive;
 use super::static_reset::{refuse_if_used, reset_data};
-use super::waiting::Timeout;
+use super::timed_lock_waits::Timeout;
 use crate::dispatch;
 use crate::time::Instant;
 

@@ -11,9 +11,9 @@ use std::panic::Location;
 
 use super::monitor::Monitor;
 use super::static_reset::PerRun;
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
-use crate::base::statics;
+use crate::base::static_addresses;
 use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, WaitKind};
@@ -179,7 +179,7 @@ impl Once {
     #[track_caller]
     fn progress(&self) -> &Initialisation {
         // It may guard data that all runs share.
-        dispatch::in_simulation(|core| statics::address_of(self).map(|_| core.lease_statics()));
+        dispatch::in_simulation(|core| static_addresses::address_of(self).map(|_| core.lease_statics()));
         self.0.get(|| Initialisation::new(OnceState::New))
     }
 }

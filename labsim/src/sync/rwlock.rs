@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use parking_lot::RwLock as Inner;
 
+use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
 use super::lock_macros::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
-use super::locking::{ENDLESS, LockRequest, MappedGuard};
 use super::rwlock_state::{Access, Shared};
 use super::static_reset::reset_data;
-use super::waiting::Timeout;
+use super::timed_lock_waits::Timeout;
 use crate::time::Instant;
 use crate::{dispatch, real};
 

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use super::waiting::{Heir, Timeout, take};
+use super::timed_lock_waits::{Heir, Timeout, take};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};

@@ -3,7 +3,7 @@
 //! Each run begins with the static's *initial value*: the last value that was stored outside of a simulation. A run
 //! fails instead if that value cannot be copied, or if it is a pointer whose memory an earlier run may have freed.
 //!
-//! `base/statics.rs` decides whether an object is a static, and `sim/statics_lease.rs` which run may use it.
+//! `base/static_addresses.rs` decides whether an object is a static, and `sim/statics_lease.rs` which run may use it.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -15,10 +15,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use castaway::cast;
 use parking_lot::Mutex;
 
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
-use crate::base::mode::{Mode, mode};
-use crate::base::statics;
+use crate::base::static_addresses;
 use crate::sim::{self, Core};
 
 const CANNOT_COPY: &str = "this lock is a static, and an earlier run has used its data, of a type that \
@@ -84,7 +84,7 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
     if IS_IN_USE.load(Ordering::Relaxed)
         && mode() != Mode::Simulated
-        && let Some(address) = statics::address_of(object)
+        && let Some(address) = static_addresses::address_of(object)
     {
         forget_initial_value(address);
     }
@@ -171,7 +171,10 @@ fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T)
     IS_IN_USE.store(true, Ordering::Relaxed);
     let (address, mut locks) = (std::ptr::from_ref(data).addr(), LOCKS.lock());
     let entry = locks.entry(address).or_insert_with(|| {
-        Box::new(InitialData { value: data.clone(), has_pointer: statics::contains_allocated_address(&integers(data)) })
+        Box::new(InitialData {
+            value: data.clone(),
+            has_pointer: static_addresses::contains_allocated_address(&integers(data)),
+        })
     });
     let Some(InitialData::<T> { value, has_pointer }) = entry.downcast_ref() else {
         return Reset::Refused(CANNOT_COPY);
@@ -208,7 +211,7 @@ impl<S> PerRun<S> {
     #[track_caller]
     pub(super) fn get(&self, make: fn() -> S) -> &S {
         let place = Location::caller();
-        let address = if mode() == Mode::Simulated { statics::address_of(self) } else { None };
+        let address = if mode() == Mode::Simulated { static_addresses::address_of(self) } else { None };
         let Some(address) = address else {
             self.first_user_or(sim::OUTSIDE);
             return &self.state;
@@ -286,9 +289,9 @@ pub(super) fn on_copy<W: Word, R>(
         let history = words.entry(address).or_default();
         if history.left != Some(present) {
             let is_allocated = if W::IS_POINTER {
-                statics::may_be_freed(present as usize)
+                static_addresses::may_be_freed(present as usize)
             } else {
-                statics::contains_allocated_address(&[present])
+                static_addresses::contains_allocated_address(&[present])
             };
             *history = History { initial: present, is_allocated, version: history.version + 1, left: None };
         }

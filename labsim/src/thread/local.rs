@@ -6,7 +6,7 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::rc::Rc;
 
-use crate::base::mode::{Mode, mode};
+use crate::base::execution_mode::{Mode, mode};
 use crate::sim;
 use crate::sync::opaque;
 

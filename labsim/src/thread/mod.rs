@@ -13,9 +13,9 @@ use std::num::NonZeroUsize;
 use std::panic::Location;
 use std::time::Duration;
 
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
 use crate::base::load;
-use crate::base::mode::{Mode, mode};
 use crate::sim::{self, WaitKind};
 use crate::{dispatch, real, time};
 
@@ -51,7 +51,7 @@ pub fn spawn<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     Builder::named(name)
-        .start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
+        .start(dispatch::direct_node_calls::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
         .expect(load::REFUSED)
 }
 

@@ -23,9 +23,9 @@ use parking_lot::{Condvar, Mutex};
 
 use super::identity::{Handle, Named, Thread, Unnamed};
 use super::start::{Builder, JoinHandle, Result, run_body};
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Life};
 use crate::base::load;
-use crate::base::mode::{Mode, mode};
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::sim::{self, Owner, ThreadKey};
 use crate::sync::opaque;

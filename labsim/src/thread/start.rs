@@ -13,9 +13,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::identity::{Handle, Named, Thread, assert_outside};
-use crate::base::clock::nanos;
+use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Down, Life};
-use crate::base::mode::{Mode, mode};
+use crate::base::node_clock::nanos;
 use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
 use crate::{decision, dispatch, real};
@@ -75,7 +75,7 @@ impl<N> Builder<N> {
         T: Send + 'static,
     {
         assert!(!self.name.contains('\0'), "thread name may not contain interior null bytes");
-        self.start(dispatch::visit::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
+        self.start(dispatch::direct_node_calls::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
     /// Starts the thread after at least `delay`, on the node incarnation `life` (one period from a start to a crash),

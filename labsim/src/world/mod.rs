@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use self::disks::DiskEntry;
-use self::links::LinkTable;
-use self::nodes::NodeTable;
+use self::disk_contents::DiskEntry;
+use self::link_table::LinkTable;
+use self::node_table::NodeTable;
 use self::recorder::Recorder;
 use self::watchers::WatchTable;
 use crate::base::decision::{Kept, Taken};
@@ -25,12 +25,12 @@ use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Life, NodeId};
 use crate::base::note::Note;
 use crate::base::outcome::{Outcome, Trace};
-use crate::base::stream::{Stream, scramble};
+use crate::base::random_stream::{Stream, scramble};
 
-pub(crate) mod disks;
-pub(crate) mod image;
-pub(crate) mod links;
-pub(crate) mod nodes;
+pub(crate) mod disk_contents;
+pub(crate) mod disk_image;
+pub(crate) mod link_table;
+pub(crate) mod node_table;
 pub(crate) mod recorder;
 pub(crate) mod watchers;
 

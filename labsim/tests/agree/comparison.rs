@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use super::model::{Grain, explore};
+use super::outcome_enumeration::{Grain, explore};
 use super::program::{Outcome, Program};
 use super::run;
 

@@ -1,7 +1,7 @@
 //! Tests the known differences between simulations and OS threads, each with the smallest program that shows it.
 //!
 //! If a test of this file fails, a difference may be gone. Then remove the test, and the exception in `main.rs` or
-//! `model.rs`.
+//! `outcome_enumeration.rs`.
 //!
 //! `main.rs` searches for unknown differences.
 
@@ -13,7 +13,7 @@ use labsim::sync::{Condvar, Mutex};
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, channel, simulate, thread};
 
-use super::model::{Grain, explore};
+use super::outcome_enumeration::{Grain, explore};
 use super::program::{MAIN, Op, Outcome, Program, Ret};
 use super::run;
 

@@ -15,10 +15,10 @@
 //! | file | is about |
 //! |---|---|
 //! | `program.rs` | operations, programs, outcomes, and how to add an operation |
-//! | `model.rs` | what operations mean, and every outcome of a program |
+//! | `outcome_enumeration.rs` | what operations mean, and every outcome of a program |
 //! | `run.rs` | a program on threads, in each world |
 //! | `comparison.rs` | one program in all worlds, and the count |
-//! | `counted_by_hand.rs` | programs whose outcomes were counted by hand |
+//! | `known_outcome_counts.rs` | programs whose outcomes were counted by hand |
 //! | `known_differences.rs` | where the worlds differ, each with its smallest program |
 //!
 //! # A long run
@@ -51,9 +51,9 @@
 //! threads are not compared.
 
 mod comparison;
-mod counted_by_hand;
 mod known_differences;
-mod model;
+mod known_outcome_counts;
+mod outcome_enumeration;
 mod program;
 mod run;
 

@@ -14,9 +14,9 @@
 //! # A new operation
 //!
 //! needs a variant of [`Op`], a line in its `Display`, one in [`Op::is_allowed`] if it is not
-//! allowed everywhere, one in a strategy below; its call in `run.rs`; its meaning in `model.rs`
+//! allowed everywhere, one in a strategy below; its call in `run.rs`; its meaning in `outcome_enumeration.rs`
 //! (`begin`, and `starts_with_a_point` or `ends_with_a_point`). A new kind of object takes a field
-//! of `Shared` in `run.rs` and of `State` in `model.rs` besides.
+//! of `Shared` in `run.rs` and of `State` in `outcome_enumeration.rs` besides.
 
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! Tests `labsim::check` and `std_like`, which serve programs that were written for OS threads.
 
-mod report;
-mod rules;
+mod failure_output;
+mod leniency_rules;
 mod run_file;
 mod schedulers;
 mod shrink;

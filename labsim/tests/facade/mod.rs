@@ -18,19 +18,21 @@
 //! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
 //! | `atomic.rs` | single words, and that each operation is a step |
 //! | `channel.rs` | messages, room, and ends that are gone |
-//! | `unread_messages.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
+//! | `message_drop_timing.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
 //! | `select.rs` | channels without room, timers, and one of several channels |
 //! | `thread.rs` | spawn, join, park, names |
 //! | `scope.rs` | threads that borrow |
 //! | `time.rs` | moments, and virtual time |
 //! | `timer.rs` | the timer that can be reset and stopped |
-//! | `whole_runs.rs` | one program in two worlds: wrong use, the end, scheduling |
+//! | `isolation_endings_races.rs` | one program in two worlds: wrong use, the end, scheduling |
 
 mod atomic;
 mod barrier;
 mod channel;
 mod condvar;
+mod isolation_endings_races;
 mod lock_guards;
+mod message_drop_timing;
 mod mutex;
 mod once;
 mod rwlock;
@@ -41,8 +43,6 @@ mod thread;
 mod thread_identity;
 mod time;
 mod timer;
-mod unread_messages;
-mod whole_runs;
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -11,18 +11,17 @@
 //! | `crashed_lock_holders.rs` | the same for read-write locks, initialisers and barriers |
 //! | `destructors.rs` | destructors of dying threads, and code that catches the unwinding |
 //! | `pause.rs` | what a pause delays, and what it does not |
-//! | `clock.rs` | nodes whose clocks go wrong |
+//! | `node_clock_drift.rs` | nodes whose clocks go wrong |
 //! | `crashed_scoped_threads.rs` | scoped threads, and the frames they borrow from |
 //! | `disk.rs` | what a crash leaves of files |
 //! | `disk_images.rs` | the same without a crash, and on another disk |
 //! | `links.rs` | the fates of messages |
 //! | `failure_reports.rs` | the reports of failed runs |
 //! | `observed_mutexes.rs` | observed locks, listeners, and `fail` |
-//! | `note.rs` | notes |
+//! | `log_notes.rs` | notes |
 //! | `determinism.rs` | one seed is one run, and streams are independent |
 //! | `os_threads.rs` | the same machines on OS threads |
 
-mod clock;
 mod crash;
 mod crashed_lock_holders;
 pub(crate) mod crashed_scoped_threads;
@@ -34,7 +33,8 @@ mod disk_images;
 mod failure_reports;
 mod folder_backed_disk;
 mod links;
-mod note;
+mod log_notes;
+mod node_clock_drift;
 mod observed_mutexes;
 mod os_threads;
 mod pause;

@@ -7,11 +7,11 @@
 //! | `mod.rs` | that a record is complete, and changes nothing |
 //! | `causes.rs` | the causes of events |
 //! | `builtin_events.rs` | the events that labsim itself emits |
-//! | `limits.rs` | what is dropped, what is added later, and how it is serialized |
+//! | `dropped_events.rs` | what is dropped, what is added later, and how it is serialized |
 
 mod builtin_events;
 mod causes;
-mod limits;
+mod dropped_events;
 
 use labsim::channel::bounded;
 use labsim::node::Node;

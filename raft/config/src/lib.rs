@@ -6,13 +6,13 @@
 //! Boundary: data and its bytes. The rules of §6 are Raft's.
 
 mod configuration;
-mod ends;
-mod extensions;
-mod history;
+mod configuration_history;
+mod election_extensions;
+mod endpoint_cache;
 mod tuning;
 
 pub use configuration::{Configuration, Servers};
-pub use ends::Ends;
-pub use extensions::{Extensions, TRANSFER_LEADERSHIP};
-pub use history::{Base, Configurations, Latest};
+pub use configuration_history::{Base, Configurations, Latest};
+pub use election_extensions::{Extensions, TRANSFER_LEADERSHIP};
+pub use endpoint_cache::Ends;
 pub use tuning::{Limits, Timeouts};

@@ -6,7 +6,7 @@ use labsim::time::Duration;
 use labsim::{Config, elapsed, environment, links, simulate, thread};
 use raft_config::{Extensions, TRANSFER_LEADERSHIP};
 
-use super::traffic_tests::{Server, start};
+use super::replication_traffic_tests::{Server, start};
 use crate::{
     ELECTION_TIMEOUT, EntryId, HEARTBEAT_INTERVAL, RequestVoteArgs, RequestVoteReply, ServerId, StartError, Term,
 };

@@ -7,11 +7,11 @@
 //! |---|---|---|---|
 //! | `pipelining.rs` | §10.2.2 | sends entries in batches, several batches at a time | on |
 //! | `group_commit.rs` | §10.2.1 | lets many replies share one sync | on |
-//! | `chunks.rs` | §5.1 | sends a large snapshot in chunks | on |
-//! | `backlog.rs` | | estimates which entries the service has received | on |
+//! | `snapshot_chunks.rs` | §5.1 | sends a large snapshot in chunks | on |
+//! | `apply_channel_backlog.rs` | | estimates which entries the service has received | on |
 //! | `disk_watchdog.rs` | | a leader steps down if its disk hangs | on |
-//! | `lost_entries.rs` | | repairs a follower whose disk has lost entries | on |
-//! | `skipped_snapshots.rs` | | keeps the log for a follower that is catching up | off |
+//! | `log_loss_detection.rs` | | repairs a follower whose disk has lost entries | on |
+//! | `compaction_deferral.rs` | | keeps the log for a follower that is catching up | off |
 //! | `pre_vote.rs` | §9.6 | a server that cannot win raises no term | off |
 //! | `check_quorum.rs` | §6.2 | a leader without a majority steps down | off |
 //! | `leadership_transfer.rs` | §3.10 | a leader hands over before it stops | not called |
@@ -20,33 +20,33 @@
 //!
 //! Boundary: speed and availability. No extension decides who wins an election or which entries are committed.
 
-mod backlog;
+mod apply_channel_backlog;
 mod check_quorum;
-mod chunks;
+mod compaction_deferral;
 mod disk_watchdog;
 #[cfg(test)]
 mod election_tests;
 mod group_commit;
 mod leadership_transfer;
-mod lost_entries;
+mod log_loss_detection;
 mod pipelining;
 mod pre_vote;
-mod skipped_snapshots;
 #[cfg(test)]
-mod traffic_tests;
+mod replication_traffic_tests;
+mod snapshot_chunks;
 
 use std::sync::Arc;
 
 use labrpc::Service;
 use labsim::time::Instant;
 
-pub(crate) use self::backlog::Backlog;
-pub(crate) use self::chunks::{ChunkBuffer, SnapshotChunk, SnapshotData};
+pub(crate) use self::apply_channel_backlog::Backlog;
+pub(crate) use self::compaction_deferral::SkippedSnapshots;
 pub(crate) use self::group_commit::{AfterSync, GroupCommit};
 pub(crate) use self::leadership_transfer::LeadershipTransfer;
-pub(crate) use self::lost_entries::LossDetector;
+pub(crate) use self::log_loss_detection::LossDetector;
 pub(crate) use self::pipelining::Flow;
-pub(crate) use self::skipped_snapshots::SkippedSnapshots;
+pub(crate) use self::snapshot_chunks::{ChunkBuffer, SnapshotChunk, SnapshotData};
 use crate::peer::Raft;
 use crate::state::State;
 
@@ -59,7 +59,7 @@ impl Raft {
     pub(crate) fn extension_service(self: &Arc<Self>) -> Service {
         let [chunks, pre_votes, transfers, timeouts] = [(); 4].map(|()| Arc::clone(self));
         Service::new()
-            .method_later(chunks::METHOD, move |chunk, responder| chunks.answer_chunk(chunk, responder))
+            .method_later(snapshot_chunks::METHOD, move |chunk, responder| chunks.answer_chunk(chunk, responder))
             .method(pre_vote::METHOD, move |args| pre_votes.answer_pre_vote(&args))
             .method(raft_config::TRANSFER_LEADERSHIP, move |()| transfers.transfer_leadership())
             .method(leadership_transfer::TIMEOUT_NOW, move |term| timeouts.answer_timeout_now(term))

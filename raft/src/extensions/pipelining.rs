@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 
 use labsim::time::{Duration, Instant};
 
-use super::chunks::SnapshotSender;
+use super::snapshot_chunks::SnapshotSender;
 use crate::message::Index;
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;

@@ -3,7 +3,7 @@
 //! The tests are compiled without them, so that a student who has changed a line does not wait for the tests to be
 //! compiled again. The crate `tests` knows both, and registers itself in [`STUDENTS`].
 //!
-//! `tests/src/student.rs` implements it.
+//! `tests/src/student_adapter.rs` implements it.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -9,7 +9,7 @@
 
 use std::borrow::Cow;
 
-use super::value::{Value, number};
+use super::edn_value::{Value, number};
 use linear::quoted;
 
 /// The maximum nesting depth of collections, tags and discarded forms. Clojure's own traces stay below ten.

@@ -10,9 +10,9 @@
 //! 2026-02-21 09:05:03,420{GMT} INFO [jepsen worker 4] jepsen.util: 4 :invoke :cas [0 3]
 //! ```
 
+use super::call_return_matching::{Event, Kind};
 use super::edn::{Notation, Reader};
-use super::operations::{Event, Kind};
-use super::value::Value;
+use super::edn_value::Value;
 use super::{client, unknown_kind};
 
 /// A log line that has an operation, split into its parts.

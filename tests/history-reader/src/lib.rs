@@ -14,23 +14,23 @@
 //!
 //! Boundary: bytes and text in, operations out. Opens no file, and judges nothing.
 
+mod call_return_matching;
 mod edn;
-mod encoding;
+mod edn_value;
 mod jepsen_log;
-mod operations;
 mod recorded_run;
 #[cfg(test)]
 mod tests;
-mod value;
+mod text_decoding;
 
 use std::collections::HashSet;
 use std::fmt;
 use std::sync::Arc;
 
+use self::call_return_matching::{Event, Kind, Operations};
 use self::edn::{Notation, Reader};
-pub use self::encoding::decode;
-use self::operations::{Event, Kind, Operations};
-use self::value::Value;
+use self::edn_value::Value;
+pub use self::text_decoding::decode;
 use linear::{Clock, Model, Operation, abbreviated, quoted};
 
 /// The error for a file that cannot be read as a history.

@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::edn::{Notation, Reader};
-use super::value::Value;
+use super::edn_value::Value;
 use super::{History, Malformed, abbreviated};
 use linear::may_end_in;
 use linear::{Call, Clock, Operation, Outcome};

@@ -13,12 +13,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use super::contradiction::first_contradiction;
 use super::explain::explain;
 use super::history::{Clock, Model, Operation};
 use super::model::{Object, Table};
-use super::plan::{Event, events};
+use super::obvious_violations::first_contradiction;
 use super::search::{Budget, SearchEnd, Usage, search};
+use super::search_tables::{Event, events};
 
 /// The step limit of the quick first search for a linearization of one key, per call or return on that key. Every key
 /// gets this search before any gets a full one, so that a hard key cannot hide a violation on an easy one.

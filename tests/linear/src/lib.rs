@@ -15,7 +15,7 @@
 //!   factorial orders; with it, 2^10 sets at most.
 //! - It goes key by key ([Horn and Kroening](https://arxiv.org/abs/1504.00204), 2015, call it
 //!   P-compositionality; porcupine made it popular): keys do not affect each other.
-//! - An operation that contradicts earlier ones by itself (`contradiction.rs`) needs no search.
+//! - An operation that contradicts earlier ones by itself (`obvious_violations.rs`) needs no search.
 //! - It leaves out an operation that has the same effect as another one (`search.rs`). In a history
 //!   of gets and of appends with different texts, that is nearly all operations.
 //! - A state (`model.rs`) is a number, however long the text is.
@@ -45,19 +45,19 @@
 //! the clock only for a deadline.
 
 mod checker;
-mod contradiction;
 mod explain;
 mod explain_get;
 mod history;
-mod initial_value;
-mod memo;
+mod initial_value_guess;
 mod model;
-mod plan;
+mod obvious_violations;
 mod search;
+mod search_tables;
 #[cfg(test)]
 mod tests;
+mod visited_states;
 
 pub use checker::{Breach, BreachKind, Judgement, Limits, Verdict, check};
 pub use history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
-pub use initial_value::missing_initial;
+pub use initial_value_guess::missing_initial;
 pub use model::may_end_in;

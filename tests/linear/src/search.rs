@@ -26,9 +26,9 @@
 use std::time::Instant;
 
 use super::history::{Model, Operation};
-use super::memo::{Lookup, Memo};
 use super::model::{Effect, NOWHERE, Object, State, mix};
-use super::plan::{Event, NONE, Op, Plan};
+use super::search_tables::{Event, NONE, Op, Plan};
+use super::visited_states::{Lookup, Memo};
 
 /// The number of search steps between two checks of the deadline.
 const STEPS_PER_CHECK: u64 = 4096;

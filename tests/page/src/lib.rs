@@ -5,7 +5,7 @@
 //!
 //! | file | is |
 //! |---|---|
-//! | `pack.rs` | the events of a run, in columns |
+//! | `event_packing.rs` | the events of a run, in columns |
 //! | `scripts/data.js` | the same events, unpacked |
 //! | `scripts/fold.js` | the state of every server after any event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
@@ -17,14 +17,14 @@
 //!
 //! Boundary: shows a record and its story. Whether a run is right is decided before.
 
-mod pack;
+mod event_packing;
 
 use std::io::{self, Write};
 
 use labsim::record::Record;
 use serde::Serialize;
 
-use self::pack::pack;
+use self::event_packing::pack;
 
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");

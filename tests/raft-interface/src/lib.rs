@@ -1,7 +1,7 @@
 //! Gives the tests their own copies of Raft's public types, which stay the same when a student changes Raft.
 //!
 //! They are those that a student's Raft begins with, and a student may add fields there. So the tests have their own:
-//! `tests/src/student.rs` translates, and is all that is compiled anew when a type of Raft has changed.
+//! `tests/src/student_adapter.rs` translates, and is all that is compiled anew when a type of Raft has changed.
 //!
 //! Boundary: types. The files are copies of Raft's.
 

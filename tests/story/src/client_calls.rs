@@ -11,7 +11,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 use super::failed_run::{Event, fact};
 use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
-use crate::events::format::short;
+use crate::events::event_descriptions::short;
 use crate::events::{Body, Message, TypedEvent};
 use grading::check::{Code, Rule};
 

@@ -1,13 +1,13 @@
 //! Keeps the API that only programs of earlier releases use. It explains a run from a [`Violation`], and gives the
-//! server states of `events/state.rs` as plain numbers.
+//! server states of `events/state_replay.rs` as plain numbers.
 
 use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};
 
 use crate::Story;
+use crate::events::event_descriptions::seconds;
 use crate::events::finding_of;
-use crate::events::format::seconds;
-use crate::events::state::{ClusterState, ServerState};
+use crate::events::state_replay::{ClusterState, ServerState};
 use crate::events::typed::{TypedEvent, node_of, role_name, role_of, server_id};
 use grading::check::Violation;
 use grading::model::{Log, item_after};

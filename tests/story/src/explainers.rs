@@ -3,9 +3,10 @@
 //! Each function knows one course of events, and returns None unless the record shows it.
 
 use super::{
-    FailedRun, Story, applied, causes, client_calls, ignored_terms, indexes, log_failures, members,
-    persistence_failures, roles, snapshots, stale_replies, threads, timed_out_waits, timers, traffic, votes,
-    watched_values, wrong_commits, wrong_replies,
+    FailedRun, Story, apply_failures, client_calls, custom_state_failures, election_timer_failures, fallback_explainer,
+    ignored_terms, index_failures, log_failures, membership_failures, persistence_failures, role_failures,
+    snapshot_failures, stale_replies, thread_failures, timed_out_waits, traffic_failures, voting_failures,
+    wrong_commits, wrong_replies,
 };
 use grading::check::Code;
 
@@ -20,7 +21,7 @@ pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     let of_its_rule = Code::ALL.iter().filter(|code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
     let mut all =
         of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
-    all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| causes::along_causes(failed))
+    all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| fallback_explainer::along_causes(failed))
 }
 
 fn explainers(code: Code) -> &'static [Explainer] {
@@ -49,21 +50,23 @@ fn explainers(code: Code) -> &'static [Explainer] {
         EntriesSentDiffer => &[log_failures::sent_twice],
         LeaderLacksCommittedEntry | ElectableWithoutEntry | CommittedCommandLost => &[log_failures::incomplete],
         OldSnapshotInstalled | TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls => {
-            &[indexes::gone_back, wrong_replies::answered]
+            &[index_failures::gone_back, wrong_replies::answered]
         }
-        MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[indexes::match_index],
-        StaleMatchIndex => &[stale_replies::stale, indexes::match_index],
-        AppliedPastCommit | AppliedWithOtherTerm => &[applied::not_as_committed],
-        ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[applied::received],
-        HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[ignored_terms::ignored, roles::changed],
-        RoleKeptInNewTerm | TwoLeaders => &[roles::kept, votes::two_leaders, roles::changed],
+        MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[index_failures::match_index],
+        StaleMatchIndex => &[stale_replies::stale, index_failures::match_index],
+        AppliedPastCommit | AppliedWithOtherTerm => &[apply_failures::not_as_committed],
+        ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[apply_failures::received],
+        HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => {
+            &[ignored_terms::ignored, role_failures::changed]
+        }
+        RoleKeptInNewTerm | TwoLeaders => &[role_failures::kept, voting_failures::two_leaders, role_failures::changed],
         TermsDisagree
         | OldLeaderRemains
         | LeaderWithoutQuorum
         | CandidateWithoutOwnVote
         | CandidateInOldTerm
-        | NeedlessStepDown => &[roles::changed],
-        ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => &[timers::restarts],
+        | NeedlessStepDown => &[role_failures::changed],
+        ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => &[election_timer_failures::restarts],
         VoteRequestOfFollower
         | VoteRequestWithoutCandidacy
         | LastEntryOverstated
@@ -71,16 +74,20 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | LeaderMessageOfNonLeader
         | EntryDiffersFromOwn
         | MessageOfPastTerm
-        | SnapshotSentWithOtherTerm => &[roles::wrong_request, roles::changed],
-        TooFewVotes | MajorityNotUsed => &[roles::kept, members::counted, votes::miscounted],
-        StaleVotesCounted => &[stale_replies::stale, members::counted, votes::miscounted],
-        SecondVote => &[votes::second_vote, persistence_failures::forgotten],
-        VoteTakenBack | VoteLeftOver => &[persistence_failures::forgotten, votes::vote_changed],
-        FirstHeartbeatLate | HeartbeatLate => &[traffic::silent],
-        LostRequestNotResent | CommandSentLate | RetryLate => &[traffic::exchange],
-        BatchTooLong => &[traffic::long_batch],
-        CommitOfOldTerm => &[members::counted, wrong_commits::committed_too_early, wrong_commits::committed],
-        CommitByNextIndex | CommitWithoutMajority => &[members::counted, wrong_commits::committed],
+        | SnapshotSentWithOtherTerm => &[role_failures::wrong_request, role_failures::changed],
+        TooFewVotes | MajorityNotUsed => {
+            &[role_failures::kept, membership_failures::counted, voting_failures::miscounted]
+        }
+        StaleVotesCounted => &[stale_replies::stale, membership_failures::counted, voting_failures::miscounted],
+        SecondVote => &[voting_failures::second_vote, persistence_failures::forgotten],
+        VoteTakenBack | VoteLeftOver => &[persistence_failures::forgotten, voting_failures::vote_changed],
+        FirstHeartbeatLate | HeartbeatLate => &[traffic_failures::silent],
+        LostRequestNotResent | CommandSentLate | RetryLate => &[traffic_failures::exchange],
+        BatchTooLong => &[traffic_failures::long_batch],
+        CommitOfOldTerm => {
+            &[membership_failures::counted, wrong_commits::committed_too_early, wrong_commits::committed]
+        }
+        CommitByNextIndex | CommitWithoutMajority => &[membership_failures::counted, wrong_commits::committed],
         CommitByStaleReplies => &[stale_replies::stale, wrong_commits::committed],
         AppliedWithoutMajority => &[log_failures::offered],
         DiskInconsistent | RestartFails => &[persistence_failures::synced_wrongly],
@@ -88,22 +95,25 @@ fn explainers(code: Code) -> &'static [Explainer] {
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
             &[persistence_failures::unsaved]
         }
-        SnapshotNotDelivered => &[snapshots::not_delivered],
-        SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshots::history],
-        WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[threads::running],
-        Deadlock | ThreadStuck => &[threads::lock_cycle, threads::waiting, threads::running],
-        ApplyLate => &[threads::not_applied],
-        ThreadLeftAfterKill => &[threads::left_after_kill],
-        NoLeader | RemovedServerDisrupts => &[timed_out_waits::elections, members::acted],
-        NoProgress | ClerkGivesUp => {
-            &[timed_out_waits::blocked_thread, client_calls::calls, traffic::exchange, timed_out_waits::elections]
-        }
-        LimitExceeded | SoftLimitExceeded => &[traffic::too_much, snapshots::longest_log],
-        NoSnapshotMade => &[snapshots::longest_log],
-        SnapshotNotInstalled => &[snapshots::history, snapshots::longest_log],
-        Thrift => &[traffic::too_much, timed_out_waits::wasted],
+        SnapshotNotDelivered => &[snapshot_failures::not_delivered],
+        SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
+        WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[thread_failures::running],
+        Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],
+        ApplyLate => &[thread_failures::not_applied],
+        ThreadLeftAfterKill => &[thread_failures::left_after_kill],
+        NoLeader | RemovedServerDisrupts => &[timed_out_waits::elections, membership_failures::acted],
+        NoProgress | ClerkGivesUp => &[
+            timed_out_waits::blocked_thread,
+            client_calls::calls,
+            traffic_failures::exchange,
+            timed_out_waits::elections,
+        ],
+        LimitExceeded | SoftLimitExceeded => &[traffic_failures::too_much, snapshot_failures::longest_log],
+        NoSnapshotMade => &[snapshot_failures::longest_log],
+        SnapshotNotInstalled => &[snapshot_failures::history, snapshot_failures::longest_log],
+        Thrift => &[traffic_failures::too_much, timed_out_waits::wasted],
         TooSlow => &[client_calls::slowest, log_failures::offered],
-        MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
+        MessageStorm | MachineLimit => &[traffic_failures::too_much, traffic_failures::storm],
         NotLinearizable | MinorityAnswers | ExecutedTwice => &[client_calls::calls],
         WrongMajority
         | MemberNeglected
@@ -112,12 +122,15 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | ChangeOutOfTurn
         | RemovedLeaderLeavesEarly
         | RemovedLeaderStays
-        | SnapshotHasOtherConfiguration => &[members::acted],
-        Panic | PanicBelowSnapshot => &[watched_values::changes, indexes::impossible],
-        TimeLimit => &[watched_values::changes],
-        TestFails | TestFindsViolation | ExpectationMissed => {
-            &[watched_values::changes, indexes::impossible, client_calls::calls, traffic::too_much]
-        }
+        | SnapshotHasOtherConfiguration => &[membership_failures::acted],
+        Panic | PanicBelowSnapshot => &[custom_state_failures::changes, index_failures::impossible],
+        TimeLimit => &[custom_state_failures::changes],
+        TestFails | TestFindsViolation | ExpectationMissed => &[
+            custom_state_failures::changes,
+            index_failures::impossible,
+            client_calls::calls,
+            traffic_failures::too_much,
+        ],
         _ => &[],
     }
 }

@@ -5,7 +5,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId};
 use super::sentences::{entry, sentence};
 use super::{Fact, Field, Step, Story, at_most, headline, step};
 use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Role, Term, Timer, Warning};
-use crate::events::format::{node, thread};
+use crate::events::event_descriptions::{node, thread};
 use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
 use grading::topology::GroupLayout;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raft_interface::{RoleName, ServerId, Term};
 
 use super::{Step, step};
-use crate::events::format::{names, span};
+use crate::events::event_descriptions::{names, span};
 use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
 
 /// The most highlights (chapters) that are listed for a run that passed.

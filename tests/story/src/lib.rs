@@ -8,28 +8,28 @@
 //! | `failed_run.rs`, `sentences.rs` | what those functions have in common: searches in the record, and events in words |
 //! | `wrong_commits.rs` | an entry that is committed without the right to |
 //! | `log_failures.rs` | a log that changes wrongly, or differs from another log |
-//! | `roles.rs` | a wrong change of role, and a request that does not fit its sender |
+//! | `role_failures.rs` | a wrong change of role, and a request that does not fit its sender |
 //! | `persistence_failures.rs` | a promise that is not on disk, or is forgotten |
-//! | `threads.rs` | locks, and threads that wait in vain or never |
+//! | `thread_failures.rs` | locks, and threads that wait in vain or never |
 //! | `stale_replies.rs` | a reply that comes too late |
-//! | `votes.rs` | a second vote, a leader with too few votes, two leaders of one term |
+//! | `voting_failures.rs` | a second vote, a leader with too few votes, two leaders of one term |
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `client_calls.rs` | how the servers handled a client's call |
-//! | `snapshots.rs` | what a server did with its snapshots |
-//! | `indexes.rs` | how a term or an index changed, and impossible states |
+//! | `snapshot_failures.rs` | what a server did with its snapshots |
+//! | `index_failures.rs` | how a term or an index changed, and impossible states |
 //! | `ignored_terms.rs` | a message that a server should have followed |
-//! | `members.rs` | the configurations that a server had |
-//! | `applied.rs` | what a service has received from Raft |
-//! | `timers.rs` | how an election timer was set |
-//! | `traffic.rs` | messages that were sent too often, too late or never |
-//! | `watched_values.rs` | a state that is not Raft's, as names and values |
-//! | `causes.rs` | the steps to any other failure: its evidence, and back along the causes |
+//! | `membership_failures.rs` | the configurations that a server had |
+//! | `apply_failures.rs` | what a service has received from Raft |
+//! | `election_timer_failures.rs` | how an election timer was set |
+//! | `traffic_failures.rs` | messages that were sent too often, too late or never |
+//! | `custom_state_failures.rs` | a state that is not Raft's, as names and values |
+//! | `fallback_explainer.rs` | the steps to any other failure: its evidence, and back along the causes |
 //! | `highlights.rs` | what there is to see in a run that passed |
-//! | `diff.rs` | where two runs part |
+//! | `run_divergence.rs` | where two runs part |
 //! | `server_table.rs` | the state of each server |
-//! | `faults.rs` | faults of machines and links |
-//! | `labels.rs` | the words in a page's picture |
+//! | `fault_summary.rs` | faults of machines and links |
+//! | `diagram_labels.rs` | the words in a page's picture |
 //!
 //! A [`Finding`] says what is wrong, and of which server, peer, term and index. Its code chooses the story, which adds the
 //! events that led there. A story has a hint only if the record shows the hint's condition.
@@ -43,35 +43,35 @@ macro_rules! is {
     };
 }
 
-mod applied;
-mod causes;
+mod apply_failures;
 mod client_calls;
 mod compat;
-mod diff;
+mod custom_state_failures;
+mod diagram_labels;
+mod election_timer_failures;
 pub mod events;
 mod explainers;
 mod failed_run;
-mod faults;
+mod fallback_explainer;
+mod fault_summary;
 mod highlights;
 mod ignored_terms;
-mod indexes;
-mod labels;
+mod index_failures;
 mod log_failures;
-mod members;
+mod membership_failures;
 mod persistence_failures;
-mod roles;
+mod role_failures;
+mod run_divergence;
 mod sentences;
 mod server_table;
-mod snapshots;
+mod snapshot_failures;
 mod stale_replies;
 #[cfg(test)]
 mod tests;
-mod threads;
+mod thread_failures;
 mod timed_out_waits;
-mod timers;
-mod traffic;
-mod votes;
-mod watched_values;
+mod traffic_failures;
+mod voting_failures;
 mod wrong_commits;
 mod wrong_replies;
 
@@ -80,11 +80,11 @@ use std::time::Duration;
 use labsim::record::{Event, Record};
 use serde::{Deserialize, Serialize};
 
-pub use self::diff::{diff, first_effect};
+pub use self::diagram_labels::labelled;
 use self::failed_run::FailedRun;
-pub use self::faults::{between_faults, repairs};
-pub use self::labels::labelled;
-use crate::events::format::source_line;
+pub use self::fault_summary::{between_faults, repairs};
+pub use self::run_divergence::{diff, first_effect};
+use crate::events::event_descriptions::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
 use grading::check::{Code, Finding, Kind, says};
 
@@ -270,7 +270,7 @@ impl Story {
         let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
         story.servers = server_table::table(&failed, is_late);
         if is_late {
-            story.faults = faults::last_faults(&trace, failed.before, group);
+            story.faults = fault_summary::last_faults(&trace, failed.before, group);
             // One fault is a step already.
             if story.faults.len() == 1 {
                 story.faults.clear();

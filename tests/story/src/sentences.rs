@@ -3,7 +3,7 @@
 use labsim::record::Record;
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
-use crate::events::format::{machine, span};
+use crate::events::event_descriptions::{machine, span};
 use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::role_name};
 
 /// Describes an event as a sentence, or returns `None` for the kinds of events that explanations leave out.

@@ -5,11 +5,11 @@ use std::ops::Range;
 use raft_interface::{RoleName, ServerId};
 
 use super::FailedRun;
+use super::custom_state_failures;
+use super::election_timer_failures::due;
 use super::failed_run::Event;
-use super::timers::due;
-use super::watched_values;
 use crate::events::RaftEvent::{Boot, Deadline};
-use crate::events::format::{names, seconds};
+use crate::events::event_descriptions::{names, seconds};
 use crate::events::typed::role_name;
 use crate::events::{Body, ClusterState, ServerState};
 use grading::model::Log;
@@ -32,8 +32,8 @@ const OF_TIME: Range<usize> = 8..11;
 pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
     let line = |server| {
-        let state =
-            watched_values::of_server(failed, server).or_else(|| (!is_raft).then(|| no_state(cluster, server)))?;
+        let state = custom_state_failures::of_server(failed, server)
+            .or_else(|| (!is_raft).then(|| no_state(cluster, server)))?;
         let links = links(cluster, server).filter(|_| !is_raft && cluster.ids().count() > 1);
         Some(format!(
             "{}  {state}{}",

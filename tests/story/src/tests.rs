@@ -12,7 +12,7 @@ use raft_interface::{EntryId, ServerId};
 use super::*;
 use crate::events::testing::Written;
 use grading::check::Violation;
-use grading::check::figures;
+use grading::check::measurement_labels;
 
 const S1: ServerId = ServerId(1);
 const S2: ServerId = ServerId(2);

@@ -10,11 +10,11 @@ use raft_interface::{ServerId, Term};
 use super::failed_run::Event;
 use super::{
     FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, log_failures, micros, persistence_failures,
-    snapshots, step, threads,
+    snapshot_failures, step, thread_failures,
 };
 use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
-use crate::events::format::listed;
-use grading::check::{Code, figures};
+use crate::events::event_descriptions::listed;
+use grading::check::{Code, measurement_labels};
 
 /// How many of the first elections a story lists if a test timed out while waiting. The last election is listed as
 /// well.
@@ -30,7 +30,7 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
         .rfind(|event| matches!(event.what, Invoke { .. }) && failed.finding.moments.contains(&event.at));
     let steps = [
         failed.said_last(server, |event| event.at <= since && matches!(event.what, Commit { .. })),
-        threads::blamed_wait(failed),
+        thread_failures::blamed_wait(failed),
         call.and_then(|call| failed.said(call)),
         failed.said_last(server, is!(Commit { .. })),
     ];
@@ -102,13 +102,13 @@ fn fault(failed: &FailedRun<'_>) -> Option<Step> {
 /// shows the last events of that kind, or the slowest client call.
 pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
     match failed.finding.figure.as_deref()? {
-        figures::LEADERS => {
+        measurement_labels::LEADERS => {
             let won = failed.before.iter().rev().filter(|event| event.won_term().is_some());
             Some(failed.story(won.take(STEPS_MAX - 1).map(|event| failed.said(event))))
         }
-        figures::CALL_MS => client_calls::slowest(failed),
-        figures::SNAPSHOTS => snapshots::history(failed),
-        figures::DISK_BYTES => {
+        measurement_labels::CALL_MS => client_calls::slowest(failed),
+        measurement_labels::SNAPSHOTS => snapshot_failures::history(failed),
+        measurement_labels::DISK_BYTES => {
             let writes =
                 failed.events_of(failed.before.iter().rfind(is!(Write { .. }))?.node?).rev().filter(is!(Write { .. }));
             Some(failed.story(writes.take(STEPS_MAX - 1).map(persistence_failures::on_disk)))

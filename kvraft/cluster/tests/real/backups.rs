@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::machines::Machines;
-use crate::single_server::SingleServer;
+use crate::cluster_fixture::Machines;
+use crate::server_process_fixture::SingleServer;
 use crate::{eventually, has, ports, run};
 
 fn text(path: &Path) -> &str {

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use crate::machines::Machines;
+use crate::cluster_fixture::Machines;
 use crate::{eventually, has, ports, run};
 
 #[test]

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use labrpc::{CallError, tcp};
 
-use crate::single_server::SingleServer;
+use crate::server_process_fixture::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]

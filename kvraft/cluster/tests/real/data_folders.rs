@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::machines::Machines;
+use crate::cluster_fixture::Machines;
 use crate::{PROGRAM, eventually, has, ports, run};
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::single_server::SingleServer;
+use crate::server_process_fixture::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]

@@ -6,18 +6,18 @@
 #![cfg(target_os = "linux")]
 
 mod backups;
+mod cluster_fixture;
 mod commands;
 mod connection_limits;
+mod cuttable_proxy;
 mod data_folders;
-mod faults;
 mod full_disks;
-mod identities;
-mod machines;
+mod identity_checks;
+mod linearizability_under_faults;
 mod metrics_endpoint;
-mod proxy;
+mod server_process_fixture;
 mod session_expiry;
 mod shutdown;
-mod single_server;
 mod status_reports;
 mod tls;
 mod value_input;

@@ -4,8 +4,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::machines::Machines;
-use crate::single_server::SingleServer;
+use crate::cluster_fixture::Machines;
+use crate::server_process_fixture::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
 #[test]

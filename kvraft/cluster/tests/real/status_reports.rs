@@ -3,7 +3,7 @@
 use labrpc::{Service, tcp};
 use serde_json::{Value, json};
 
-use crate::machines::Machines;
+use crate::cluster_fixture::Machines;
 use crate::{eventually, has, run};
 
 #[test]

@@ -20,8 +20,8 @@ mod built {
     use serde_json::json;
     use tempfile::TempDir;
 
-    use crate::identities::{Claim, identity, turned_away};
-    use crate::single_server::SingleServer;
+    use crate::identity_checks::{Claim, identity, turned_away};
+    use crate::server_process_fixture::SingleServer;
     use crate::{eventually, has, ports, run};
 
     /// Creates a temporary folder of test certificates, with a certificate authority in the subfolder `ours` and an

@@ -1,6 +1,6 @@
 //! Tests `put` and `append` with values from files and from standard input.
 
-use crate::single_server::SingleServer;
+use crate::server_process_fixture::SingleServer;
 use crate::{has, ports, run};
 
 #[test]

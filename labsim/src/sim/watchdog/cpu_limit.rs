@@ -5,17 +5,17 @@
 //! that is nearly used up, the watchdog samples where its OS thread is, and the most frequent place is
 //! reported. The run goes on meanwhile: it notices nothing, and its hash does not change.
 //!
-//! The run fails itself at its next step. If it takes none, `verdict.rs` abandons it.
+//! The run fails itself at its next step. If it takes none, `failure_diagnosis.rs` abandons it.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::process_status::is_traced;
-use super::pulse::{Order, Pulse};
-use crate::base::clock::{Seconds, nanos};
+use super::shared_run_state::{Order, Pulse};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::load::Usage;
-use crate::base::stack::Stack;
+use crate::base::node_clock::{Seconds, nanos};
+use crate::base::stack_traces::Stack;
 use crate::sim::signal_mailbox::Catch;
 
 /// Stack sampling begins when only `1 / LAST_PART` of a run's CPU time limit is left.

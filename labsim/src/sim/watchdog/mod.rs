@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use self::process_status::memory_in_use;
-use self::pulse::{Order, Progress, RUN_BEGAN, RUNS};
+use self::shared_run_state::{Order, Progress, RUN_BEGAN, RUNS};
 use super::core::Core;
 use super::exit::{self, park_for_ever};
 use crate::base::failure::FailureKind;
@@ -23,12 +23,12 @@ use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};
 
 mod cpu_limit;
+mod failure_diagnosis;
 mod process_status;
-mod pulse;
-mod verdict;
+mod shared_run_state;
 
 pub(super) use self::process_status::is_traced;
-pub(super) use self::pulse::{Ended, Fate, Pulse};
+pub(super) use self::shared_run_state::{Ended, Fate, Pulse};
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
@@ -85,7 +85,7 @@ impl Pulse {
             return;
         }
         let answer = self.trap.take();
-        if let Some(catch) = answer.as_ref().filter(|catch| pulse::is_fatal(catch)) {
+        if let Some(catch) = answer.as_ref().filter(|catch| shared_run_state::is_fatal(catch)) {
             self.judge_catch(catch);
             return;
         }
@@ -227,7 +227,7 @@ mod tests {
                 asked += 1;
                 for _ in 0..3000 {
                     if let Some(catch) = pulse.trap.take() {
-                        assert!(!pulse::is_fatal(&catch));
+                        assert!(!shared_run_state::is_fatal(&catch));
                         answered += 1;
                         named += u64::from(catch.thread == "adder" && catch.addresses.len() > 5);
                         break;

@@ -1,6 +1,6 @@
 //! Reads from the OS how much memory the process uses, and whether a debugger is attached.
 //!
-//! `verdict.rs` decides what follows from these values.
+//! `failure_diagnosis.rs` decides what follows from these values.
 
 use std::fs;
 

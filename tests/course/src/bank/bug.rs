@@ -19,7 +19,7 @@ use std::path::Path;
 
 use super::FOLDER;
 use super::edit::Edit;
-use super::header;
+use super::header_parser;
 use ::tests::check::IDS;
 
 /// A known bug that can be planted in the solution, with its description and its source edits.
@@ -48,7 +48,7 @@ impl Bug {
     /// Parses the file of the bug with this name.
     pub fn parse(name: &str, text: &str) -> Result<Self, String> {
         let number = name.split('-').next().unwrap_or_default();
-        let (title, [part, breaks, leads_to, named_by]) = header::parse(text, number, KEYS)?;
+        let (title, [part, breaks, leads_to, named_by]) = header_parser::parse(text, number, KEYS)?;
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
         let is_unknown = |id: &&String| !IDS.contains(&id.as_str());
         if let Some(id) = named_by.iter().find(is_unknown) {
@@ -69,7 +69,7 @@ impl Bug {
 
 /// Reads all bug files in the workspace's `tests/bugs`, in the order of their numbers.
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
-    let bugs = header::read_all(workspace, FOLDER, "bug", Bug::parse);
+    let bugs = header_parser::read_all(workspace, FOLDER, "bug", Bug::parse);
     bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
 }
 

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::seed_block::{in_order, setting};
+use super::detection_trial::{in_order, setting};
 use ::tests::check::{Class, Code};
 use ::tests::report::{Card, RunSummary};
 use ::tests::run::{Job, Jobs, Run, supervise_runs};

@@ -10,22 +10,22 @@
 //! Boundary: knows files, builds and runs. Knows no bug.
 
 mod bug;
+mod detection_trial;
 mod edit;
-pub(crate) mod header;
+pub(crate) mod header_parser;
 mod lost_points;
 mod result_table;
 mod scratch_copy;
-mod seed_block;
-mod shrunk;
+mod shrink_measurement;
 
 pub use self::bug::{Bug, load};
+pub use self::detection_trial::{Block, Detection, block_seeds, run_block};
 pub use self::edit::Edit;
 pub use self::lost_points::Harm;
 pub use self::result_table::{HEADING, Row, block_line};
 pub(crate) use self::scratch_copy::make_edits;
 pub use self::scratch_copy::{Assertions, ScratchCopy};
-pub use self::seed_block::{Block, Detection, block_seeds, run_block};
-pub use self::shrunk::Shrunk;
+pub use self::shrink_measurement::Shrunk;
 
 /// The folder with the bug files, relative to the workspace root.
 pub const FOLDER: &str = "tests/bugs";

@@ -6,9 +6,9 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::bug::Bug;
+use super::detection_trial::Block;
 use super::lost_points::Harm;
-use super::seed_block::Block;
-use super::shrunk::Shrunk;
+use super::shrink_measurement::Shrunk;
 use ::tests::check::{Class, Code, Rule};
 
 /// The percentage of trials in which the tests must detect a planted bug for it to count as found. A trial runs the
@@ -140,7 +140,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::seed_block::Detection;
+    use super::super::detection_trial::Detection;
     use super::*;
     use ::tests::check::{Kind, Violation};
 

@@ -2,7 +2,7 @@
 //!
 //! The program is run as a student runs it, by `lab run`, so the points are those of a report card.
 //!
-//! `case.rs` judges the result.
+//! `expected_grades.rs` judges the result.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 use ::tests::check::Code;
 
-use super::program::VARIABLE;
+use super::sample_programs::VARIABLE;
 
 /// Grades a student-like program by running the `lab` binary that was built from it. All habits are compiled into that
 /// binary, and an environment variable selects those that are switched on.

@@ -17,14 +17,14 @@
 //! marks a code that need not appear. `Together` says whether the habit is graded with all others too: `yes`, or
 //! `no, since` and a reason. In the edits, `HABIT` is true if this habit is switched on.
 //!
-//! `program.rs` makes the edits.
+//! `sample_programs.rs` makes the edits.
 
 use std::path::Path;
 
 use ::tests::check::{Class, Code};
 
 use super::{FOLDER, PROGRAMS, Program};
-use crate::bank::{Edit, header};
+use crate::bank::{Edit, header_parser};
 
 /// A switchable edit of a student-like program: a harmless quirk (`.habit` file) or a safety bug (`.mistake` file).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,7 +63,7 @@ impl Habit {
     /// Parses the text of the `.habit` or `.mistake` file with this name.
     pub fn parse(name: &str, text: &str, is_mistake: bool) -> Result<Self, String> {
         let (_, [parts, _, findings, together]) =
-            header::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
+            header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
         let mut edits = Edit::parse(text, 1)?;
         let program = PROGRAMS.into_iter().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
         let program = program.ok_or_else(|| format!("{} is not of a program that has habits", edits[0].file))?;
@@ -109,7 +109,7 @@ impl Expectation {
 /// returned in the order in which their source edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, is_mistake| {
-        header::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))
+        header_parser::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))
     };
     let (mut habits, mistakes) = (read("habit", false)?, read("mistake", true)?);
     habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.

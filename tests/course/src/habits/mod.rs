@@ -9,15 +9,15 @@
 //!
 //! Boundary: knows files, and the JSON that `lab run` prints. Knows no habit.
 
-mod case;
+mod expected_grades;
 mod grade;
 mod habit;
-mod program;
+mod sample_programs;
 
-pub use self::case::Case;
+pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Expectation, Habit, load};
-pub use self::program::{PROGRAMS, Program};
+pub use self::sample_programs::{PROGRAMS, Program};
 
 /// The folder with the `.habit` and `.mistake` files, relative to the workspace root.
 pub const FOLDER: &str = "tests/habits";

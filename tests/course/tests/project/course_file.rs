@@ -6,7 +6,7 @@ use std::process::Command;
 use course_config::{COURSE_FILE, Course};
 use serde_json::Value;
 
-use super::command::{own_workspace, stderr, stdout};
+use super::lab_command::{own_workspace, stderr, stdout};
 use super::root;
 
 const COURSE: &str = r#"

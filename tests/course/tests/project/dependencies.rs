@@ -49,7 +49,7 @@ const LAYERS: &[(&str, &[&str])] = &[
 
 /// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
 const UNSAFE_FILES: [&str; 6] = [
-    "labsim/src/sim/current.rs",
+    "labsim/src/sim/current_simulation.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",
     "labsim/src/sim/signals.rs",

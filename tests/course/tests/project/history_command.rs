@@ -9,7 +9,7 @@ use tests::events::{self, Header, write_ndjson};
 use tests::run::run_recorded;
 use tests::suites::{LabTest, PART_3A, Setup};
 
-use super::command::solution;
+use super::lab_command::solution;
 
 const RIGHT: &str = r#"{:process 0, :type :invoke, :f :append, :key "a", :value "x 0 0 y"}
 {:process 1, :type :invoke, :f :get, :key "a", :value nil}

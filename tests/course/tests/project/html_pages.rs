@@ -16,7 +16,7 @@ use tests::run::run_recorded;
 use tests::suites::{LabTest, PART_2A, Setup};
 use tests::{report, suites};
 
-use super::command::lab;
+use super::lab_command::lab;
 use super::root;
 
 /// How many evenly spaced events of a run are sampled. At each of them, the browser tests compare the server states on

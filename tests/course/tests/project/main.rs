@@ -1,23 +1,23 @@
 //! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
 
 mod adversary;
+mod adversary_with_cluster_settings;
 mod blocked_threads;
 mod bug_files;
 mod build_consistency;
-mod command;
-mod copies;
+mod copied_file_freshness;
 mod course_file;
 mod dependencies;
 mod former_names;
 mod habit_files;
+mod handout_picture_freshness;
 mod history_command;
 mod html_pages;
+mod lab_command;
 mod markdown_pages;
 mod message_hook_example;
-mod muted_leader;
+mod muted_leader_example;
 mod other_labs;
-mod pictures;
-mod real_settings;
 mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;

@@ -13,7 +13,7 @@ use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMer
 use starter::{Files, collect};
 use tests::suites::{PARTS, all};
 
-use super::command::{lab, stdout};
+use super::lab_command::{lab, stdout};
 use super::root;
 use super::starter::starter;
 

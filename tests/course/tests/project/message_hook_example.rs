@@ -1,6 +1,6 @@
 //! An example of a lab test that reacts to a message as it arrives, and reads it with the tested Raft's own types.
 //!
-//! The example that `tests/README.md` shows is `muted_leader.rs`.
+//! The example that `tests/README.md` shows is `muted_leader_example.rs`.
 
 use std::sync::OnceLock;
 

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tests::events::{Fold, Life, short_digest};
 use tests::harness::{Lab, RunArtifacts};
 
-use super::command::solution;
+use super::lab_command::solution;
 
 /// A server's state at one unlock, as the test saw it directly: its `View`, its whole log, and the position in the
 /// record at that time. The test compares it with the state that it rebuilds from the recorded events.

@@ -9,7 +9,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 use course::cli_testing::{Cli, Finished};
 
-use super::command::hostile;
+use super::lab_command::hostile;
 
 /// The `lab` arguments that run three tests: one that passes, one that panics, and another that passes.
 const SWEEP: &str = "run innocent_first thread_panics innocent_last";

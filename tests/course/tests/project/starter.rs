@@ -9,7 +9,7 @@ use course_config::COURSE_FILE;
 use starter::{Sources, Starter};
 use tempfile::{NamedTempFile, TempDir};
 
-use super::command::{stderr, stdout};
+use super::lab_command::{stderr, stdout};
 use super::root;
 
 pub(crate) fn sources() -> Sources {

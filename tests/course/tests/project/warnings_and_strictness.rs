@@ -5,7 +5,7 @@
 use course::cli_testing::Cli;
 use serde_json::{Value, json};
 
-use super::command::hostile;
+use super::lab_command::hostile;
 use super::root;
 
 const WARNED: &str = "across_sleep_locks";

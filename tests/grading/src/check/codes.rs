@@ -1,6 +1,6 @@
 //! Lists every problem that a check can report, with its code, rule, severity, exit code and message template.
 //!
-//! `tests/docs/rules.md` has the reason for each class. `text.rs` explains the marks in the texts.
+//! `tests/docs/rules.md` has the reason for each class. `finding_formatter.rs` explains the marks in the texts.
 
 use serde::{Deserialize, Serialize};
 

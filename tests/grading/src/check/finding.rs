@@ -1,6 +1,6 @@
 //! The `Finding` type, which describes as data a problem that a check or a test has detected.
 //!
-//! `text.rs` turns a finding into a message. No code parses that message.
+//! `finding_formatter.rs` turns a finding into a message. No code parses that message.
 
 use std::panic::Location;
 use std::time::Duration;

@@ -6,18 +6,18 @@
 //! Boundary: names and data. The checks are in `watch`, `harness` and labsim.
 
 mod codes;
-pub mod figures;
 mod finding;
+mod finding_formatter;
+pub mod measurement_labels;
 pub(crate) mod rule;
-mod text;
 mod violation;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::codes::{Class, Code};
 pub use self::finding::{Finding, Signature};
+pub(crate) use self::finding_formatter::at;
 pub use self::rule::{Rule, sections};
-pub(crate) use self::text::at;
 pub use self::violation::{Id, Violation};
 pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 

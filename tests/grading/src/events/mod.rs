@@ -37,7 +37,7 @@
 //! Boundary: writes events, and only while a run is recorded. Judges nothing, and reads no record.
 
 mod recorder;
-pub mod values;
+pub mod value_formatting;
 
 pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, finding, installs, invokes, kills, results, returns,

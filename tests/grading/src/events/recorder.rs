@@ -9,7 +9,7 @@ use labsim::time::Instant;
 use raft_config::{Configuration, Servers};
 use raft_interface::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::values::{from_json, role_name};
+use super::value_formatting::{from_json, role_name};
 use crate::check::{Finding, Rule, Violation};
 use crate::model::Log;
 use crate::student::Contents;

@@ -22,20 +22,20 @@ use crate::topology::GroupLayout;
 use crate::watch::{self, Applies, Coverage, Watchers};
 
 use self::clients::Clients;
-use self::command_counter::Memory;
 use self::observer::Observer;
+use self::retained_commands::Memory;
 
 mod agreement;
 mod client_shrinking;
 mod clients;
-mod command_counter;
-mod compaction;
+mod compaction_checks;
 mod deadline_extensions;
-mod delegation;
-mod leaders;
-mod members;
+mod forwarded_methods;
+mod leader_checks;
+mod membership_requests;
 mod observer;
-mod servers;
+mod retained_commands;
+mod server_lifecycle;
 mod setup;
 mod soft_limits;
 mod timeout_report;
@@ -89,7 +89,7 @@ struct Shared {
     /// service that does not support that ignores it.
     reads_by_index: bool,
     clients: Clients,
-    snapshot_receivers: compaction::Receivers,
+    snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
     coverage: Arc<Mutex<Coverage>>,
     applies: Mutex<Applies>,

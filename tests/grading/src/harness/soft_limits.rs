@@ -10,7 +10,7 @@
 use std::ops::Range;
 
 use super::{RaftGroup, Service};
-use crate::check::{Code, Finding, ResourceUsage, figures};
+use crate::check::{Code, Finding, ResourceUsage, measurement_labels};
 use crate::student::student;
 
 /// The soft limit on the number of leaders in a run whose only faults are lost messages. One leader is expected, but
@@ -31,7 +31,7 @@ const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendE
 /// about its soft limit. Returns `None` if there is no hint.
 pub fn advice(what: &str) -> Option<String> {
     let helps = match what {
-        figures::LEADERS => {
+        measurement_labels::LEADERS => {
             let Range { start, end } = student().election_timeout();
             let (start, end) = (start.as_millis(), end.as_millis());
             return Some(format!(
@@ -39,12 +39,12 @@ pub fn advice(what: &str) -> Option<String> {
             ));
         }
         EXCESS => "send no more at a time, and the rest when the answer comes",
-        figures::CALL_MS => "wake the call whose command is applied, and not just one of those that wait",
-        figures::SNAPSHOTS => {
+        measurement_labels::CALL_MS => "wake the call whose command is applied, and not just one of those that wait",
+        measurement_labels::SNAPSHOTS => {
             "count the bytes of the commands since your last snapshot, and make the next one when they reach the limit; Raft's \
              files also have entries that are not applied yet, and may stay above it"
         }
-        figures::DISK_BYTES => {
+        measurement_labels::DISK_BYTES => {
             "each snapshot writes the whole store, so make fewer; a Raft of your own should append new entries to a file, and \
              write a snapshot only when it is new"
         }
@@ -79,18 +79,18 @@ impl RaftGroup {
         let is_disturbed = self.is_disturbed();
         if !is_disturbed {
             let leaders = self.shared.coverage.lock().leaders();
-            self.thrift(leaders, LEADERS, figures::LEADERS);
+            self.thrift(leaders, LEADERS, measurement_labels::LEADERS);
         }
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.is_reliable() && !is_disturbed) {
             let millis = u64::try_from(mean.as_millis()).unwrap_or(u64::MAX);
-            self.thrift(millis, CALL_MS, figures::CALL_MS);
+            self.thrift(millis, CALL_MS, measurement_labels::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
         if max_raft_state.is_some() && commands > 0 {
             let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
-            self.thrift(snapshots * 100 / commands, SNAPSHOTS, figures::SNAPSHOTS);
-            self.thrift(written / commands, DISK_BYTES, figures::DISK_BYTES);
+            self.thrift(snapshots * 100 / commands, SNAPSHOTS, measurement_labels::SNAPSHOTS);
+            self.thrift(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES);
         }
     }
 }

@@ -7,8 +7,8 @@
 
 mod adversary;
 mod bonus_detection;
-mod course;
-mod launch;
+mod cluster_startup;
+mod key_value_workload;
 mod part_2a;
 mod part_2b;
 mod part_2c;
@@ -16,14 +16,14 @@ mod part_2d;
 mod part_2e;
 mod part_3a;
 mod part_3b;
+mod parts_and_points;
 mod scoring;
 mod single_scenario;
-mod workload;
 
 pub use course_config::{Weights, workspace_around};
 
-use self::course::workspace;
-pub use self::course::{check_course, points_digest};
+use self::parts_and_points::workspace;
+pub use self::parts_and_points::{check_course, points_digest};
 pub use self::scoring::{Scoring, demands_thrift};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
@@ -97,7 +97,7 @@ impl LabTest {
     /// Returns whether the test runs by default. A test of a bonus lab part that the student has not started runs only
     /// when named.
     pub fn is_expected(&self) -> bool {
-        !course::is_untouched_bonus(self.part.name)
+        !parts_and_points::is_untouched_bonus(self.part.name)
     }
 
     /// Returns the number of seeds with which this test is run for grading.

@@ -1,11 +1,11 @@
 //! Tests lab part 3A: a key-value service on Raft (§8).
 //!
-//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
+//! The work of most clients is in `key_value_workload.rs`, and their functions are in `harness`.
 
 use labsim::time::Duration;
 
-use super::workload::With::{Crashes, Partitions};
-use super::workload::{crashes_and_partitions, expect_appends, shared_keys, text, workload};
+use super::key_value_workload::With::{Crashes, Partitions};
+use super::key_value_workload::{crashes_and_partitions, expect_appends, shared_keys, text, workload};
 use super::{LabTest, PART_3A, Setup, test};
 use crate::check::{Code, Finding};
 use crate::harness::{ELECTION_TIME, Lab};

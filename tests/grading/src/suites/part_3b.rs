@@ -1,10 +1,10 @@
 //! Tests lab part 3B: the key-value service with snapshots (§7).
 //!
-//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
+//! The work of most clients is in `key_value_workload.rs`, and their functions are in `harness`.
 
+use super::key_value_workload::With::Crashes;
+use super::key_value_workload::{crashes_and_partitions, shared_keys, text, workload};
 use super::part_3a::speed;
-use super::workload::With::Crashes;
-use super::workload::{crashes_and_partitions, shared_keys, text, workload};
 use super::{LabTest, PART_3B, Setup, test};
 use crate::harness::{Client, ELECTION_TIME, Lab};
 

@@ -16,7 +16,7 @@
 
 use course_config::Weights;
 
-use super::course::{check_course, workspace};
+use super::parts_and_points::{check_course, workspace};
 
 /// The scoring rules, which say what costs points besides failed runs.
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -6,24 +6,24 @@
 //! |---|---|
 //! | `group.rs` | a group of servers, and how they start and crash |
 //! | `network_faults.rs` | cuts, partitions and slow links |
-//! | `host.rs` | the node of a server or of a client, as its program sees it |
+//! | `node_handles.rs` | the node of a server or of a client, as its program sees it |
 //! | `custom_checks.rs` | watchers of a test's own |
-//! | `shrinking.rs` | what shrinking may leave out of a run |
+//! | `shrinker_hooks.rs` | what shrinking may leave out of a run |
 //! | `assertions.rs` | how a test fails a run |
-//! | `artifacts.rs` | what a run leaves to the runner |
+//! | `run_results.rs` | what a run leaves to the runner |
 //!
 //! A test's random numbers come from a named stream of the seed. So a server that draws more or fewer numbers does not
 //! change what the test does to it.
 //!
 //! Boundary: knows no Raft and no particular test. `harness` puts Raft groups on it.
 
-mod artifacts;
 mod assertions;
 mod custom_checks;
 mod group;
-mod host;
 mod network_faults;
-mod shrinking;
+mod node_handles;
+mod run_results;
+mod shrinker_hooks;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -34,12 +34,12 @@ use labsim::rand::Stream;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 
-pub use self::artifacts::RunArtifacts;
 pub use self::group::Group;
 pub(crate) use self::group::{GroupState, Program, THREAD_START_US, server_id};
-pub(crate) use self::host::CHECK_INTERVAL;
-pub use self::host::{ClientHandle, Host};
-pub(crate) use self::shrinking::LANES;
+pub(crate) use self::node_handles::CHECK_INTERVAL;
+pub use self::node_handles::{ClientHandle, Host};
+pub use self::run_results::RunArtifacts;
+pub(crate) use self::shrinker_hooks::LANES;
 use crate::topology::Topology;
 use crate::watch::{self, FindingLog};
 
@@ -81,7 +81,7 @@ pub(crate) struct TestbedState {
     watching: Watching,
     /// True if the test's checks stay valid whichever faults are removed to minimise a failing run.
     is_flexible: bool,
-    decisions: Mutex<shrinking::DecisionCounts>,
+    decisions: Mutex<shrinker_hooks::DecisionCounts>,
     recorded_values: Arc<Mutex<custom_checks::RecordedValues>>,
     findings: FindingLog,
     draws: Mutex<Stream>,

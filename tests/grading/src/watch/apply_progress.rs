@@ -91,7 +91,7 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{S1, ViewExt, view};
+    use crate::watch::test_fixtures::{S1, ViewExt, view};
 
     fn known() -> ClusterModel {
         let mut model = ClusterModel::new(2);

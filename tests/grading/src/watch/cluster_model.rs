@@ -13,7 +13,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use raft_config::Configuration;
 
-use super::configurations::Members;
+use super::configuration_tracker::Members;
 use super::server_map::PairMap;
 use super::server_model::Written;
 use super::{LastView, Log, MessageEvent, PendingRequest, RaftMessage, RequestSummary, Server, ViewDiff};

@@ -6,13 +6,13 @@
 //! other servers must have the same entry when they commit the index. So a wrong commit is reported
 //! when it is made, and not when a server has applied another command.
 //!
-//! Whether an entry that is committed could still be lost is in `commit_safety.rs`.
+//! Whether an entry that is committed could still be lost is in `commit_durability.rs`.
 
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::configurations::ActiveConfiguration;
+use super::configuration_tracker::ActiveConfiguration;
 use super::watcher::Watcher;
 use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDiff, of_term};
 use crate::check::{Code, Finding, Rule};
@@ -190,8 +190,8 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::messages::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, view};
     use raft_interface::Term;
 
     /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` entries are

@@ -114,7 +114,7 @@ impl Coverage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::view_of;
+    use crate::watch::test_fixtures::view_of;
 
     #[test]
     fn a_split_vote_and_an_election_are_recorded_2a() {

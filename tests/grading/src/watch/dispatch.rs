@@ -13,12 +13,12 @@ use parking_lot::Mutex;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
 
-use super::pre_votes::{MessageKind, PreVotes};
+use super::pre_vote_detection::{MessageKind, PreVotes};
 use super::timeout_diagnosis::Diagnosis;
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
-    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configurations, end_run, located,
-    panic_diagnosis,
+    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
+    located, panic_diagnosis,
 };
 use crate::check::{Code, Finding};
 use crate::events::{self, Recorder};
@@ -120,7 +120,7 @@ impl Watchers {
     /// Assigns these watchers to `group`, whose first `first_members` servers are the initial membership.
     pub(crate) fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
         self.model.group = group.clone();
-        self.model.members = configurations::Members::new(first_members);
+        self.model.members = configuration_tracker::Members::new(first_members);
         if let Some(recorder) = &mut self.recorder {
             (recorder.group, recorder.first_members) = (group.clone(), first_members);
         }

@@ -8,7 +8,7 @@ use raft_interface::{ServerId, Term};
 use super::server_map::ServerMap;
 use super::timeout_diagnosis::Diagnosis;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
-use crate::events::values::listed;
+use crate::events::value_formatting::listed;
 
 /// The tolerance within which two intervals between elections count as equal.
 const ALIKE: Duration = Duration::from_millis(3);

@@ -47,8 +47,8 @@ impl ElectionSafety {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::see;
-    use crate::watch::testing::view_of;
+    use crate::watch::test_fixtures::see;
+    use crate::watch::test_fixtures::view_of;
 
     fn view(server: u32, term: Term, role: RoleName) -> View {
         View { term, role, ..view_of(server) }

@@ -26,7 +26,7 @@ use labsim::time::Instant;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::server_map::ServerMap;
-use super::source_lines::Section;
+use super::state_change_locations::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, at, millis};
 use crate::check::{Code, Finding};
@@ -300,7 +300,7 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{message_event, view_of};
+    use crate::watch::test_fixtures::{message_event, view_of};
     use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 
     /// One action of server S0 in a scripted unit test of the election timeout check. The first field, if any, is its

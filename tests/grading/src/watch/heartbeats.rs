@@ -12,7 +12,7 @@ use labsim::sync::last_section;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::server_map::ServerMap;
-use super::source_lines::Section;
+use super::state_change_locations::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::check::{Code, Finding};
@@ -135,8 +135,8 @@ impl Watcher for Heartbeats {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
-    use crate::watch::messages::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, view};
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, view};
 
     /// Runs the heartbeat check on S0, the leader of term 3, and returns the time and the message of the first finding,
     /// if any. `sends` lists S0's heartbeats as pairs of a time in milliseconds and a receiver. `then` is a state to

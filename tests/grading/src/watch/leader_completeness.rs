@@ -38,7 +38,7 @@ impl Watcher for LeaderCompleteness {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, id, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, view};
 
     #[test]
     fn a_new_leader_has_the_entries_committed_in_earlier_terms_2b() {

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
     use crate::check::Kind;
     use crate::watch::Watcher;
-    use crate::watch::testing::message_event;
+    use crate::watch::test_fixtures::message_event;
     use raft_interface::{AppendEntriesArgs, Entry, Index};
 
     fn sends(prev: (Term, Index), entries: &[(Term, &str)]) -> AppendEntriesArgs {

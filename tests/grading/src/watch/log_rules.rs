@@ -198,8 +198,8 @@ fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::messages::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use raft_interface::EntryId;
 
     /// Runs the check of log truncation on one example, and returns the id of the broken rule, if any. S1 starts with

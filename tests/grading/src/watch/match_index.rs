@@ -81,8 +81,8 @@ impl Watcher for MatchIndex {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
-    use crate::watch::messages::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
 
     /// Returns the rule that is broken, if any, when the leader S0 publishes the match indexes `matched` in term 3. S1
     /// has confirmed index 2 in term 1, and S2 index 3 in term 3. If `had_led` is true, S0 has already published a

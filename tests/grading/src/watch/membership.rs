@@ -4,14 +4,14 @@
 //! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
 //! no member yet begins no election.
 //!
-//! The watchers of votes and commits count the majorities, with `configurations.rs`.
+//! The watchers of votes and commits count the majorities, with `configuration_tracker.rs`.
 
 use std::time::Duration;
 
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, View};
 
-use super::configurations::ActiveConfiguration;
+use super::configuration_tracker::ActiveConfiguration;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
@@ -161,7 +161,7 @@ mod tests {
     use raft_interface::{Entry, Index, Shown};
 
     use super::*;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, view};
     use crate::watch::{RaftMessage, servers_of};
 
     /// Runs the membership check on a leader S0 that is removing S2, and returns the id of the broken rule, if any.

@@ -174,7 +174,7 @@ mod tests {
     use super::*;
     use raft_interface::View;
 
-    use crate::watch::testing::{
+    use crate::watch::test_fixtures::{
         Cluster, S0, S1, ViewExt, append, id, install, request_vote, rule_id, view, vote, yes,
     };
 

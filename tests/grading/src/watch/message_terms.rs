@@ -216,9 +216,9 @@ fn request_of(event: &MessageEvent<'_>) -> &'static str {
 mod tests {
     use super::*;
     use crate::watch::Watcher;
-    use crate::watch::testing::message_event;
-    use crate::watch::testing::view_of;
-    use crate::watch::testing::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
+    use crate::watch::test_fixtures::message_event;
+    use crate::watch::test_fixtures::view_of;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
     use raft_interface::{AppendEntriesReply, RequestVoteReply};
 
     /// Runs the term check on a series of S0's messages, and returns the id of the rule that the last one breaks, if

@@ -10,17 +10,17 @@
 //!
 //! | file | reports when | rules |
 //! |---|---|---|
-//! | `cluster_model.rs`, `server_model.rs`, `disk_bound.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
+//! | `cluster_model.rs`, `server_model.rs`, `saved_state_estimate.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
 //! | `dispatch.rs`, `watcher.rs` | | how each event reaches the watchers, and in which order |
-//! | `pre_votes.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
-//! | `configurations.rs` | | the configuration by which each server has to count |
-//! | `source_lines.rs` | | the source lines that have changed each server's state |
+//! | `pre_vote_detection.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
+//! | `configuration_tracker.rs` | | the configuration by which each server has to count |
+//! | `state_change_locations.rs` | | the source lines that have changed each server's state |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
 //! | `log_rules.rs` | entries are removed, kept or added that must not be | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
 //! | `leader_completeness.rs` | a new leader lacks a committed entry | Figure3.LeaderCompleteness |
-//! | `commit_safety.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
+//! | `commit_durability.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
 //! | `commit_rules.rs` | something is committed without the right to | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
 //! | `match_index.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
 //! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
@@ -28,16 +28,16 @@
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
 //! | `vote_majority.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
 //! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
-//! | `monotone.rs`, `message_terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
-//! | `refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
-//! | `role_transitions.rs` | a role changes in a way that is not allowed | Figure4 |
+//! | `term_and_index_regression.rs`, `message_terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
+//! | `unjustified_refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
+//! | `needless_step_down.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
 //! | `overdue_elections.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
 //! | `step_down.rs` | a higher term in a reply changes nothing | AllServers.2, Candidates.1 |
 //! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
 //! | `batch_limit.rs` | an AppendEntries has too many entries | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
-//! | `applies.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
+//! | `state_machine_safety.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `apply_progress.rs` | a service receives no commands | Stuck |
 //! | `timeout_diagnosis.rs`, `progress_history.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
@@ -53,15 +53,13 @@
 
 #![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
 
-mod applies;
 mod apply_progress;
 mod batch_limit;
 mod cluster_model;
+mod commit_durability;
 mod commit_rules;
-mod commit_safety;
-mod configurations;
+mod configuration_tracker;
 mod coverage;
-mod disk_bound;
 mod dispatch;
 mod election_history;
 mod election_safety;
@@ -73,31 +71,33 @@ mod log_matching;
 mod log_rules;
 mod match_index;
 mod membership;
+mod message_event;
 mod message_rules;
 mod message_terms;
-mod messages;
-mod monotone;
+mod needless_step_down;
 mod one_vote_per_term;
 mod overdue_elections;
 mod panic_diagnosis;
 mod pending_requests;
 mod persist_before_send;
-mod pre_votes;
+mod pre_vote_detection;
 mod progress_history;
 mod recovery_check;
-mod refusals;
-mod role_transitions;
+mod saved_state_estimate;
 mod send_deadline;
 mod server_map;
 mod server_model;
-mod source_lines;
+mod state_change_locations;
+mod state_machine_safety;
 mod step_down;
+mod term_and_index_regression;
 #[cfg(test)]
-mod testing;
+mod test_fixtures;
 #[cfg(test)]
 mod tests;
 pub mod threads;
 mod timeout_diagnosis;
+mod unjustified_refusals;
 mod vote_majority;
 pub(crate) mod watcher;
 
@@ -105,12 +105,10 @@ use std::time::Duration;
 
 use raft_interface::EntryId;
 
-pub use self::applies::{Applies, show};
 pub use self::apply_progress::ApplyProgress;
 pub use self::cluster_model::{ClusterModel, Commit};
 pub use self::commit_rules::Committed;
 pub use self::coverage::{Coverage, Goal};
-pub use self::disk_bound::OnDisk;
 pub(crate) use self::dispatch::record_and_check;
 pub use self::dispatch::{Watchers, install};
 pub use self::election_safety::ElectionSafety;
@@ -118,15 +116,17 @@ pub use self::election_timeout::ElectionTimeout;
 pub use self::finding_log::{FindingLog, Strictness};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
 pub use self::log_matching::LogMatching;
+pub use self::message_event::{MessageEvent, RaftMessage};
 pub use self::message_terms::Terms;
-pub use self::messages::{MessageEvent, RaftMessage};
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::pending_requests::{PendingRequest, RequestSummary};
 pub use self::persist_before_send::{Persisted, Promise};
 pub use self::progress_history::Liveness;
 pub use self::recovery_check::RecoveryCheck;
+pub use self::saved_state_estimate::OnDisk;
 pub use self::send_deadline::SendDeadline;
 pub use self::server_model::{LastView, Server, ViewDiff};
+pub use self::state_machine_safety::{Applies, show};
 pub use self::step_down::StepDown;
 pub(crate) use self::timeout_diagnosis::Diagnosis;
 pub use self::timeout_diagnosis::Reason;

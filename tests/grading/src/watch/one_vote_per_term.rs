@@ -139,9 +139,9 @@ mod tests {
     use super::*;
     use crate::watch::RaftMessage;
     use crate::watch::Watcher;
-    use crate::watch::testing::message_event;
-    use crate::watch::testing::view_of;
-    use crate::watch::testing::{Cluster, see};
+    use crate::watch::test_fixtures::message_event;
+    use crate::watch::test_fixtures::view_of;
+    use crate::watch::test_fixtures::{Cluster, see};
     use raft_interface::{EntryId, RequestVoteArgs, RequestVoteReply};
 
     fn view(server: u32, term: Term, voted_for: Option<u32>) -> View {
@@ -246,7 +246,9 @@ mod tests {
                 cluster.model.hear(&message_event(1, 0, true, RaftMessage::RequestVote(&asked)));
             }
             let before = cluster.model.server(ServerId(0)).last_view;
-            left_over(Duration::ZERO, &cluster.model, before, &then).err().and_then(crate::watch::testing::rule_id)
+            left_over(Duration::ZERO, &cluster.model, before, &then)
+                .err()
+                .and_then(crate::watch::test_fixtures::rule_id)
         };
         assert_eq!(enters(false, view(0, 4, Some(1))), Some("OneVotePerTerm"));
         assert_eq!(enters(true, view(0, 4, Some(1))), None);

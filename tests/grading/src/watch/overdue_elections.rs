@@ -15,7 +15,7 @@ use labsim::time::Instant;
 use raft_interface::{RoleName, ServerId, View};
 
 use super::server_map::ServerMap;
-use super::source_lines::Sections;
+use super::state_change_locations::Sections;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at, millis, threads};
 use crate::check::{Code, Finding};
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view, vote};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view, vote};
     use raft_interface::RequestVoteReply;
 
     fn campaigns(term: raft_interface::Term) -> View {

@@ -30,7 +30,7 @@ pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::testing::{Cluster, S1, ViewExt, id, view};
+    use crate::watch::test_fixtures::{Cluster, S1, ViewExt, id, view};
 
     #[test]
     fn a_panic_follows_from_an_index_below_the_snapshot_2d() {

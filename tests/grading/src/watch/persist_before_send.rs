@@ -262,7 +262,7 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{
+    use crate::watch::test_fixtures::{
         Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, view, vote, yes,
     };
 

@@ -12,7 +12,7 @@ use labsim::sync::last_section;
 use raft_interface::{Index, RoleName, ServerId, Term, View};
 
 use super::server_map::{PairMap, ServerMap};
-use super::source_lines::Section;
+use super::state_change_locations::Section;
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, ViewDiff, at};
 use crate::check::{Code, Finding};
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, view, yes};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, view, yes};
 
     /// A step in a test scenario, in which S0 is the leader of term 3 among three servers.
     enum Event {

@@ -9,7 +9,7 @@ use labsim::time::Instant;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
-use super::source_lines::Sections;
+use super::state_change_locations::Sections;
 use super::{Log, OnDisk, PendingRequest, RequestSummary};
 
 /// The known state of one server since its last start.

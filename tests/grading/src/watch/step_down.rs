@@ -126,7 +126,7 @@ mod tests {
 
     use super::*;
     use crate::watch::Watcher;
-    use crate::watch::testing::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view};
 
     fn campaigns(term: Term) -> View {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }

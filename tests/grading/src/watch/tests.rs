@@ -7,7 +7,7 @@ use labsim::{Config, simulate};
 use raft_config::Configuration;
 use raft_interface::{RequestVoteReply, RoleName, ServerId, Settings, View};
 
-use super::testing::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
+use super::test_fixtures::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
 use super::*;
 use crate::check::{Class, Code};
 
@@ -52,7 +52,7 @@ impl Play {
 
     /// Publishes `view`, which has the server's whole log, and lets all watchers judge it.
     fn show(&mut self, view: View) -> Result<(), Finding> {
-        let view = testing::with_changes_only(self.watchers.model.server(view.server), &view);
+        let view = test_fixtures::with_changes_only(self.watchers.model.server(view.server), &view);
         self.watchers.judge_view(labsim::elapsed(), &view)
     }
 
@@ -296,7 +296,7 @@ fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
             let request = request_vote(1, S0, id(0, 0));
             let event = MessageEvent {
                 at: labsim::elapsed(),
-                ..testing::message_event(0, 1, true, RaftMessage::RequestVote(&request))
+                ..test_fixtures::message_event(0, 1, true, RaftMessage::RequestVote(&request))
             };
             let (node, lock) = (Node::new("S0"), labsim::sync::Mutex::observed((), |_, _| {}));
             let (taken, is_taken) = labsim::channel::unbounded();

@@ -346,7 +346,7 @@ mod tests {
 
     use super::*;
     use crate::watch::RaftMessage;
-    use crate::watch::testing::{Cluster, S0, S1, S2, ViewExt, append, id, no, request_vote, view, yes};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, request_vote, view, yes};
 
     const ALL: [ServerId; 3] = [S0, S1, S2];
 

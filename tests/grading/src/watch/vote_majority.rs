@@ -157,8 +157,8 @@ mod tests {
     use super::*;
     use crate::check::Violation;
     use crate::watch::Watcher;
-    use crate::watch::testing::message_event;
-    use crate::watch::testing::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
+    use crate::watch::test_fixtures::message_event;
+    use crate::watch::test_fixtures::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
     use raft_interface::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
 
     /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
@@ -193,7 +193,7 @@ mod tests {
             watcher
                 .hear(
                     &cluster.model,
-                    &cluster.message_event(call, *voter, S0, false, RaftMessage::Vote(&testing::vote(3))),
+                    &cluster.message_event(call, *voter, S0, false, RaftMessage::Vote(&test_fixtures::vote(3))),
                 )
                 .unwrap();
         }
@@ -237,7 +237,7 @@ mod tests {
                 watcher
                     .hear(
                         &cluster.model,
-                        &cluster.message_event(call, *voter, S0, true, RaftMessage::Vote(&testing::vote(4))),
+                        &cluster.message_event(call, *voter, S0, true, RaftMessage::Vote(&test_fixtures::vote(4))),
                     )
                     .unwrap();
             }

@@ -13,9 +13,9 @@ use raft_interface::{EntryId, ServerId, Settings, View};
 
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
-    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_safety, heartbeats,
-    leader_completeness, log_rules, match_index, membership, message_rules, monotone, overdue_elections, refusals,
-    role_transitions,
+    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_durability,
+    heartbeats, leader_completeness, log_rules, match_index, membership, message_rules, needless_step_down,
+    overdue_elections, term_and_index_regression, unjustified_refusals,
 };
 use crate::check::Finding;
 
@@ -123,7 +123,7 @@ macro_rules! all_watchers {
 // about others, and the commits that follow from them; and at the end, what came too late.
 all_watchers! {
     senders: message_rules::Senders,
-    monotone: monotone::Monotone,
+    monotone: term_and_index_regression::Monotone,
     one_vote_per_term: OneVotePerTerm,
     membership: membership::Membership,
     election_safety: ElectionSafety,
@@ -136,9 +136,9 @@ all_watchers! {
     leader_completeness: leader_completeness::LeaderCompleteness,
     match_index: match_index::MatchIndex,
     committed: Committed,
-    commit_safety: commit_safety::Electable,
-    refusals: refusals::Refusals,
-    role_transitions: role_transitions::RoleTransitions where judges_time,
+    commit_safety: commit_durability::Electable,
+    refusals: unjustified_refusals::Refusals,
+    role_transitions: needless_step_down::RoleTransitions where judges_time,
     heartbeats: heartbeats::Heartbeats where judges_time,
     step_down: StepDown where judges_time,
     send_deadline: SendDeadline where judges_time,

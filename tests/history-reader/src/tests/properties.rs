@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 use crate::edn::{Notation, Reader};
-use crate::value::Value;
+use crate::edn_value::Value;
 use crate::{decode, read};
 use linear::{Call, Operation, Outcome};
 
@@ -329,7 +329,7 @@ fn a_key_is_stored_once() {
 #[test]
 fn integers_have_other_notations() {
     for (word, value) in [("010", "8"), ("-0x1F", "-31"), ("00", "0"), ("010.5", "10.5"), ("0e1", "0.0"), ("+7", "7")] {
-        assert_eq!(crate::value::number(word).as_deref(), Some(value), "{word}");
+        assert_eq!(crate::edn_value::number(word).as_deref(), Some(value), "{word}");
     }
-    assert_eq!((crate::value::number("089"), crate::value::number("0+5")), (None, None));
+    assert_eq!((crate::edn_value::number("089"), crate::edn_value::number("0+5")), (None, None));
 }

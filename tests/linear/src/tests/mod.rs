@@ -3,4 +3,4 @@
 mod brute_force;
 mod examples;
 mod limits;
-mod random;
+mod random_histories;

@@ -1,4 +1,4 @@
-// The run: a header, and its events as objects. `pack.rs` says how they are written.
+// The run: a header, and its events as objects. `event_packing.rs` says how they are written.
 
 // A moment in seconds. A history without times has lines or events in their place.
 const momentOf = ({ header }, at, digits = 4) => (header.clock && header.clock !== "seconds" ? `${header.clock} ${at}` : (at / 1e6).toFixed(digits));

@@ -1,4 +1,4 @@
-// The state of every server after any event. `tests/story/src/events/state.rs` adds up in the same way.
+// The state of every server after any event. `tests/story/src/events/state_replay.rs` adds up in the same way.
 
 const emptyLife = () => ({
   term: 0, role: "follower", vote: null, base: [0, 0], entries: [], commit: 0, applied: 0, saved: 0, disk: null, progress: [],

@@ -1,5 +1,5 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
-// are only counted. `tests/story/src/labels.rs` writes the words of the marks, and says who is isolated.
+// are only counted. `tests/story/src/diagram_labels.rs` writes the words of the marks, and says who is isolated.
 
 const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
 

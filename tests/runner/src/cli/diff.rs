@@ -9,9 +9,9 @@ use clap::Args;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
-use super::flags::StrictFlag;
 use super::print;
 use super::run_selector::{RunSelector, SelectedRun};
+use super::strict_flag::StrictFlag;
 use crate::run::parse_seed;
 use grading::check::Violation;
 use grading::suites::Registry;

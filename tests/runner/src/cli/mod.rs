@@ -6,16 +6,16 @@
 mod course_commands;
 mod diff;
 mod explain;
-mod flags;
 mod history;
 mod list;
+mod merge_results;
 mod mit_name_hints;
 mod replay;
-mod report;
 mod run;
 mod run_selector;
-mod saved_runs;
+mod saved_run_replay;
 mod shrink;
+mod strict_flag;
 mod sweep;
 mod sweep_record;
 mod test_selector;
@@ -48,7 +48,7 @@ struct Arguments {
 enum Verb {
     List(list::List),
     Run(run::RunCommand),
-    Report(report::ReportCommand),
+    Report(merge_results::ReportCommand),
     Replay(replay::Replay),
     Why(replay::Why),
     Shrink(shrink::Shrink),

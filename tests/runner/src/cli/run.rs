@@ -7,8 +7,8 @@ use std::time::Duration;
 use clap::Args;
 use labsim::shrink::RunFile;
 
-use super::flags::StrictFlag;
-use super::saved_runs::{SavedResults, run_files, run_saved};
+use super::saved_run_replay::{SavedResults, run_files, run_saved};
+use super::strict_flag::StrictFlag;
 use super::sweep::{Sweep, SweepOptions};
 use super::sweep_record::{self, RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, SweepStore};
 use super::test_selector::select_cases;

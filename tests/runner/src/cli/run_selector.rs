@@ -8,7 +8,7 @@ use clap::Args;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
-use super::flags::StrictFlag;
+use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, once, parse_seed, strictness};

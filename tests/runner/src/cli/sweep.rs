@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
-use super::saved_runs::SavedResults;
+use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use super::{print, progress_bar};
 use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::diagnostic::{COLUMNS, wrapped};
 use super::points::{PartPoints, Points};
-use super::run_line::{RunLine, RunSummary, Verdict};
+use super::run_json::{RunLine, RunSummary, Verdict};
 use crate::run::{TestCase, sources};
 use crate::units::seconds;
 use grading::check::{Class, Kind, ResourceUsage, Rule};

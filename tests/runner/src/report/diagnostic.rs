@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 
 use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippet};
 
-use super::excerpt::{Excerpt, split_place};
+use super::source_excerpt::{Excerpt, split_place};
 
 /// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;

@@ -2,46 +2,46 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | `run_line.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
+//! | `run_json.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
 //! | `card.rs`, `points.rs` | the table of tests, and what findings cost |
-//! | `mistakes.rs` | the findings of many runs, grouped by mistake |
-//! | `screen.rs` | the report of one run that fits a screen |
-//! | `diagnostic.rs`, `excerpt.rs` | the form of rustc's messages, and the source lines in them |
-//! | `verbose.rs`, `dedup.rs` | the long reports of `--verbose` |
+//! | `grouped_findings.rs` | the findings of many runs, grouped by mistake |
+//! | `one_screen_report.rs` | the report of one run that fits a screen |
+//! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |
+//! | `verbose.rs`, `duplicate_reports.rs` | the long reports of `--verbose` |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
 //! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
 //!
 //! Boundary: makes no run, and changes no verdict.
 
 mod card;
-mod dedup;
 mod diagnostic;
-mod excerpt;
+mod duplicate_reports;
+mod grouped_findings;
 mod history_page;
 mod json;
-mod mistakes;
+mod one_screen_report;
 mod points;
-mod run_line;
+mod run_json;
 mod run_page;
-mod screen;
 mod shrink;
+mod source_excerpt;
 mod verbose;
 
 use std::io::Write;
 
 pub use self::card::{Card, Tally};
-pub use self::dedup::ReportDeduplicator;
-pub(crate) use self::dedup::remarks;
 pub(crate) use self::diagnostic::Style;
+pub use self::duplicate_reports::ReportDeduplicator;
+pub(crate) use self::duplicate_reports::remarks;
+pub(crate) use self::grouped_findings::{Mistakes, repeated, warnings};
 pub use self::history_page::write_history;
 pub(crate) use self::json::sweep_summary;
 pub use self::json::test_line;
-pub(crate) use self::mistakes::{Mistakes, repeated, warnings};
+pub(crate) use self::one_screen_report::full_report;
 pub use self::points::PartPoints;
-pub use self::run_line::{RunLine, RunSummary, Verdict};
+pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
-pub(crate) use self::screen::full_report;
 pub(crate) use self::shrink::file_verdict;
 pub(crate) use self::verbose::long_report;
 

@@ -11,8 +11,8 @@ use serde::Serialize;
 use story::events::{Header, Recorded, VERSION, topology, write_events};
 use story::{Story, labelled};
 
-use super::excerpt::Excerpt;
-use super::run_line::{FindingFields, WarningLine};
+use super::run_json::{FindingFields, WarningLine};
+use super::source_excerpt::Excerpt;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
 use crate::run::sources::{digest, root};
 use crate::run::{Report, strictness};

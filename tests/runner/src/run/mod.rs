@@ -6,12 +6,12 @@
 //!
 //! Boundary: runs tests and returns their results. It formats no report.
 
+mod captured_output;
 mod determinism;
 mod interrupt;
 mod job;
 mod machine_delay;
 pub(crate) mod once;
-mod output;
 pub(crate) mod paths;
 pub(crate) mod pool;
 mod rerun;
@@ -23,9 +23,9 @@ pub mod sources;
 pub(crate) mod strictness;
 pub(crate) mod trace_diff;
 
+pub use self::captured_output::Output;
 pub use self::interrupt::{interrupted, note_signals};
 pub use self::job::{Job, Jobs, Mode, TestCase};
-pub use self::output::Output;
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
 pub(crate) use self::result::FailureSignature;
 pub use self::result::{CausedBy, Failure, Original, Outcome, ProcessState, Report, Run, Stats};

@@ -12,8 +12,8 @@ use labsim::note::Note;
 use serde::{Deserialize, Serialize};
 use story::Story;
 
+use super::captured_output::Output;
 use super::job::Job;
-use super::output::Output;
 use super::saved::Saved;
 use super::sources::quoted;
 use super::strictness;

@@ -9,7 +9,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
-use crate::{Files, manifest, manifest_merge};
+use crate::{Files, manifest_merge, manifest_trimming};
 
 /// The path of the list of handed-out files in a student's workspace.
 pub(crate) const FILE_LIST: &str = "tests/handed-out.txt";
@@ -26,7 +26,7 @@ impl FileList {
         let mut text = format!("{HEADER}\n");
         for path in files.keys() {
             let keys = if path.ends_with("Cargo.toml") {
-                manifest_merge::keys(manifest::read(files, path)?.as_table())
+                manifest_merge::keys(manifest_trimming::read(files, path)?.as_table())
             } else {
                 vec![]
             };

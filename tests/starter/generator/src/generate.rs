@@ -10,7 +10,7 @@ use course_config::{COURSE_FILE, Course, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::sources::{Files, Sources, TEMPLATES};
-use crate::{manifest, markdown_docs, rust_files};
+use crate::{manifest_trimming, markdown_docs, rust_files};
 
 /// The path of the debugger guide, which quotes source lines of the Raft solution.
 const DEBUGGER: &str = "labsim/docs/debugger.md";
@@ -47,7 +47,7 @@ impl Starter {
         let templates = starter.take(TEMPLATES);
         starter.files.extend(templates.into_iter().chain(rust_files(&parts)));
         starter.edit("README.md", |text| markdown_docs::fill(text, &parts))?;
-        manifest::for_students(&mut starter.files, &parts)?;
+        manifest_trimming::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
         Ok(starter)
@@ -106,7 +106,7 @@ impl Starter {
     /// Keeps `cargo test` from running a crate's own tests.
     fn turn_off_tests(&mut self, package: &str) -> Result<(), String> {
         drop(self.take(&format!("{package}/tests")));
-        self.edit(&format!("{package}/Cargo.toml"), manifest::without_library_tests)
+        self.edit(&format!("{package}/Cargo.toml"), manifest_trimming::without_library_tests)
     }
 
     /// Removes all files in `folder` from the student's workspace, and returns them by their paths relative to

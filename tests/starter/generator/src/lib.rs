@@ -11,11 +11,11 @@ mod command;
 mod file_list;
 mod generate;
 mod git;
-mod manifest;
 mod manifest_merge;
+mod manifest_trimming;
 mod markdown_docs;
-mod rust_files;
 mod sources;
+mod test_list_codegen;
 mod update;
 mod write;
 
@@ -23,6 +23,6 @@ pub use course_config::workspace_around;
 
 pub use self::command::StarterArguments;
 pub use self::generate::Starter;
-pub use self::rust_files::rust_files;
 pub use self::sources::{Files, Sources, collect};
+pub use self::test_list_codegen::rust_files;
 pub use self::write::write_over;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
-use crate::manifest::{keep_targets, listed, name_of};
+use crate::manifest_trimming::{keep_targets, listed, name_of};
 
 /// The keys of a manifest, such as `lib.test` and `dependencies.serde`. A target is named like `bench.workloads`.
 pub(crate) fn keys(manifest: &Table) -> Vec<String> {

@@ -13,7 +13,7 @@ use course_config::{Course, Metadata};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::git::git;
-use crate::{Files, Sources, Starter, manifest, manifest_merge, write_over};
+use crate::{Files, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
 /// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
 /// `Cargo.toml` has no such list. These paths must not change.
@@ -75,7 +75,7 @@ impl Update {
             let is_ours = |key: &str| {
                 keys.is_some_and(|keys| keys.contains(key)) && !(serves_student && key.contains("dependencies."))
             };
-            let has = |file: &Path| stays(&manifest::within(package, file));
+            let has = |file: &Path| stays(&manifest_trimming::within(package, file));
             let now = joined(path, newer, &older, &is_ours, &has).map_err(|error| in_file(&error))?;
             if now != older {
                 written.insert(path.clone(), now);

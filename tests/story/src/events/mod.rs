@@ -5,12 +5,12 @@
 //!
 //! | file | is |
 //! |---|---|
-//! | `complete.rs` | fields that are known only when the run is over |
+//! | `derived_fields.rs` | fields that are known only when the run is over |
 //! | `typed.rs` | events into types |
-//! | `groups.rs` | the groups of servers, and the events of one group |
-//! | `state.rs` | events into states |
-//! | `format.rs` | an event as a line to read |
-//! | `why.rs` | each change of one thing, and its cause |
+//! | `server_groups.rs` | the groups of servers, and the events of one group |
+//! | `state_replay.rs` | events into states |
+//! | `event_descriptions.rs` | an event as a line to read |
+//! | `cause_chains.rs` | each change of one thing, and its cause |
 //! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
 //! | `text_log.rs` | the whole record as lines that other tools read |
 //!
@@ -24,29 +24,29 @@
 //!
 //! Boundary: reads and writes events. Judges nothing.
 
-pub(crate) mod complete;
-pub(crate) mod format;
-mod groups;
+pub(crate) mod cause_chains;
+pub(crate) mod derived_fields;
+pub(crate) mod event_descriptions;
 mod ndjson;
 mod read;
-pub(crate) mod state;
+mod server_groups;
+pub(crate) mod state_replay;
 #[cfg(test)]
 pub(crate) mod testing;
 mod text_log;
 pub(crate) mod typed;
-pub(crate) mod why;
 
-pub use self::complete::complete;
-pub use self::format::words;
-pub(crate) use self::groups::GroupRecord;
-pub use self::groups::topology;
+pub use self::cause_chains::{chain, why};
+pub use self::derived_fields::complete;
+pub use self::event_descriptions::words;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
-pub(crate) use self::state::{ClusterState, ServerState};
+pub(crate) use self::server_groups::GroupRecord;
+pub use self::server_groups::topology;
+pub(crate) use self::state_replay::{ClusterState, ServerState};
 pub use self::text_log::{LogFormat, write_log};
 pub use self::typed::node_of;
 pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
-pub use self::why::{chain, why};
 #[doc(hidden)]
 pub use crate::compat::{Fold, Life};

@@ -9,7 +9,7 @@ use std::io::{self, Write};
 use labsim::record::{Event, Record, ThreadName};
 use serde::Serialize;
 
-use super::why::is_evidence;
+use super::cause_chains::is_evidence;
 use grading::check::{Finding, Violation};
 
 /// The version of the JSON format of recorded runs.

@@ -3,7 +3,7 @@
 use std::io::BufRead;
 use std::time::Duration;
 
-use grading::events::values::{from_json, intern};
+use grading::events::value_formatting::{from_json, intern};
 use labsim::node::NodeId;
 use labsim::record::{Event, Record, ThreadName, Value};
 use serde::Deserialize;

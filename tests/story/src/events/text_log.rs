@@ -13,7 +13,7 @@ use grading::topology::Topology;
 use labsim::node::NodeId;
 use labsim::record::{Event, Record};
 
-use super::format::{exactly, node, node_width, thread, words};
+use super::event_descriptions::{exactly, node, node_width, thread, words};
 use super::{node_of, topology};
 
 /// The format in which the events of a run are written as a text log.

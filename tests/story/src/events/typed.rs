@@ -12,9 +12,9 @@ use raft_config::Configuration;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term};
 use serde::de::DeserializeOwned;
 
-use super::state::ServerState;
-use super::why::origin;
-pub(crate) use grading::events::values::role_name;
+use super::cause_chains::origin;
+use super::state_replay::ServerState;
+pub(crate) use grading::events::value_formatting::role_name;
 use grading::model::{Log, quorum};
 
 /// A run's record together with its events decoded into `TypedEvent`s, so that explanations can match on their kinds.

@@ -360,5 +360,5 @@ fn a_long_batch_and_too_many_leaders_have_their_events() {
         lead_up(&end(written, 0, 0, &finding(Code::BatchTooLong, 0).actual(2))),
         [WON, "S0 sends S1 entries 1 to 2"]
     );
-    assert_eq!(lead_up(&end(cluster(), 9, 0, &Finding::new(Code::Thrift).figure(figures::LEADERS))), [WON]);
+    assert_eq!(lead_up(&end(cluster(), 9, 0, &Finding::new(Code::Thrift).figure(measurement_labels::LEADERS))), [WON]);
 }

@@ -1,12 +1,20 @@
 //! The `lab` command of a sample course, whose tests are in this folder. The tests in `mod.rs` run it.
 
-mod mistakes;
-mod tickets;
-mod two_groups;
+mod failing_examples;
+mod ticket_server_example;
+mod two_groups_example;
 
 use tests::suites::Registry;
 
 fn main() -> std::process::ExitCode {
-    let tests = vec![&tickets::TEST, &mistakes::UNSYNCED_TICKETS, &two_groups::TEST, &mistakes::LOST_DISK];
-    tests::cli::main_with(&Registry { parts: &[tickets::TEST.part, two_groups::TEST.part], tests })
+    let tests = vec![
+        &ticket_server_example::TEST,
+        &failing_examples::UNSYNCED_TICKETS,
+        &two_groups_example::TEST,
+        &failing_examples::LOST_DISK,
+    ];
+    tests::cli::main_with(&Registry {
+        parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part],
+        tests,
+    })
 }

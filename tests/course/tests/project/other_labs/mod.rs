@@ -1,9 +1,9 @@
 //! Tests that the tools also work for lab tests with two Raft groups or no Raft: rule checks, reports, shrinking, logs
 //! and HTML pages.
 
-mod mistakes;
-mod tickets;
-mod two_groups;
+mod failing_examples;
+mod ticket_server_example;
+mod two_groups_example;
 
 use std::fs;
 use std::process::Command;
@@ -11,8 +11,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 use tests::suites::LabTest;
 
-use super::command::own_workspace;
 use super::html_pages::red;
+use super::lab_command::own_workspace;
 use super::root;
 
 /// Runs the `lab` binary that is built from this folder's `main.rs` and contains its sample tests. Returns the exit
@@ -73,7 +73,7 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
 fn the_second_group_is_blamed_in_lost_disk_2c() {
     let parts =
         ["in group shard: S1 said", "shard: S1 crashes", "shard: S1 starts", "passes without: shard/S1 crashes"];
-    let (shrunk, header) = fails(&mistakes::LOST_DISK, 12, &parts);
+    let (shrunk, header) = fails(&failing_examples::LOST_DISK, 12, &parts);
     assert!(shrunk.contains("shard/S1 crashes") && !shrunk.contains("controller/S1 crashes"), "{shrunk}");
     assert!(!shrunk.contains("shard/S4 is cut off"), "{shrunk}");
 
@@ -91,7 +91,7 @@ fn the_second_group_is_blamed_in_lost_disk_2c() {
 #[test]
 fn a_watcher_of_the_tests_own_ends_unsynced_tickets_1a() {
     let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "a request of Take", "crashes"];
-    let (shrunk, header) = fails(&mistakes::UNSYNCED_TICKETS, 10, &parts);
+    let (shrunk, header) = fails(&failing_examples::UNSYNCED_TICKETS, 10, &parts);
     assert_eq!(shrunk.matches(" crashes").count(), 1, "{shrunk}");
     assert_eq!(header["groups"], json!([{"name": "desk", "first": 0, "servers": 2, "is_raft": false}]));
     assert_has(&header["story"]["servers"].to_string(), &["desk/S0 ticket ", "desk/S1 ticket "]);

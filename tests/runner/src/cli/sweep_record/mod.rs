@@ -8,8 +8,8 @@
 //! The records of earlier releases begin with the names of tests, and a digest of the executable. They can be read as
 //! well, and so can the output of `--json`, which begins with a run and ends with a summary.
 
+mod results_folder;
 mod run_set;
-mod store;
 mod writer;
 
 use std::collections::BTreeSet;
@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
-pub(super) use self::store::SweepStore;
 pub(super) use self::writer::RecordWriter;
 use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
 use crate::run::{FailFast, Mode, SeedRange, strictness};

@@ -1,0 +1,156 @@
+//! The `member add` and `member remove` subcommands, which propose a new configuration and wait until it is committed.
+//!
+//! Either may be repeated after any failure. Removing a server that is still catching up takes its addition back.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::Subcommand;
+use kvraft::Clerk;
+use raft_config::{Configuration, Latest, Servers};
+
+use crate::discovery::{self, ANSWER_TIME, Survey};
+use crate::identity_file::Identity;
+use crate::status::Status;
+use crate::{access_control, client_connection, raft_feature_probe, say};
+
+const POLL: Duration = Duration::from_millis(100);
+/// How long `member add` or `member remove` keeps retrying while it is blocked, for example by a missing leader. The
+/// time that a new server takes to catch up does not count.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+#[derive(Subcommand)]
+pub(crate) enum Member {
+    /// Add a server that was started with `serve --join`; in the shell of `up`, give no address to start a new server
+    /// and add it
+    Add {
+        #[arg(value_parser = discovery::address)]
+        address: Option<String>,
+    },
+    /// Remove a server, whether it runs or not
+    Remove {
+        /// The server's name, such as S1
+        #[arg(value_parser = server)]
+        server: u32,
+    },
+}
+
+/// Parses the name of a server, such as `S1` or `1`.
+pub(crate) fn server(text: &str) -> Result<u32, String> {
+    text.strip_prefix(['S', 's'])
+        .unwrap_or(text)
+        .parse()
+        .map_err(|_| "name a server as `status` does, such as S1".to_owned())
+}
+
+/// A request to add or remove one server. The fields are the server's id, and its address to add it or `None` to remove
+/// it.
+struct Change(u32, Option<String>);
+
+impl Member {
+    pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
+        raft_feature_probe::changes_members()?;
+        let survey = Survey::all(cluster)?;
+        let change = match self {
+            Self::Add { address } => {
+                let added = find(&address.context("name the new server: member add HOST:PORT")?, &survey)?;
+                Change(added.id, Some(added.named_address()))
+            }
+            Self::Remove { server } => {
+                let (configuration, is_known) =
+                    (survey.configuration(), |status: &Status| status.identity.tokens.contains_key(&server));
+                let exists = configuration.address(server).is_some() || survey.answers.iter().any(is_known);
+                ensure!(exists, "there is no S{server}; `status` shows the servers");
+                ensure!(
+                    configuration.old_and_new().0.keys().ne([&server]),
+                    "S{server} is the last member; add another one first"
+                );
+                Change(server, None)
+            }
+        };
+        // The server that was named may be the one that leaves.
+        let members = survey.configuration().members().map(|(_, address)| address.to_owned());
+        let members = change.make(&Vec::from_iter(change.1.iter().cloned().chain(members)))?;
+        let names: Vec<String> = members.keys().map(|id| format!("S{id}")).collect();
+        let done = match change {
+            Change(_, Some(_)) => "is added",
+            Change(id, None) if survey.configuration().is_member(id) => "is removed",
+            Change(_, None) => "was no member",
+        };
+        say(format!("S{} {done}; the members are {}", change.0, names.join(", ")))
+    }
+}
+
+/// Returns the identity of the server at `address`. Fails if that server cannot be added to `cluster`.
+fn find(address: &str, cluster: &Survey) -> Result<Identity> {
+    let start = format!("start one with `serve --join {address}` in a new folder");
+    let added = match discovery::probe(&[address.to_owned()]).pop() {
+        Some(Ok(status)) => status.identity,
+        Some(Err(Some(why))) => bail!("cannot call {address}: {why}"),
+        _ => bail!("no server answers at {address}; {start}"),
+    };
+    for Status { identity, .. } in &cluster.answers {
+        let is_ours = identity.cluster().difference(&added.cluster()).is_none();
+        ensure!(is_ours, "{address} is a server of another cluster; {start}");
+        let is_same = identity.tokens.get(&added.id).is_none_or(|token| *token == added.tokens[&added.id]);
+        ensure!(is_same, "{address} calls itself S{}, as another server did; {start}", added.id);
+    }
+    Ok(added)
+}
+
+impl Change {
+    /// Carries out the membership change, and returns the new members.
+    fn make(&self, cluster: &[String]) -> Result<Servers> {
+        let (begun, mut moved, mut has_told) = (Instant::now(), Instant::now(), false);
+        loop {
+            match Survey::all(cluster).and_then(|survey| self.advance(&survey)) {
+                Ok(Some(members)) => return Ok(members),
+                Ok(None) => moved = Instant::now(),
+                Err(error) if moved.elapsed() > PATIENCE => {
+                    return Err(error.context("the change is not made; you can ask again"));
+                }
+                Err(_) => {}
+            }
+            if begun.elapsed() > PATIENCE / 2 && !std::mem::replace(&mut has_told, true) {
+                eprintln!("waiting; `status` shows how far the servers are");
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+
+    /// Takes the next step of the membership change. Returns the new members when it is done, `None` while it is in
+    /// progress, and an error if it is blocked.
+    fn advance(&self, survey: &Survey) -> Result<Option<Servers>> {
+        let (Self(id, address), leader) = (self, survey.leader().context("there is no leader")?);
+        let Latest { index, configuration } = &leader.members;
+        let (old, asked) = configuration.old_and_new();
+        let mut new = old.clone();
+        new.remove(id);
+        new.extend(address.clone().map(|address| (*id, address)));
+        ensure!(survey.has_majority_of(old), "no majority of the members answers and can write");
+        ensure!(survey.has_majority_of(&new), "no majority of the remaining members answers and can write");
+        ensure!(
+            address.is_none() || survey.of(*id).is_some(),
+            "S{id} does not answer; `member remove S{id}` takes it back"
+        );
+        if *asked != new {
+            let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
+            ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
+            let change = Configuration::CatchingUp { old: old.clone(), new };
+            let is_taken =
+                client_connection::end(leader.identity.named_address()).call(access_control::CHANGE, &change);
+            ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
+            return Ok(None);
+        }
+        if leader.figures.log.is_none_or(|log| log.committed < *index) {
+            // A new leader commits nothing until a client calls.
+            Clerk::new(survey.ends())
+                .with_patience(ANSWER_TIME)
+                .get("")
+                .ok()
+                .context("the cluster answers no client")?;
+            ensure!(leader.figures.log.is_none(), "{configuration} is not committed");
+        }
+        Ok(configuration.next().is_none().then_some(new))
+    }
+}

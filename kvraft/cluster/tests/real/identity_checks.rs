@@ -1,0 +1,244 @@
+//! Tests that servers and clients detect wiped data folders, recreated clusters, and callers that claim a false
+//! identity.
+//!
+//! Each test brings about its order of events by cut links, and not by timing.
+
+use std::fs;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use labrpc::tcp::{self, Gate, Host, Pass, Visitor};
+use labrpc::{CallError, ClientEnd, Service};
+use serde_json::{Value, json};
+
+use crate::cluster_fixture::Machines;
+use crate::server_process_fixture::SingleServer;
+use crate::{PROGRAM, eventually, has, ports, run};
+
+/// A connection handshake that sends the given JSON, so that a test can claim any identity.
+pub(crate) struct Claim(pub(crate) Value);
+
+impl Gate for Claim {
+    fn introduction(&self) -> Vec<u8> {
+        self.0.to_string().into_bytes()
+    }
+
+    fn admit(&self, _visitor: Visitor<'_>) -> Result<Pass, String> {
+        Err("it serves nobody".to_owned())
+    }
+
+    fn approve(&self, _introduction: &[u8]) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+/// Fetches a server's status, and returns its `identity` field.
+pub(crate) fn identity(end: &ClientEnd) -> Value {
+    let text: String = eventually("a status", || end.call("cluster.Status", &()).ok());
+    serde_json::from_str::<Value>(&text).unwrap()["identity"].take()
+}
+
+/// Makes a call that the server must refuse, and returns the reason for the refusal.
+#[track_caller]
+pub(crate) fn turned_away(end: &ClientEnd, method: &'static str) -> String {
+    eventually("a refusal", || {
+        assert_eq!(end.call::<(), ()>(method, &()), Err(CallError::Lost));
+        let Some(tcp::Trouble::Refused(why)) = end.trouble() else { return None };
+        Some(why)
+    })
+}
+
+fn start_empty(machines: &mut Machines, machine: usize) -> Result<String, String> {
+    machines.try_start(machine, &[&format!("--id={machine}"), &machines.cluster(3)])
+}
+
+fn wait_for_line(machines: &Machines, machine: usize, part: &str) {
+    eventually(part, || machines.log(machine).contains(part).then_some(()));
+}
+
+#[test]
+fn only_a_known_folder_sends_the_calls_of_raft() {
+    let machines = Machines::new();
+    let (address, calls) = (machines.address(0), ["RequestVote", "AppendEntries", "SnapshotPiece"]);
+    let anonymous = tcp::end(&address);
+    let mut cluster = eventually("all tokens", || Some(identity(&anonymous)).filter(|own| own["tokens"]["1"].is_u64()));
+    calls.iter().for_each(|call| has(&turned_away(&anonymous, call), "only the servers of this cluster"));
+
+    let as_s1 = |cluster: &Value| Host::default().with_gate(Arc::new(Claim(json!({"server": 1, "cluster": cluster}))));
+    // The call reaches Raft, which cannot read its arguments.
+    eventually("a call of a peer", || {
+        (as_s1(&cluster).end(&address).call::<(), ()>(calls[0], &()) == Err(CallError::Refused)).then_some(())
+    });
+    cluster["tokens"]["1"] = (cluster["tokens"]["1"].as_u64().unwrap() ^ 1).into();
+    let (emptied, why) = (as_s1(&cluster).end(&address), "S1 runs with another folder than S0 has known");
+    calls.iter().for_each(|call| has(&turned_away(&emptied, call), why));
+    assert_eq!(machines.log(0).matches(why).count(), 1);
+}
+
+#[test]
+fn an_emptied_server_elects_no_stale_server() {
+    let mut machines = Machines::new();
+    machines.ask("put x old").unwrap();
+    let leader = machines.leader();
+    let (emptied, stale) = ((leader + 1) % 3, (leader + 2) % 3);
+    machines.cut(|from, to| from == stale || to == stale);
+    machines.ask("put x new").unwrap();
+    machines.kill(&[leader, emptied]);
+    fs::remove_dir_all(machines.path(emptied, "data")).unwrap();
+    start_empty(&mut machines, emptied).unwrap();
+    eventually("its line", || machines.ask("status").err().filter(|said| said.contains("different clusters")));
+
+    machines.cut(|_, _| false);
+    assert_eq!(machines.wait_for_exit(emptied), Some(1));
+    has(&machines.log(emptied), &format!("S{stale} knows an S{emptied} with another folder"));
+    machines.start(leader, &[]);
+    assert_eq!(machines.ask("get x").unwrap(), "new\n");
+}
+
+#[test]
+fn a_server_knows_the_folders_that_its_leader_has_met() {
+    let mut machines = Machines::unstarted();
+    machines.cut(|from, _| from != 0);
+    [0, 2].into_iter().for_each(|machine| _ = start_empty(&mut machines, machine).unwrap());
+    machines.ask("put x 1").unwrap();
+    start_empty(&mut machines, 1).unwrap();
+    let end = tcp::end(machines.address(2));
+    eventually("the token of S1 at S2", || identity(&end)["tokens"]["1"].as_u64());
+
+    machines.kill(&[0, 1, 2]);
+    machines.cut(|_, _| false);
+    machines.start(2, &[]);
+    fs::remove_dir_all(machines.path(1, "data")).unwrap();
+    if start_empty(&mut machines, 1).is_ok() {
+        assert_eq!(machines.wait_for_exit(1), Some(1));
+    }
+    has(&machines.log(1), "S2 knows an S1 with another folder");
+}
+
+#[test]
+fn an_added_server_that_is_emptied_does_not_answer_under_its_number() {
+    let mut machines = Machines::new();
+    let (address, cluster) = (machines.address(3), machines.cluster(3));
+    let join =
+        |machines: &mut Machines| eventually("a join", || machines.try_start(3, &["--join", &address, &cluster]).ok());
+    has(&join(&mut machines), "S3 listens");
+    eventually("an addition", || machines.ask(&format!("member add {address}")).ok());
+    machines.kill(&[3]);
+    fs::remove_dir_all(machines.path(3, "data")).unwrap();
+    has(&join(&mut machines), "S4 listens");
+    wait_for_line(&machines, 3, "the caller asks for `S3 ");
+    assert_eq!(eventually("its log", || machines.status()[3]["figures"]["log"]["last"].as_u64()), 0);
+}
+
+#[test]
+fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
+    let mut machines = Machines::new();
+    machines.ask("put x first").unwrap();
+    machines.leader();
+    machines.cut(|from, to| from == 2 || to == 2);
+    machines.kill(&[0, 1]);
+    for machine in 0..2 {
+        fs::rename(machines.path(machine, "data"), machines.path(machine, "aside")).unwrap();
+        start_empty(&mut machines, machine).unwrap();
+    }
+    for _ in 0..3 {
+        eventually("a put", || run(&["put", "x", "second", &machines.cluster(2)], "").ok());
+    }
+    machines.cut(|_, _| false);
+    wait_for_line(&machines, 2, "runs with another folder than S2 has known");
+    eventually("a refusal", || machines.ask("get x").err().filter(|said| said.contains("are of different clusters")));
+    assert_eq!(run(&["get", "x", "--timeout=60", &machines.cluster(2)], "").unwrap(), "second\n");
+
+    // It starts beside them too. None of the three has ended by itself.
+    machines.kill(&[2]);
+    machines.start(2, &[]);
+    machines.kill(&[0, 1]);
+    fs::remove_dir_all(machines.path(0, "data")).unwrap();
+    fs::rename(machines.path(0, "aside"), machines.path(0, "data")).unwrap();
+    machines.start(0, &[]);
+    assert_eq!(machines.ask("get x").unwrap(), "first\n");
+}
+
+#[test]
+fn a_client_refuses_a_list_of_two_clusters() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports());
+    let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
+    let _servers =
+        addresses.each_ref().map(|own| SingleServer::start(&folder.path().join(own), &["--id=0", "--cluster", own]));
+    let get = |address: &str| run(&["get", "x", "--timeout=60", "--cluster", address], "").unwrap();
+    addresses.iter().for_each(|address| _ = get(address));
+    for _ in 0..5 {
+        let said = run(&["append", "x", "1", "--cluster", &addresses.join(",")], "").unwrap_err();
+        has(&said, "are of different clusters: they began with other lists");
+    }
+    addresses.iter().for_each(|address| assert_eq!(get(address), "\n"));
+}
+
+#[test]
+fn a_running_client_stays_with_its_cluster() {
+    let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
+    let start = |name: &str| SingleServer::start(&folder.path().join(name), &["--id=0", "--cluster", &address]);
+    let get = || run(&["get", "load/00000000", "--timeout=60", "--cluster", &address], "").unwrap();
+    let first = start("first");
+    let mut load = Command::new(PROGRAM);
+    load.args(["load", "--clients=1", "--keys=1", "--pause-ms=10", "--seconds=120", "--cluster", &address]);
+    let mut load = load.stdout(Stdio::null()).spawn().unwrap();
+    eventually("its first put", || (get() != "\n").then_some(()));
+    drop(first);
+    let second = start("second");
+    second.wait_for("the client and the server are of different clusters");
+    assert_eq!(get(), "\n");
+    load.kill().and_then(|()| load.wait()).unwrap();
+}
+
+#[test]
+fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
+    let mut machines = Machines::new();
+    let list = format!("--cluster={},{},{}", machines.address(3), machines.address(1), machines.address(2));
+    machines.start(3, &["--id=0", &list]);
+    wait_for_line(&machines, 1, "the caller asks for `S1 of");
+    wait_for_line(&machines, 3, "S0 and S1 are of different clusters: they began with other lists");
+    let said = eventually("both refusals", || {
+        let said = run(&["status", "--cluster", &machines.address(3)], "").unwrap_err();
+        said.contains("a process at the address of S1, S2 runs").then_some(said)
+    });
+    assert!(!said.contains("start "), "{said}");
+    assert_eq!(machines.log(3).matches("S0 and S1 are of").count(), 1);
+    machines.kill(&[3]);
+}
+
+/// A server logs the advice to upgrade a peer that runs an earlier release of the program. That peer is a mock server
+/// that sends no identity in its handshake.
+#[test]
+fn a_server_of_an_earlier_release_is_named_in_the_log() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports());
+    let list = format!("127.0.0.1:{port},127.0.0.1:{}", port + 1);
+    let earlier = tcp::Server::bind(("127.0.0.1", port + 1)).unwrap();
+    let serving = earlier.named(format!("S1 of {list}")).serve(Service::new());
+    SingleServer::start(folder.path(), &["--id=0", "--cluster", &list])
+        .wait_for("a server of an earlier release, upgrade it");
+    serving.stop();
+}
+
+/// The sole initial server of a cluster exits if it restarts with a wiped data folder after other servers have joined.
+/// It could elect itself, so the test gives it a long election timeout, and the others reach it first.
+#[test]
+fn the_emptied_founder_of_a_grown_cluster_ends() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), ports());
+    let [first, second, third] = [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
+    let (cluster, data) = (format!("--cluster={first}"), folder.path().join("founder"));
+    let founder = SingleServer::start(&data, &["--id=0", &cluster]);
+    run(&["put", "x", "old", "--timeout=60", &cluster], "").unwrap();
+    let _added = [&second, &third].map(|address| {
+        let server = SingleServer::start(&folder.path().join(address), &["--join", address, &cluster]);
+        run(&["member", "add", address, &cluster], "").unwrap();
+        server
+    });
+    drop(founder);
+    fs::remove_dir_all(&data).unwrap();
+
+    let mut emptied = SingleServer::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
+    emptied.wait_for("knows an S0 with another folder");
+    assert_eq!(emptied.end_by(&[]), Some(1));
+    assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");
+}

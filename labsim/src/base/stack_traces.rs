@@ -1,0 +1,251 @@
+//! Captures call stacks for failure reports, and trims them to the frames of the student's own code.
+//!
+//! Of a stack in a simulation, most frames are the simulator's, std's and the machine's. What
+//! matters is the innermost line of the program's own code, its callers, and the call in which it
+//! is stuck.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+/// The most frames that are read from a stack. A recursion that overflows a stack has thousands.
+pub(crate) const DEPTH_MAX: usize = 128;
+
+const FRAMES_SHOWN: usize = 12;
+
+/// The stack of one thread, innermost frame first.
+pub(crate) struct Stack {
+    frames: Vec<Frame>,
+    /// True if the stack had more than [`DEPTH_MAX`] frames.
+    cut: bool,
+}
+
+struct Frame {
+    function: String,
+    place: Option<String>,
+    /// True if the frame's place has a line number, and not only a file.
+    has_line: bool,
+    /// True if the frame belongs neither to labsim nor to a library.
+    is_students: bool,
+}
+
+/// The return addresses on the calling thread's stack.
+pub(crate) fn addresses() -> Vec<usize> {
+    let mut addresses = Vec::new();
+    backtrace::trace(|frame| {
+        addresses.push(frame.ip() as usize);
+        addresses.len() < DEPTH_MAX
+    });
+    addresses
+}
+
+impl Stack {
+    /// Resolves return addresses that were captured earlier, perhaps by another thread.
+    pub(crate) fn from_addresses(addresses: &[usize]) -> Self {
+        let mut frames = Vec::new();
+        for address in addresses {
+            // A return address is that of the next instruction, which may belong
+            // to another line. Where a thread was interrupted the address is
+            // exact, and what lies before it may have no line.
+            let called = resolve(address.saturating_sub(1));
+            let has_line = |found: &[Frame]| found.iter().any(|frame| frame.has_line);
+            let found = if has_line(&called) {
+                called
+            } else {
+                Some(resolve(*address)).filter(|f| has_line(f)).unwrap_or(called)
+            };
+            frames.extend(found);
+        }
+        Self { frames, cut: addresses.len() >= DEPTH_MAX }
+    }
+
+    /// Returns the innermost source line of the student's code. A frame without a line number, as at the entry of a
+    /// function, is skipped in favour of its caller.
+    pub(crate) fn place(&self) -> Option<&str> {
+        let students = || self.frames.iter().filter(|frame| frame.is_students);
+        students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
+    }
+
+    /// Returns the name of the library function that the innermost frame of the student's code is calling, if any.
+    pub(crate) fn callee(&self) -> Option<&str> {
+        let at = self.frames.iter().position(|frame| frame.is_students)?;
+        let callee = self.frames[..at].iter().rev().find(|frame| frame.function != "?")?;
+        Some(&callee.function)
+    }
+
+    pub(crate) fn is_in_printing(&self) -> bool {
+        self.mentions("std::io::") && ["print", "Stdout", "Stderr"].iter().any(|part| self.mentions(part))
+    }
+
+    /// True if the stack is inside the memory allocator, judging by the names of its Rust and C functions.
+    pub(crate) fn is_in_allocator(&self) -> bool {
+        const RUST: [&str; 5] = ["alloc::alloc::", "__rust_alloc", "__rust_dealloc", "__rust_realloc", "__rdl_"];
+        const C: [&str; 5] = ["malloc", "calloc", "realloc", "memalign", "free"];
+        // A thread whose allocation has failed is no longer in the allocator.
+        let is_out = |function: &str| function.contains("error") || function.contains("oom");
+        self.frames.iter().filter(|frame| !is_out(&frame.function)).any(|Frame { function, .. }| {
+            let is_c = !function.contains("::");
+            RUST.iter().any(|name| function.starts_with(name)) || is_c && C.iter().any(|name| function.contains(name))
+        })
+    }
+
+    pub(crate) fn mentions(&self, part: &str) -> bool {
+        self.frames.iter().any(|frame| frame.function.contains(part))
+    }
+
+    /// Formats the student's frames, one on each line, as `function at file:line`. A frame that repeats is listed once.
+    pub(crate) fn render(&self) -> String {
+        let mut text = String::new();
+        let mut shown: Vec<(&str, Option<&str>)> = Vec::new();
+        let mut left_out = 0;
+        for frame in self.frames.iter().filter(|frame| frame.is_students) {
+            let line = (frame.function.as_str(), frame.place.as_deref());
+            if shown.contains(&line) {
+                continue;
+            }
+            if shown.len() == FRAMES_SHOWN {
+                left_out += 1;
+                continue;
+            }
+            shown.push(line);
+            let place = frame.place.as_deref().map_or(String::new(), |place| format!(" at {place}"));
+            let _ = writeln!(text, "  {}{place}", own_name(&frame.function));
+        }
+        if left_out > 0 || self.cut {
+            let _ = writeln!(text, "  .. and callers beyond these");
+        }
+        text
+    }
+}
+
+/// Strips the module path and the type parameters from a function's name. A closure keeps the name of its enclosing
+/// function, if that is known.
+fn own_name(function: &str) -> &str {
+    let mut depth = 0;
+    let mut begins = 0;
+    for (at, char) in function.char_indices() {
+        match char {
+            // What follows are the types that it was compiled for.
+            '<' if depth == 0 && at > 0 && !function[..at].ends_with("::") => return &function[begins..at],
+            '<' => depth += 1,
+            '>' => depth -= 1,
+            ':' if depth == 0 && function[..at].ends_with(':') && !function[at + 1..].starts_with('{') => {
+                begins = at + 1
+            }
+            _ => {}
+        }
+    }
+    &function[begins..]
+}
+
+/// Returns the frames for a code address: its function, and then the functions that it was inlined into.
+fn resolve(address: usize) -> Vec<Frame> {
+    let mut frames = Vec::new();
+    backtrace::resolve(address as *mut std::ffi::c_void, |symbol| {
+        let function = symbol.name().map_or_else(|| "?".to_owned(), |name| format!("{name:#}"));
+        let file = symbol.filename();
+        let place = file.map(|file| match symbol.lineno() {
+            Some(line) => format!("{}:{line}", from_workspace(file).display()),
+            None => from_workspace(file).display().to_string(),
+        });
+        let is_students = file.is_some_and(|file| is_students(&file.to_string_lossy(), &function));
+        frames.push(Frame { function, place, has_line: symbol.lineno().is_some(), is_students });
+    });
+    frames
+}
+
+/// Makes a path relative to the workspace's root, as cargo prints it. A path outside the workspace stays as it is.
+/// Paths are absolute in debug information, and in the caller locations of a package that belongs to no workspace.
+pub(crate) fn from_workspace(file: &Path) -> &Path {
+    /// The root folders of labsim's Cargo workspace, and of the workspace in which the program was started.
+    static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+        let own = Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned);
+        let started_in = std::env::current_dir().ok().and_then(|folder| root_of(&folder));
+        own.into_iter().chain(started_in).collect()
+    });
+    ROOTS.iter().find_map(|root| file.strip_prefix(root).ok()).unwrap_or(file)
+}
+
+/// Returns the nearest folder at or above `folder` that has a `Cargo.lock`, or `folder` itself if there is none.
+fn root_of(folder: &Path) -> Option<PathBuf> {
+    let root = folder.ancestors().find(|folder| folder.join("Cargo.lock").is_file()).unwrap_or(folder);
+    // Every path lies below the root of all folders, and is clearer with it.
+    root.parent().is_some().then(|| root.to_owned())
+}
+
+fn is_students(file: &str, function: &str) -> bool {
+    let own = concat!(env!("CARGO_MANIFEST_DIR"), "/src/");
+    let from_library = ["/rustc/", "/rustlib/src/", "/registry/src/", "/git/checkouts/"];
+    file.ends_with(".rs")
+        && !file.starts_with(own)
+        && !file.starts_with("library/")
+        && !from_library.iter().any(|library| file.contains(library))
+        && !function.starts_with("std::")
+        && !function.starts_with("core::")
+        && !function.starts_with("__")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[inline(never)]
+    fn deep(left: u32) -> Stack {
+        if left == 0 { Stack::from_addresses(&addresses()) } else { std::hint::black_box(deep(left - 1)) }
+    }
+
+    #[test]
+    fn frames_of_labsim_are_left_out() {
+        let stack = deep(3);
+        assert!(stack.mentions("deep"), "the stack was walked");
+        assert!(!stack.render().contains("deep"), "{}", stack.render());
+    }
+
+    #[test]
+    fn a_file_of_the_workspace_is_named_from_its_root() {
+        let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+        assert_eq!(root_of(&package.join("src")).as_deref(), package.parent());
+        assert_eq!(from_workspace(&package.join("src/stack_traces.rs")), Path::new("labsim/src/stack_traces.rs"));
+        assert_eq!(from_workspace(Path::new("raft/src/lib.rs")), Path::new("raft/src/lib.rs"));
+        assert_eq!(from_workspace(Path::new("/somewhere/else.rs")), Path::new("/somewhere/else.rs"));
+        // A program of another workspace, or of none.
+        let other = std::env::temp_dir().join(format!("labsim-roots-{}", std::process::id()));
+        std::fs::create_dir_all(other.join("raft/src")).unwrap();
+        assert_eq!(root_of(&other.join("raft")), Some(other.join("raft")));
+        std::fs::write(other.join("Cargo.lock"), "").unwrap();
+        assert_eq!(root_of(&other.join("raft/src")), Some(other.clone()));
+        std::fs::remove_dir_all(&other).unwrap();
+        assert_eq!(root_of(Path::new("/")), None);
+    }
+
+    #[test]
+    fn a_function_is_named_without_module_and_types() {
+        for (function, expected) in [
+            ("with_state<raft::Reply, raft::peer::{impl#3}::promise::{closure_env#0}<u64>>", "with_state"),
+            ("{closure#0}<raft::Reply>", "{closure#0}"),
+            ("raft::peer::Raft::start", "start"),
+            ("raft::peer::Raft::new::{{closure}}", "new::{{closure}}"),
+            ("raft::peer::Raft::new::{{closure}}::{{closure}}", "new::{{closure}}::{{closure}}"),
+            ("<raft::Raft as core::fmt::Debug>::fmt", "fmt"),
+            ("raft::election::<impl raft::Raft>::campaign", "campaign"),
+        ] {
+            assert_eq!(own_name(function), expected);
+        }
+    }
+
+    #[test]
+    fn students_code_is_recognised_by_file_and_function() {
+        let own = concat!(env!("CARGO_MANIFEST_DIR"), "/src/thread.rs");
+        let rows = [
+            ("/home/x/raftlab/raft/src/state.rs", "raft::State::f", true),
+            ("/home/x/labsim/tests/facade/main.rs", "main::f", true),
+            (own, "labsim::thread::sleep", false),
+            ("/rustc/59807616e1fa/library/std/src/sys/thread.rs", "std::sys::sleep", false),
+            ("./misc/../sysdeps/unix/sysv/linux/x86_64/syscall.S", "syscall", false),
+            ("/home/x/.cargo/registry/src/index/rand-0.10/src/lib.rs", "rand::rng", false),
+        ];
+        for (file, function, expected) in rows {
+            assert_eq!(is_students(file, function), expected, "{file}");
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! Builds the report that `labsim::check` prints when a seed fails.
+
+use std::fmt::Write;
+use std::io;
+use std::panic::Location;
+use std::path::{Path, PathBuf};
+
+use super::shrinking::{Program, has_ended};
+use crate::base::failure::{Failure, ThreadStack};
+use crate::base::node_clock::{Seconds, nanos};
+use crate::base::outcome::{Outcome, TraceStep};
+use crate::base::std_use_hints::hints_near;
+use crate::decision::{Decision, Kept, Taken};
+use crate::shrink::RunFile;
+use crate::sync::is_refused_reset;
+
+/// How many of the last thread switches a report shows.
+const TURNS_SHOWN: usize = 12;
+
+/// The longest run, in steps, that is repeated to trace its thread switches for the report. A trace takes 32 bytes for
+/// each switch.
+const TRACED_STEPS_MAX: u64 = 1_000_000;
+
+/// Returns the report for the failed run `outcome`. `first_seed` is the seed with which the whole check began.
+pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
+    let (seed, mut text) = (outcome.seed, details(outcome, failure));
+    if is_refused_reset(failure) {
+        return text; // No seed shows that alone.
+    }
+    let caveat = if failure.follows_static_reset { on_earlier_runs(first_seed, seed) } else { String::new() };
+    let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
+    let small = is_wanted.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
+    if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
+        println!("-- seed {seed} fails; what its smallest run prints follows --");
+        let (small, taken) = traced(program, &file.kept);
+        text += &if all.counts == taken.counts {
+            "no smaller run was found; it has ".to_owned()
+        } else {
+            format!("made smaller, from {all} to ")
+        };
+        text += &story(&file, &small, &taken);
+        if let Some(own) =
+            small.result.as_ref().err().filter(|own| (&own.message, &own.thread) != (&failure.message, &failure.thread))
+        {
+            let _ = writeln!(text, "the small run fails in `{}`: {}", own.thread, own.message);
+        }
+        let whole = command(&format!("LAB_SHRINK=0 LAB_SEED={seed}"));
+        return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
+    }
+    if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
+        println!("-- seed {seed} fails; what it prints follows --"); // Tells its prints from those of all runs before.
+        let (again, _) = traced(program, &Kept::all());
+        if again.hash == outcome.hash && again.result.is_err() {
+            let _ = write!(
+                text,
+                "the last turns, under the scheduler {:?}:\n{}",
+                program.config.chosen_scheduler(),
+                turns(&again)
+            );
+        } else if let Some(refusal) = again.result.as_ref().err().filter(|failure| is_refused_reset(failure)) {
+            let _ = writeln!(text, "this process cannot make the run again: {refusal}");
+        } else {
+            text += "a second run of this seed went another way: something bypasses labsim, such as a static of \
+                     std's types, or the order of a HashMap without `labsim::interpose!();`\n";
+        }
+    }
+    text + &caveat
+        + "run it again: "
+        + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
+}
+
+/// Returns a warning that the failure may not repeat when its seed runs alone, because earlier runs have used a
+/// `static`.
+fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
+    let warning = "if the reset of a static is the cause, this run may pass when it is repeated alone, as below";
+    if first_seed == seed {
+        return format!("{warning}; the static was used before this check, perhaps by another test\n");
+    }
+    let seeds = format!("LAB_SEEDS={first_seed}..{}", seed.saturating_add(1));
+    format!("{warning}\nwith the runs before it: {}\n", command(&seeds))
+}
+
+/// Replays a saved run, and returns the report if it fails. A run that another test has saved is skipped with a
+/// warning.
+pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
+    if let Some(test) = test_name().filter(|test| *test != file.test) {
+        warn(&format!("the check of {test} is not run: LAB_RUN is a run of {}\n", file.test));
+        return None;
+    }
+    let (outcome, taken) = traced(program, &file.kept);
+    let Err(failure) = &outcome.result else {
+        let why = file.misfit(&taken.story)?;
+        warn(&format!(
+            "{} does not fail, but it no longer fits the program: {why}; test again without LAB_RUN\n",
+            path.display()
+        ));
+        return None;
+    };
+    let (details, story) = (details(&outcome, failure), story(file, &outcome, &taken));
+    Some(format!(
+        "{} fails: {details}it has {story}the last turns:\n{}{}",
+        path.display(),
+        turns(&outcome),
+        again(path)
+    ))
+}
+
+fn traced(program: &Program, kept: &Kept) -> (Outcome<()>, Taken) {
+    program.run(kept, |config| (config.trace, config.record) = (true, true))
+}
+
+fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
+    let mut text = format!("{failure}\n{}", failure.backtrace.as_deref().unwrap_or_default());
+    for ThreadStack { thread, stack } in &failure.stacks {
+        let _ = write!(text, "the stack of {thread}:\n{stack}");
+    }
+    outcome.notes.iter().for_each(|note| _ = writeln!(text, "{note}"));
+    text
+}
+
+/// Formats the steps to a failure: the counts of the run's faults and preemptions, and a line for each of the last
+/// ones.
+fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
+    let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
+    let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
+    let hidden = taken.story.len().saturating_sub(TURNS_SHOWN);
+    if hidden > 0 {
+        let _ = writeln!(text, "  .. its file has {hidden} earlier ones");
+    }
+    taken.story[hidden..].iter().for_each(|decision| _ = writeln!(text, "  {}", line(decision)));
+    if let Some(decision) = file.neighbour_of(outcome.hash, &taken.story) {
+        let _ = writeln!(text, "it passes without this: {}", line(decision));
+    }
+    text
+}
+
+/// Saves a failed run for replay, in cargo's target folder or else in the temporary folder. Returns the file's path.
+fn write(file: &RunFile) -> Option<PathBuf> {
+    let program = std::env::current_exe().ok()?;
+    let profile = program.ancestors().find(|folder| folder.join(".cargo-lock").exists());
+    let folder = profile.and_then(Path::parent).map_or_else(std::env::temp_dir, |target| target.join("labsim"));
+    // Tests of two programs may have one name.
+    let name = format!("{}-{}", program.file_stem()?.to_str()?.split('-').next()?, file.test.replace("::", "-"));
+    let path = folder.join(format!(
+        "{}-{}.run",
+        name.replace(|char: char| !char.is_alphanumeric() && char != '-', "_"),
+        file.seed
+    ));
+    file.write(&path).ok()?;
+    Some(std::env::current_dir().ok().and_then(|here| Some(path.strip_prefix(here).ok()?.to_owned())).unwrap_or(path))
+}
+
+fn again(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    let is_plain = path.chars().all(|char| char.is_alphanumeric() || "/._-".contains(char));
+    let word = if is_plain { path.into_owned() } else { format!("'{}'", path.replace('\'', "'\\''")) };
+    format!("run it again: {}", command(&format!("LAB_RUN={word}")))
+}
+
+/// Returns the name of the calling test. The test runner names each thread after its test.
+fn test_name() -> Option<String> {
+    std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
+}
+
+/// Returns the shell command that runs the calling test with these environment variables.
+fn command(variables: &str) -> String {
+    let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!(" -p {name}"));
+    match test_name() {
+        Some(test) => format!("{variables} cargo test{package} -- --exact {test}"),
+        None => format!("the same command, with {variables} before it"),
+    }
+}
+
+/// Prints a warning directly to stderr, because the test runner hides what a passing test prints.
+fn warn(text: &str) {
+    let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
+}
+
+/// Warns if a check seems to test nothing, because it has used none of labsim's threads or locks. Code that still uses
+/// std's types would pass every seed. `last` is the outcome of the last seed.
+#[track_caller]
+pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
+    let place = Location::caller();
+    let hints = hints_near(&place.to_string());
+    let missing = match last.threads {
+        1 if !hints.is_empty() || last.steps <= 2 => "thread",
+        2.. if !has_used_objects => "lock, channel or atomic",
+        _ => return,
+    };
+    let notes: String = hints.iter().flat_map(|hint| ["  note: ", &hint.text, "\n"]).collect();
+    warn(&format!("the check at {place} has used no {missing} of labsim, and sees no race of std's\n{notes}"));
+}
+
+/// Formats the last thread switches of a run, with a line for each that says where the thread resumed and why it
+/// stopped.
+fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
+    let mut text = String::new();
+    for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
+        let is_own = |other: &&TraceStep| other.thread == turn.thread;
+        let from = if trace.steps[..at].iter().any(|other| is_own(&other)) {
+            format!("goes on at {}", turn.place)
+        } else {
+            "begins".to_owned()
+        };
+        let during = turn.nanos..trace.steps.get(at + 1).map_or(u64::MAX, |next| next.nanos);
+        let event = |kind| {
+            record.events.iter().rfind(|event| event.kind == kind && during.contains(&nanos(event.at.as_nanos())))
+        };
+        let to = match (
+            event("preempt").and_then(|event| event.text_of("place")),
+            trace.steps[at + 1..].iter().find(is_own),
+        ) {
+            (Some(place), _) if event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
+                format!(", until its time slice ends at {place}")
+            }
+            (Some(place), _) => format!(", and is preempted at {place}"),
+            (None, Some(next)) => format!(", and waits at {}", next.place),
+            (None, None) if event("thread_end").is_some() => ", and ends".to_owned(),
+            (None, None) => ", for its last turn".to_owned(),
+        };
+        let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));
+    }
+    text
+}

@@ -1,0 +1,311 @@
+//! Stores a `Disk` in a real folder, as a journal of changes, separate files for large contents, and a lock file.
+//!
+//! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
+//! is outdated, a sync writes a new journal instead. Files are kept in memory too, unless they are blobs.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use parking_lot::Mutex;
+
+use super::journal_format::{self, Edit, End, Unreadable};
+use super::journal_writer::{JOURNAL, NEXT_JOURNAL, Writer, keep_aside, sync_folder};
+use super::large_files::Blob;
+use super::retry::Step;
+use super::{Activity, OpenError, permissions};
+use crate::{note, watch};
+
+const LOCK: &str = "lock";
+/// The journal is compacted when it is this many bytes longer than twice the size of the files that it holds.
+const SLACK_BYTES: usize = 16 << 20;
+/// The size from which `Disk::stage` writes contents to a separate file (a "blob"). Smaller contents stay in memory,
+/// and are written to the disk's journal at the next sync.
+const BLOB_BYTES_MIN: usize = 256 << 10;
+
+/// The contents of one file of the disk: bytes in memory, or a reference to a large file ("blob") in the disk's folder.
+#[derive(Clone, Debug)]
+pub(super) enum Content {
+    Bytes(Vec<u8>),
+    Blob(Arc<Blob>),
+}
+
+pub(super) struct Directory {
+    folder: PathBuf,
+    /// The id of the disk, which is also the salt of its journals' checksums.
+    pub(super) id: u32,
+    /// The contents of the files. This lock is never held during input or output.
+    files: Mutex<Files>,
+    /// The journal's writer, and the blobs that the journal refers to. This lock is held during a sync, and is taken
+    /// before `files`.
+    journal: Mutex<(Writer, Vec<Arc<Blob>>)>,
+    /// True while a sync is writing. If that sync panics, the flag stays true and makes all later syncs fail, because
+    /// the failed sync has lost other threads' writes too.
+    is_unfinished: AtomicBool,
+    /// The lock file. The operating system releases the lock when this process ends, in whatever way.
+    _lock: File,
+}
+
+#[derive(Default)]
+struct Files {
+    contents: BTreeMap<String, Content>,
+    /// For each file that was written since the last sync, the length of its unchanged prefix. The next sync has to
+    /// write only the bytes after it.
+    kept: BTreeMap<String, usize>,
+    written: u64,
+}
+
+impl Content {
+    fn len(&self) -> usize {
+        match self {
+            Self::Bytes(bytes) => bytes.len(),
+            Self::Blob(blob) => blob.id.len,
+        }
+    }
+
+    pub(super) fn into_bytes(self) -> Vec<u8> {
+        match self {
+            Self::Bytes(bytes) => bytes,
+            Self::Blob(blob) => blob.read(),
+        }
+    }
+}
+
+impl Directory {
+    pub(super) fn open(folder: &Path) -> Result<Self, OpenError> {
+        create_folder(folder).map_err(refused(folder))?;
+        let lock = lock(&folder.join(LOCK))?;
+        let listed = fs::read_dir(folder).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
+        let listed: Vec<PathBuf> = listed.map_err(refused(folder))?;
+        let file = folder.join(JOURNAL);
+        let (files, writer) = if listed.contains(&file) {
+            recover(folder)?
+        } else if listed.iter().any(|path| Blob::has_path(path)) {
+            return Err(OpenError::Damaged { file, at: 0 });
+        } else {
+            (Files::default(), Writer::create(folder, rand::random(), &[]).map_err(refused(&file))?)
+        };
+        let blobs = files.blobs();
+        let is_unnamed = |path: &Path| Blob::has_path(path) && blobs.iter().all(|blob| blob.path != path);
+        for left in listed.iter().filter(|path| is_unnamed(path) || path.ends_with(NEXT_JOURNAL)) {
+            let _ = fs::remove_file(left); // A crash has left it. It only takes room.
+        }
+        let (id, journal) = (writer.salt(), Mutex::new((writer, blobs)));
+        Ok(Self {
+            folder: folder.to_owned(),
+            id,
+            files: Mutex::new(files),
+            journal,
+            is_unfinished: AtomicBool::new(false),
+            _lock: lock,
+        })
+    }
+
+    pub(super) fn read(&self, file: &str) -> Vec<u8> {
+        let content = self.files.lock().contents.get(file).cloned();
+        content.map(Content::into_bytes).unwrap_or_default()
+    }
+
+    pub(super) fn lengths(&self) -> Vec<(String, usize)> {
+        self.files.lock().contents.iter().map(|(name, content)| (name.clone(), content.len())).collect()
+    }
+
+    pub(super) fn written(&self) -> u64 {
+        self.files.lock().written
+    }
+
+    /// Applies `change` to a file. The change must leave the file's first `kept` bytes as they are.
+    pub(super) fn write(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        self.files.lock().write(file, kept, change);
+    }
+
+    pub(super) fn stage(&self, parts: &[&[u8]]) -> Content {
+        let bytes = parts.iter().map(|part| part.len()).sum();
+        if bytes < BLOB_BYTES_MIN {
+            return Content::Bytes(parts.concat());
+        }
+        let blob = Step::Stage(bytes).insist(&self.folder, || Blob::write(&self.folder, parts));
+        Step::Stage(0).insist(&self.folder, || sync_folder(&self.folder));
+        Content::Blob(Arc::new(blob))
+    }
+
+    pub(super) fn replace(&self, file: &str, content: Content) {
+        if let Content::Blob(blob) = &content {
+            assert!(blob.path.parent() == Some(&self.folder), "{file} was staged on another disk");
+        }
+        self.files.lock().set(file, 0, content);
+    }
+
+    pub(super) fn sync(&self) {
+        let (writer, named) = &mut *self.journal.lock();
+        assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} has failed");
+        let (begun, mut files) = (Instant::now(), self.files.lock());
+        if files.kept.is_empty() {
+            return; // Nothing was written, or the sync that this one has waited for took it along.
+        }
+        let is_outdated = writer.bytes() > 2 * files.bytes_in_memory() + SLACK_BYTES;
+        let (changes, blobs) = (files.take_changes(is_outdated), files.blobs());
+        drop(files);
+
+        self.is_unfinished.store(true, Ordering::Relaxed);
+        blobs.iter().for_each(|blob| blob.set_named(true));
+        if is_outdated {
+            let create = || Writer::create(&self.folder, self.id, &changes);
+            let former = std::mem::replace(writer, Step::Compaction(changes.len()).insist(&self.folder, create));
+            // Closing it frees its blocks, which takes long.
+            let _ = std::thread::Builder::new().spawn(move || drop(former));
+        } else {
+            Step::Sync.insist(&self.folder, || writer.append(&changes));
+        }
+        self.is_unfinished.store(false, Ordering::Relaxed);
+        for former in std::mem::replace(named, blobs) {
+            former.set_named(named.iter().any(|blob| blob.id == former.id));
+        }
+        watch::publish(|| Activity::Synced { bytes: changes.len(), took: begun.elapsed() });
+    }
+}
+
+// After a panic in a sync, each further one panics too.
+impl std::panic::RefUnwindSafe for Directory {}
+
+impl std::fmt::Debug for Directory {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.folder.fmt(f)
+    }
+}
+
+impl Files {
+    fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        let (kept, mut bytes) = match self.contents.remove(file).filter(|_| kept > 0) {
+            Some(Content::Bytes(bytes)) => (kept.min(bytes.len()), bytes),
+            Some(Content::Blob(blob)) => (0, blob.read()),
+            None => (0, Vec::new()),
+        };
+        change(&mut bytes);
+        self.set(file, kept, Content::Bytes(bytes));
+    }
+
+    fn set(&mut self, file: &str, kept: usize, content: Content) {
+        self.written += content.len().saturating_sub(kept) as u64;
+        self.contents.insert(file.to_owned(), content);
+        let known = self.kept.entry(file.to_owned()).or_insert(kept);
+        *known = kept.min(*known);
+    }
+
+    fn blobs(&self) -> Vec<Arc<Blob>> {
+        let blob = |content: &Content| if let Content::Blob(blob) = content { Some(Arc::clone(blob)) } else { None };
+        self.contents.values().filter_map(blob).collect()
+    }
+
+    fn bytes_in_memory(&self) -> usize {
+        self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
+    }
+
+    /// Encodes the file changes since the last sync as the contents of a journal record, and clears the list of changed
+    /// files. With `is_for_new`, it encodes all files in full instead, to start a compacted journal.
+    fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
+        let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
+        for (name, content) in &self.contents {
+            let Some(kept) = (if is_for_new { Some(0) } else { kept.get(name).copied() }) else { continue };
+            let edit = match content {
+                Content::Bytes(bytes) => Edit::Write { kept, bytes: &bytes[kept..] },
+                Content::Blob(blob) => Edit::Blob(blob.id),
+            };
+            journal_format::push(&mut changes, name, edit);
+        }
+        changes
+    }
+}
+
+fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
+    move |error| OpenError::Io { path: path.to_owned(), error }
+}
+
+/// Creates a folder and its missing parents, and syncs them so that they survive a loss of power.
+fn create_folder(folder: &Path) -> io::Result<()> {
+    let folder = std::path::absolute(folder)?;
+    let missing = folder.ancestors().take_while(|above| !above.exists()).count();
+    permissions::create_folder(&folder)?;
+    folder.ancestors().skip(1).take(missing).try_for_each(sync_folder)
+}
+
+fn lock(path: &Path) -> Result<File, OpenError> {
+    let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
+    match file.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::Error(error)) => return Err(refused(path)(error)),
+        Err(TryLockError::WouldBlock) => {
+            let process = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
+            return Err(OpenError::InUse { file: path.to_owned(), process });
+        }
+    }
+    // The number is only for that message, and a full disk has no room for it.
+    let _ = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
+    Ok(file)
+}
+
+/// Reads the journal. Returns the files that it holds, its raw bytes, and the end of its last complete record.
+fn read_journal(folder: &Path) -> Result<(Files, Vec<u8>, End), OpenError> {
+    let file = folder.join(JOURNAL);
+    let bytes = fs::read(&file).map_err(refused(&file))?;
+    let mut files = Files::default();
+    let read = journal_format::read(&bytes, |name, edit| match edit {
+        Edit::Blob(id) => files.set(name, 0, Content::Blob(Arc::new(Blob::named(folder, id)))),
+        Edit::Write { kept, bytes } => files.write(name, kept, |content| {
+            content.truncate(kept);
+            content.extend_from_slice(bytes);
+        }),
+    });
+    match read {
+        Ok(end) => Ok((files, bytes, end)),
+        Err(Unreadable::Damaged(at)) => Err(OpenError::Damaged { file, at: at as u64 }),
+        Err(Unreadable::Newer(version)) => Err(OpenError::Newer { file, version }),
+    }
+}
+
+pub(super) fn read_id(folder: &Path) -> Result<u32, OpenError> {
+    Ok(read_journal(folder)?.2.salt)
+}
+
+/// Reads all files of the disk in `folder`, without locking it or writing to it.
+pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
+    let read = |content| match content {
+        Content::Bytes(bytes) => Ok(bytes),
+        Content::Blob(blob) => {
+            let bytes = blob.read_whole().map_err(refused(&blob.path))?;
+            bytes.ok_or_else(|| OpenError::Damaged { file: blob.path.clone(), at: 0 })
+        }
+    };
+    read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
+}
+
+/// Rebuilds the disk's files from its journal when the disk is opened, and verifies the large files beside the journal.
+/// If a crash has left a half-written last record and all else is intact, it copies that record to a separate file and
+/// cuts it off.
+fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
+    let file = folder.join(JOURNAL);
+    let (files, bytes, end) = read_journal(folder)?;
+    for blob in files.blobs() {
+        if !blob.is_whole().map_err(refused(&blob.path))? {
+            return Err(OpenError::Damaged { file: blob.path.clone(), at: 0 });
+        }
+    }
+    if let Some(last) = bytes[end.at..].iter().rposition(|byte| *byte != 0) {
+        let kept = keep_aside(folder, &bytes[end.at..][..=last]);
+        note!(
+            "disk",
+            "{} ends with {} bytes of a sync that was not finished, or is damaged. Unless a crash or a full disk \
+             explains this, acknowledged writes may be lost. The bytes are cut off at byte {}, and kept in {}",
+            file.display(),
+            last + 1,
+            end.at,
+            kept.display()
+        );
+    }
+    let writer = Writer::resume(folder, &bytes, end).map_err(refused(&file))?;
+    Ok((Files { contents: files.contents, ..Files::default() }, writer))
+}

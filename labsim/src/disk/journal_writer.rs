@@ -1,0 +1,101 @@
+//! Writes the journal file of a disk in a real folder: appends records, replaces the file, and truncates it.
+//!
+//! `journal_format.rs` defines the bytes.
+
+use std::fs::{self, File};
+use std::io::{self, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use super::journal_format::{self, End};
+use super::permissions;
+use super::retry::Step;
+
+pub(super) const JOURNAL: &str = "journal";
+/// The file name of a new journal while it is being written.
+pub(super) const NEXT_JOURNAL: &str = "journal.next";
+/// The prefix of the names of the numbered files that keep bytes which were cut off the journal.
+const CUT_JOURNAL: &str = "journal.cut-";
+/// The journal file grows by this many zeros at a time, because a sync is quicker if the file's length stays the same.
+const GROWTH_BYTES: usize = 256 << 10;
+
+#[derive(Debug)]
+pub(super) struct Writer {
+    file: File,
+    end: End,
+    /// The length of the file, which has only zeros from `end` on.
+    len: usize,
+}
+
+impl Writer {
+    /// Opens the journal for appending at `end`, and cuts off what follows. It also syncs the records before `end`,
+    /// which a killed process may not have done.
+    pub(super) fn resume(folder: &Path, journal: &[u8], end: End) -> io::Result<Self> {
+        let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
+        file.set_len(end.at as u64)?;
+        // After a failed sync the last record may be only in the cache, which takes it for written.
+        Step::Sync.insist(folder, || {
+            file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
+        });
+        file.sync_all()?;
+        sync_folder(folder)?;
+        Ok(Self { file, end, len: end.at })
+    }
+
+    /// Creates a journal with only these changes, which replaces the current journal if there is one.
+    pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
+        let (head, mut end) = journal_format::head(salt);
+        let mut file = permissions::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
+        let written = file.write_all(&head).and_then(|()| file.write_all(&end.record(changes)));
+        // A part of a journal would only take the last room of a full disk.
+        written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
+        fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
+        sync_folder(folder)?;
+        Ok(Self { file, end, len: end.at })
+    }
+
+    pub(super) fn salt(&self) -> u32 {
+        self.end.salt
+    }
+
+    /// Returns how many bytes of the journal file are in use, without the zeros that are preallocated at its end.
+    pub(super) fn bytes(&self) -> usize {
+        self.end.at
+    }
+
+    /// Appends a record with `changes` to the journal, and syncs it. After an error, the next call writes the whole
+    /// record again, because the OS may have dropped the pages that it could not write.
+    pub(super) fn append(&mut self, changes: &[u8]) -> io::Result<()> {
+        let mut end = self.end;
+        let mut bytes = end.record(changes);
+        if end.at > self.len {
+            bytes.resize(bytes.len() + GROWTH_BYTES, 0);
+        }
+        self.file.seek(SeekFrom::Start(self.end.at as u64))?;
+        self.file.write_all(&bytes)?;
+        self.file.sync_data()?;
+        (self.len, self.end) = (self.len.max(self.end.at + bytes.len()), end);
+        Ok(())
+    }
+}
+
+/// Syncs a folder, so that the files created or renamed in it are durable. Does nothing except on Unix.
+pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
+    if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
+}
+
+/// Writes bytes that will be cut off the journal into a new file, and makes it durable. Returns its path.
+pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
+    let mut path = folder.join(format!("{CUT_JOURNAL}1"));
+    for number in 2.. {
+        if path.symlink_metadata().is_err() {
+            break;
+        }
+        path.set_file_name(format!("{CUT_JOURNAL}{number}"));
+    }
+    Step::Sync.insist(folder, || {
+        let mut file = permissions::writing().create_new(true).open(&path)?;
+        let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| sync_folder(folder));
+        written.inspect_err(|_| _ = fs::remove_file(&path))
+    });
+    path
+}

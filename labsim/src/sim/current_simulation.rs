@@ -1,0 +1,47 @@
+//! Lets a simulated thread or a signal handler find the simulation that runs on its OS thread.
+
+use std::cell::Cell;
+use std::ptr::NonNull;
+
+use super::core::Core;
+use crate::base::execution_mode::{Mode, mode, set_mode};
+use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+
+thread_local! {
+    static CORE: Cell<Option<NonNull<Core>>> = const { Cell::new(None) };
+}
+
+/// Makes `core` the simulation of this OS thread, while `run` runs.
+pub(super) fn within<R>(core: &Core, run: impl FnOnce() -> R) -> R {
+    CORE.set(Some(NonNull::from(core)));
+    set_mode(Mode::Simulated);
+    let _leave = OnDrop(|| {
+        set_mode(Mode::Outside);
+        CORE.set(None);
+    });
+    run()
+}
+
+/// Runs `f` on the simulation of this OS thread. `f` may suspend the calling fiber.
+#[inline(always)]
+pub(crate) fn with<R>(f: impl FnOnce(&Core) -> R) -> R {
+    let core = current();
+    // SAFETY: the pointer is set only while `within` borrows the core, on this OS thread. `f` cannot keep the
+    // reference. If `f` is suspended, only that core can resume it, in `within`: it leaks the fibers that are left.
+    f(unsafe { core.as_ref() })
+}
+
+#[inline]
+fn current() -> NonNull<Core> {
+    CORE.get().expect("this OS thread runs a simulation")
+}
+
+/// Runs `f` on the calling thread's simulation. Panics, naming the call site `place`, if the thread is in none.
+#[inline]
+pub(crate) fn inside<R>(place: CallSite, f: impl FnOnce(&Core) -> R) -> R {
+    if mode() != Mode::Simulated {
+        panic!("an object that belongs to a simulation was used outside of it, at {place}");
+    }
+    with(f)
+}

@@ -1,0 +1,75 @@
+//! Runs each simulation on a new OS thread, and waits for its outcome.
+//!
+//! Each run gets a new OS thread. It cannot use its caller's, because it may never return. Nor can it use the thread of
+//! an earlier run: std, rand and the program keep state in thread-locals, such as the keys of every `HashMap`, and
+//! that state would make one run depend on another.
+//!
+//! The run itself is in `scheduler_loop.rs`.
+
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::mpsc;
+use std::time::Duration;
+
+use super::core::Core;
+use super::current_simulation::within;
+use super::signals::{self, OsThread};
+use super::watchdog::{self, Fate};
+use crate::base::config::Config;
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::outcome::Outcome;
+use crate::base::{load, unwinding};
+
+thread_local! {
+    /// Tells the code that started a run when the run's OS thread has destroyed its thread-locals: dropping this sender
+    /// closes a channel. It is the first thread-local to be set, so it is the last to be dropped.
+    static LAST_TO_GO: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
+}
+
+/// Runs one simulation on a new OS thread. `outer` has the ids of the runs that it is nested in.
+pub(super) fn run_on_new_thread(config: Config, outer: Vec<u32>, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
+    signals::install();
+    watchdog::start_watchdog();
+    let patience = config.stall_limit;
+    // This channel is bounded, so that it is allocated here. A run may be lost while its thread holds the lock of
+    // its own allocator.
+    let (ended, outcomes) = mpsc::sync_channel(1);
+    let (alive, gone) = mpsc::channel();
+    let work = move || {
+        LAST_TO_GO.set(Some(alive));
+        let _stack = signals::AlternateStack::install();
+        let outcome = run(&Core::new(config, outer, OsThread::current(), ended.clone()), body);
+        if let Some(outcome) = outcome {
+            let _ = ended.send((Fate::Ends, outcome));
+        }
+    };
+    std::thread::Builder::new().name("simulation".to_owned()).spawn(work).expect(load::REFUSED);
+    let (fate, mut outcome) = outcomes.recv().expect("the scheduler itself failed; see above");
+    if fate == Fate::Ends && !is_gone(&gone, patience) {
+        outcome.abandoned = true;
+        let message = "a thread-local value is dropped when the run is over, and its destructor does not end";
+        let stuck = Failure::new(FailureKind::Stuck, message, outcome.elapsed, "unknown");
+        outcome.result = outcome.result.and(Err(stuck));
+    }
+    outcome
+}
+
+/// Runs the simulation on this OS thread and returns its outcome, or `None` if the watchdog has sent that already.
+fn run(core: &Core, body: Box<dyn FnOnce() + Send>) -> Option<Outcome<()>> {
+    if let Err(payload) = within(core, || catch_unwind(AssertUnwindSafe(|| core.run(body)))) {
+        core.report_own_panic(&unwinding::message(payload.as_ref()));
+    }
+    core.pulse.end();
+    core.take_outcome(Fate::Ends)
+}
+
+/// Waits until a finished run's OS thread has destroyed its thread-locals, which closes the channel `gone`. Returns
+/// false if that takes longer than `timeout`, since a student's destructor may hang.
+fn is_gone(gone: &mpsc::Receiver<()>, timeout: Duration) -> bool {
+    while load::receive(gone, timeout) == Err(mpsc::RecvTimeoutError::Timeout) {
+        if !watchdog::is_traced() {
+            return false;
+        }
+    }
+    true
+}

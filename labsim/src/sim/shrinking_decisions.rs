@@ -1,0 +1,52 @@
+//! Decides whether a random event (a fault, a preemption) happens, or is left out to shrink a failing run. A run that
+//! starts from a seed alone keeps all such events, and lists none.
+
+use std::time::Duration;
+
+use super::core::Core;
+use super::event_causes::Causes;
+use crate::base::decision::{Decision, Kind, Name, Taken};
+use crate::base::event::Class;
+use crate::world::Decisions;
+
+impl Core {
+    /// Returns true if the fault or preemption `name` is to happen, and false if the shrinking of a failure left it
+    /// out.
+    #[inline]
+    pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {
+        self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
+    }
+
+    /// Returns true if a random event of the running thread, such as a preemption, is to happen, and false if shrinking
+    /// has left it out. The event is identified by the thread's latest preemption point, and `after` tells apart a
+    /// second event just after that point. `text` describes the event, in words that follow the thread's name.
+    #[inline]
+    pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
+        let draws = self.draws.get();
+        self.decide(Name(kind, draws.key, 2 * draws.points + u64::from(after)), || {
+            format!("{} {}", self.name_with_node(&self.current_name(), self.life()), text())
+        })
+    }
+
+    #[cold]
+    fn look_up(&self, decisions: &Decisions, name: Name, text: &dyn Fn() -> String) -> bool {
+        let is_kept = decisions.kept.has(name);
+        if !is_kept || self.stopping.get() {
+            return is_kept;
+        }
+        let decision = (self.config.record && decisions.kept.names.contains(&name)).then(|| {
+            let text = text().replace(char::is_control, " ").trim().to_owned();
+            let fields = vec![("name", name.to_string().into()), ("text", text.clone().into())];
+            self.emit(Class::Milestone, "decision", Causes::Aside, fields);
+            Decision { name, at: Duration::from_micros(self.now.get() / 1000), text }
+        });
+        let Taken { counts, names, story, .. } = &mut *decisions.taken.lock();
+        let count = counts.entry(name.kind()).or_default();
+        *count += 1;
+        if *count <= Taken::LISTED_MAX {
+            names.push(name);
+            story.extend(decision);
+        }
+        true
+    }
+}

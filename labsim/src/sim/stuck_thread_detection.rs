@@ -1,0 +1,137 @@
+//! Detects threads that will wait for ever while others keep running: stuck lock waits and missed notifications.
+//!
+//! A thread without work may rightly wait for ever. Two kinds of wait are certainly wrong. One is a wait
+//! of seconds for a lock, since no thread may sleep while it holds one. The other is a `wait_while`
+//! whose condition came true some time ago: it has missed its notification. So the thread is woken just
+//! to check its condition, while no other thread runs, and goes back to sleep: the program does not
+//! notice. If two checks in a row, a second apart, find the condition true, the notification is missing:
+//! the thread that made it true had all that time to notify.
+//!
+//! `deadlock_report.rs` describes the stuck threads in the report.
+
+use std::collections::BTreeSet;
+
+use super::core::Core;
+use super::slot::{Status, WaitKind, Waiter};
+use crate::base::failure::FailureKind;
+use crate::base::ids::CallSite;
+use crate::base::node_clock::nanos;
+use crate::base::thread_hazards::HazardKind;
+
+/// How often the simulator looks for threads that wait for ever while others run, in virtual nanoseconds.
+const CHECK_EVERY: u64 = 1_000_000_000;
+
+/// Gives more time to a thread that was allowed to wait while it holds a lock. The threads that need that lock count as
+/// stuck only after the holder has been blocked for this many times `Config::stuck_after`.
+const SLOW_HOLDER: u64 = 2;
+
+impl Core {
+    /// Checks all waiting threads for being stuck, if the next check is due. Returns true if the run has failed.
+    pub(super) fn check_waits(&self) -> bool {
+        let now = self.now.get();
+        if now < self.next_check.get() {
+            return false;
+        }
+        self.next_check.set(now.saturating_add(CHECK_EVERY));
+        let stuck_after = nanos(self.config.stuck_after.as_nanos());
+        let wait_limit = self.config.wait_limit.map_or(u64::MAX, |limit| nanos(limit.as_nanos()));
+        let mut to_wake = Vec::new();
+        let mut stuck = None;
+        let mut slow_locks = BTreeSet::new();
+        {
+            let schedule = self.schedule.borrow();
+            for slot in schedule.alive() {
+                let thread = &schedule.slots[slot as usize];
+                if thread.status != Status::Waiting || !thread.waits_for_ever || schedule.is_frozen(slot) {
+                    continue;
+                }
+                let waited = now - thread.since;
+                let too_long = match thread.why {
+                    WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
+                        let mut is_slow = || {
+                            slow_locks.contains(&lock)
+                                || self.has_slow_holder(slot, stuck_after) && slow_locks.insert(lock)
+                        };
+                        waited >= wait_limit
+                            || waited >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
+                    }
+                    WaitKind::Failed => false,
+                    _ => waited >= wait_limit,
+                };
+                if too_long {
+                    stuck = Some((slot, waited));
+                    break;
+                }
+                if thread.why == WaitKind::Condition && waited >= stuck_after {
+                    to_wake.push(Waiter { slot, epoch: thread.epoch });
+                }
+            }
+        }
+        if let Some((slot, waited)) = stuck {
+            if self.config.lock_order {
+                self.report_cycle(
+                    "deadlock: threads wait for each other, as when they take two locks in opposite orders",
+                    |why| matches!(why, WaitKind::Lock(_)),
+                );
+            }
+            self.report_stuck(slot, waited);
+            return true;
+        }
+        // One after the other, and before any other thread: each checks and waits
+        // again before a notification could come.
+        for waiter in to_wake {
+            if self.schedule.borrow_mut().wake_to_check(waiter) {
+                self.switch_to(waiter.slot);
+            }
+            if self.stopping.get() {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn report_stuck(&self, slot: u32, waited: u64) {
+        self.current.set(slot);
+        let place = self.schedule.borrow().slots[slot as usize].place;
+        let headline = format!("stuck: {} has waited for {}", self.full_name(slot), seconds(waited));
+        let message = self.describe(&headline, &self.involved(slot));
+        self.fail_among(FailureKind::Stuck, message, Some(place), &self.involved(slot));
+    }
+
+    /// Fails the run for a missed notification, unless the run's hazard listener tolerates that. It is called when the
+    /// running thread's `wait_while` condition has allowed it to go on for at least a second, but no notification has
+    /// woken it. `since` is when the wait began.
+    #[cold]
+    pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
+        let waited = seconds(self.now.get() - since);
+        let name = self.full_name(self.current.get());
+        let message = format!(
+            "stuck: {name} waits in vain, for {waited} by now, at {place}: its condition has come true, but \
+             the Condvar was not notified since; is that the condition to wait for? If so, notify after each change \
+             that it depends on, and all waiters if they wait for different conditions"
+        );
+        if let Some(message) = self.unless_tolerated(HazardKind::MissedNotification, message, place) {
+            self.fail(FailureKind::Stuck, message, Some(place));
+        }
+    }
+
+    /// Returns true if the thread in `slot` waits for a lock whose holder is only slow, and not stuck. It follows the
+    /// chain of threads that wait for each other. The last one counts as slow if it runs, has a time-out, waits for the
+    /// network or a disk, or has only recently blocked on something other than a lock.
+    fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
+        let last = *self.involved(slot).last().expect("the chain begins with `slot`");
+        let holder = &self.schedule.borrow().slots[last as usize];
+        let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != WaitKind::World;
+        !is_blocked
+            || !matches!(holder.why, WaitKind::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
+    }
+
+    /// Returns true if the run has failed or is ending for another reason, so that the calling thread should not go on.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.stopping.get()
+    }
+}
+
+fn seconds(nanos: u64) -> String {
+    format!("{}.{:03} s", nanos / 1_000_000_000, nanos / 1_000_000 % 1000)
+}

@@ -1,0 +1,196 @@
+//! Blocks and wakes simulated threads, including for `join` and `park`.
+//!
+//! Which thread is woken first is decided where the list is kept; when it runs is decided in `scheduler_loop.rs`.
+
+use std::time::Duration;
+
+use super::core::Core;
+use super::slot::{Status, ThreadKey, WaitKind, Waiter};
+use super::thread_table::Schedule;
+use crate::base::decision::Kind;
+use crate::base::ids::CallSite;
+use crate::base::node_clock::nanos;
+
+impl Core {
+    /// Returns the `Waiter` that identifies the wait which the running thread is about to begin. The thread puts it in
+    /// a wait list before it blocks, so that others can wake it.
+    #[inline]
+    pub(crate) fn next_wait(&self) -> Waiter {
+        let slot = self.current.get();
+        Waiter { slot, epoch: self.schedule.borrow().slots[slot as usize].epoch }
+    }
+
+    /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
+    /// since.
+    pub(crate) fn is_waiting(&self, waiter: Waiter) -> bool {
+        Schedule::is_waiting(&self.schedule.borrow().slots, waiter)
+    }
+
+    /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a time-out.
+    ///
+    /// The code that will wake the thread must have its `next_wait` by now.
+    #[inline]
+    pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+        self.wait_from(self.now.get(), why, place, until)
+    }
+
+    /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a
+    /// time-out. The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps
+    /// its total waiting time.
+    #[inline]
+    pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+        self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
+    }
+
+    /// Sleeps for `duration` on the simulation's global clock, whatever the node's own clock shows.
+    pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
+        let now = self.now.get();
+        self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
+    }
+
+    /// Sleeps for `duration` on the simulation's global clock. If the thread is killed meanwhile, returns false instead
+    /// of unwinding it.
+    pub(crate) fn sleep_unless_killed(&self, duration: Duration, place: CallSite) -> bool {
+        let now = self.now.get();
+        let set_flag =
+            |is_set| self.schedule.borrow_mut().slots[self.current.get() as usize].returns_if_killed = is_set;
+        let event = self.begin_wait(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
+        set_flag(true);
+        if !self.suspend_and_survive() {
+            self.throw_unless_panicking();
+            return false;
+        }
+        set_flag(false);
+        self.end_wait(event, now, WaitKind::World, place);
+        true
+    }
+
+    /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a time-out.
+    fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+        let event = self.begin_wait(since, why, place, until);
+        self.suspend();
+        self.end_wait(event, since, why, place)
+    }
+
+    /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the id of the
+    /// event that logs this wait in the run's record, or 0 if none is logged.
+    #[inline(always)]
+    fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
+        if self.must_not_switch() {
+            self.refuse_to_wait(why, place);
+        }
+        if self.kills_pending.get() {
+            self.suspend(); // Perhaps this very thread was killed.
+        }
+        self.mix(until.unwrap_or(u64::MAX)); // So two runs differ from the turn on in which they part.
+        let event = self.record_wait(why, place);
+        let current = self.current.get();
+        {
+            let mut schedule = self.schedule.borrow_mut();
+            let thread = &mut schedule.slots[current as usize];
+            thread.status = Status::Waiting;
+            thread.why = why;
+            thread.place = place;
+            thread.since = since;
+            thread.timed_out = false;
+            thread.waits_for_ever = until.is_none();
+            thread.woken_to_check = false;
+            if let Some(until) = until {
+                let waiter = Waiter { slot: current, epoch: thread.epoch };
+                let due = schedule.set_timer(until, waiter);
+                self.next_due.set(due);
+            }
+        }
+        event
+    }
+
+    /// Does the bookkeeping after the running thread has woken from a wait, and returns true if the wait timed out.
+    /// `event` is the id that `begin_wait` returned.
+    #[inline(always)]
+    fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
+        if event != 0 {
+            self.record_wait_end(event);
+        }
+        let timed_out = self.schedule.borrow().slots[self.current.get() as usize].timed_out;
+        if !timed_out && !matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
+            self.did_work();
+        }
+        if timed_out && self.config.record {
+            self.record_timer(why, since, place);
+        }
+        timed_out
+    }
+
+    /// Returns true if the running thread was not notified, but only woken by the detector of missed notifications to
+    /// evaluate its `wait_while` condition.
+    pub(crate) fn was_woken_to_check(&self) -> bool {
+        self.schedule.borrow().slots[self.current.get() as usize].woken_to_check
+    }
+
+    /// Decides at random whether the wait that the running thread is about to begin ends with a spurious wake-up.
+    pub(crate) fn wakes_spuriously(&self) -> bool {
+        self.config.rules.spurious_wake_ups
+            && self.pick(8) == 0
+            && self.decide_for_thread(Kind::WakeUp, false, || "wakes without a notification".to_owned())
+    }
+
+    // Joining and parking.
+
+    /// Checks that the thread `key` belongs to this simulation, before it is joined or unparked. Panics if it does not.
+    fn own(&self, key: ThreadKey) {
+        assert!(key.simulation == self.id, "a thread of another simulation was joined or unparked in this one");
+    }
+
+    pub(crate) fn join(&self, key: ThreadKey, place: CallSite) {
+        while !self.is_finished(key) {
+            let waiter = self.next_wait();
+            self.schedule.borrow_mut().slots[key.slot as usize].joiners.push(waiter);
+            self.wait(WaitKind::Join(key.serial), place, None);
+        }
+    }
+
+    pub(crate) fn is_finished(&self, key: ThreadKey) -> bool {
+        self.own(key);
+        let schedule = self.schedule.borrow();
+        let thread = &schedule.slots[key.slot as usize];
+        thread.serial != key.serial || thread.status == Status::Free
+    }
+
+    pub(crate) fn current_serial(&self) -> u32 {
+        self.schedule.borrow().slots[self.current.get() as usize].serial
+    }
+
+    pub(crate) fn current_key(&self) -> ThreadKey {
+        ThreadKey { simulation: self.id, slot: self.current.get(), serial: self.current_serial() }
+    }
+
+    /// Blocks the running thread until it is unparked or `until` is reached. Returns at once if an unpark is pending.
+    pub(crate) fn park(&self, place: CallSite, until: Option<u64>) {
+        let current = self.current.get();
+        let take_token = || {
+            let mut schedule = self.schedule.borrow_mut();
+            std::mem::take(&mut schedule.slots[current as usize].parking_token)
+        };
+        if take_token() || self.wakes_spuriously() {
+            return;
+        }
+        self.wait(WaitKind::Park, place, until);
+        take_token();
+    }
+
+    /// Wakes the thread `key` if it is parked, or else makes its next `park` return at once.
+    pub(crate) fn unpark(&self, key: ThreadKey) {
+        self.own(key);
+        let mut schedule = self.schedule.borrow_mut();
+        let thread = &mut schedule.slots[key.slot as usize];
+        if thread.serial != key.serial {
+            return;
+        }
+        thread.parking_token = true;
+        if thread.why == WaitKind::Park {
+            let waiter = Waiter { slot: key.slot, epoch: thread.epoch };
+            drop(schedule);
+            self.wake(waiter);
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Ends the runs in which the watchdog found a fatal signal, a stall or too much memory, and words their failures.
+//!
+//! `mod.rs` decides when a run is checked, and `cpu_limit.rs` handles runs whose steps are too slow.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::process_status::{is_traced, memory_in_use};
+use super::shared_run_state::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fatal, name_of};
+use crate::base::failure::{Failure, FailureKind};
+use crate::base::outcome::Outcome;
+use crate::base::stack_traces::Stack;
+use crate::sim::signal_mailbox::{Catch, Caught};
+
+/// How long a run that is over its memory limit may go without a step before it is abandoned.
+const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
+
+/// How much the process's memory must grow while a run takes no step, for the watchdog to conclude that the run
+/// allocates without end, so that the process must exit. The run must also have caused `GROWS_PAGE_FAULTS` page faults,
+/// a low number because pages may be large.
+const GROWS_BYTES: u64 = 64 << 20;
+const GROWS_PAGE_FAULTS: u64 = 64;
+
+impl Pulse {
+    /// Gives up on a run whose OS thread cannot end it, and sends the outcome with `failure` in its place. `is_fatal`
+    /// says that the process must exit too, and `threads_cpu` is the CPU time to report for that OS thread.
+    pub(super) fn give_up(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
+        let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
+        if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
+            self.send(fate, Outcome { cpu: threads_cpu + self.others_cpu(), ..outcome });
+        }
+    }
+
+    /// Fails and abandons a run whose OS thread got a fatal signal, with a message that names the cause.
+    pub(super) fn judge_catch(&self, catch: &Catch) {
+        let stack = Stack::from_addresses(&catch.addresses);
+        let thread = name_of(Some(catch));
+        let (kind, message) = match catch.caught {
+            Caught::StackOverflow => (
+                FailureKind::StackOverflow,
+                format!(
+                    "thread `{thread}` overflowed its stack; does it recurse without end? \
+                     (each simulated thread has Config::stack_bytes of stack)"
+                ),
+            ),
+            Caught::Abort if stack.mentions("handle_alloc_error") => {
+                (FailureKind::Memory, format!("thread `{thread}` ran out of memory: an allocation failed"))
+            }
+            Caught::Abort => (
+                FailureKind::Panic,
+                format!("thread `{thread}` aborted the program: by `abort`, or by a panic that may not unwind"),
+            ),
+            Caught::Segv | Caught::Bus | Caught::Ill | Caught::Fpe | Caught::Sampled => {
+                let Some((signal, why)) = catch.caught.fault() else { return };
+                (FailureKind::Panic, format!("thread `{thread}` was killed by {signal}: {why}"))
+            }
+        };
+        // Unsafe code may have written anywhere else, too.
+        let is_fatal = catch.caught.fault().is_some() || holds_a_lock_of_the_process(&stack);
+        self.give_up(self.failure(kind, message, Some(catch), Some(&stack)), is_fatal, Duration::ZERO);
+    }
+
+    /// Fails a run that has stopped taking steps, with a message that says where it hangs. If `answer` has no stack
+    /// trace yet, it asks the run's OS thread for one and leaves the failure to a later call. Until then the run may
+    /// still recover by taking a step.
+    #[cold]
+    pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, passed: Duration) {
+        let limit = self.stall_limit;
+        if is_traced() {
+            *self.progress.lock() = Progress::default();
+            return;
+        }
+        let Some(catch) = answer else {
+            if self.ask_again(passed) {
+                return;
+            }
+            let message = format!("the run took no step for {} s, and its thread does not answer", limit.as_secs());
+            self.give_up(self.failure(FailureKind::Stuck, message, None, None), false, used);
+            return;
+        };
+        let stack = Stack::from_addresses(&catch.addresses);
+        let busy = used >= limit / 2;
+        if busy && stack.place().is_none() && self.ask_again(passed) {
+            return; // Now and then a stack cannot be read at the interrupted instruction.
+        }
+        let prints = stack.is_in_printing();
+        if !busy && prints {
+            // The reader of its output takes time: a pager, for one.
+            *self.progress.lock() = Progress::default();
+            return;
+        }
+        let grows = busy && self.grows();
+        let (kind, message) = if grows && !prints {
+            (FailureKind::Memory, takes_memory(Some(&catch), self.grown(memory_in_use())))
+        } else {
+            describe_stall(&catch.thread, &stack, busy, limit)
+        };
+        // A panic hook runs under a lock that test runners want, too.
+        let is_fatal = grows || stack.mentions("panic_with_hook");
+        self.give_up(self.failure(kind, message, Some(&catch), Some(&stack)), is_fatal, used);
+    }
+
+    /// Signals a stalled run for its stack trace once more, and returns true. Returns false, without a signal, if the
+    /// watchdog has already been asking for `ANSWER_WITHIN`.
+    fn ask_again(&self, passed: Duration) -> bool {
+        let mut progress = self.progress.lock();
+        progress.unanswered_for += passed;
+        let again = progress.unanswered_for < ANSWER_WITHIN;
+        drop(progress);
+        if again {
+            self.ask();
+        }
+        again
+    }
+
+    /// Returns true if a stalled run keeps allocating, so that it would use up all memory if it were left running. An
+    /// example is a loop that prints while the test runner captures the output.
+    pub(super) fn grows(&self) -> bool {
+        let progress = self.progress.lock();
+        // The process's growth may be another run's doing; the faults are not.
+        let grown = memory_in_use().saturating_sub(progress.memory);
+        grown >= GROWS_BYTES && progress.still_page_faults >= GROWS_PAGE_FAULTS
+    }
+
+    /// Returns by how many bytes the process's memory has grown during this run, given its current size `used`. So
+    /// memory that earlier runs have left allocated does not count.
+    pub(super) fn grown(&self, used: u64) -> u64 {
+        match self.memory_before.load(Ordering::Relaxed) {
+            0 => {
+                self.memory_before.store(used, Ordering::Relaxed);
+                0
+            }
+            before => used.saturating_sub(before),
+        }
+    }
+
+    /// Fails a run that is over its memory limit: first by ordering it to stop, and then by abandoning it.
+    #[cold]
+    pub(super) fn judge_memory(&self, grown: u64) {
+        // A run that takes steps fails at the next one, and its memory is freed.
+        if self.order(Order::OutOfMemory) {
+            return;
+        }
+        let stands_still = self.progress.lock().still_for >= GROWING_WITHOUT_STEPS;
+        if !stands_still && grown < 2 * self.memory_limit {
+            return;
+        }
+        let catch = self.ask_and_wait();
+        if let Some(catch) = catch.as_ref().filter(|catch| is_fatal(catch)) {
+            self.judge_catch(catch);
+            return;
+        }
+        let stack = catch.as_ref().map(|catch| Stack::from_addresses(&catch.addresses));
+        let message = takes_memory(catch.as_ref(), grown);
+        let failure = self.failure(FailureKind::Memory, message, catch.as_ref(), stack.as_ref());
+        self.give_up(failure, true, Duration::ZERO);
+    }
+}
+
+/// Returns the failure message for a thread that keeps allocating in a loop that never calls labsim.
+fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
+    format!(
+        "thread `{}` takes more and more memory, {} MiB so far, in a loop without a call into labsim",
+        name_of(catch),
+        grown >> 20
+    )
+}
+
+/// Returns true if `stack` shows that a stopped thread holds the lock of the allocator or of a standard stream. All
+/// threads need these locks, and the thread will never release them.
+fn holds_a_lock_of_the_process(stack: &Stack) -> bool {
+    stack.is_in_allocator() || stack.mentions("std::io::")
+}
+
+/// Returns the failure kind and message for a stalled thread, by reading from its stack what it is doing.
+fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
+    let at = stack.place().map_or(String::new(), |place| format!(", at {place}"));
+    let seconds = limit.as_secs_f32();
+    if busy {
+        let message = format!(
+            "thread `{thread}` runs without a call into labsim, for {seconds:.1} s of the machine's time{at}; \
+             no other thread can run meanwhile: wait with a Condvar, a channel or a sleep"
+        );
+        return (FailureKind::BusyLoop, message);
+    }
+    // Names of std's own functions. If they change, only the general message below is left.
+    let known: [(&[&str], &str, &str); 9] = [
+        // First, because it may wait for the lock that std has around standard input.
+        (&["Stdin"], "standard input", "a constant"),
+        (&["Mutex", "lock_contended"], "a std::sync::Mutex", "labsim::sync::Mutex"),
+        (&["RwLock", "contended"], "a std::sync::RwLock", "labsim::sync::RwLock"),
+        (&["std::sync::barrier"], "a std::sync::Barrier", "labsim::sync::Barrier"),
+        (&["std::sync::mpsc"], "a std::sync::mpsc channel", "labsim::channel"),
+        (&["std::sync::mpmc"], "a std::sync::mpsc channel", "labsim::channel"),
+        (&["sync::once::"], "a std::sync::Once, OnceLock or LazyLock", "labsim::sync::OnceLock"),
+        (&["Condvar", "wait"], "a std::sync::Condvar", "labsim::sync::Condvar"),
+        (&["thread", "park"], "std::thread::park", "labsim::thread::park"),
+    ];
+    let found = known.into_iter().find(|(parts, ..)| parts.iter().all(|part| stack.mentions(part)));
+    let what = match (found, stack.callee()) {
+        (Some((_, what, instead)), _) => format!("{what}; use {instead}"),
+        (None, Some(callee)) => format!("the machine, in {callee}; a simulation does no blocking I/O"),
+        (None, None) => "the machine; a simulation does no blocking I/O".to_owned(),
+    };
+    (FailureKind::OutsideWorld, format!("thread `{thread}` waits for {what}{at}"))
+}

@@ -1,0 +1,244 @@
+//! Takes and releases locks of every kind, both in a simulation and on OS threads.
+//!
+//! The data lies in a lock of parking_lot in every world. A simulated thread first gets a [`Hold`] from the simulation,
+//! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
+//! the memory safety.
+//!
+//! `mutex_state.rs` and `rwlock_state.rs` decide which simulated thread gets a lock.
+
+use std::panic::Location;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use super::mutex_state::Exclusive;
+use super::rwlock_state::{Access, Shared};
+use super::static_reset::Reset;
+use super::timed_lock_waits::Timeout;
+use crate::base::execution_mode::{Mode, mode};
+use crate::base::ids::CallSite;
+use crate::base::unwinding::OnDrop;
+use crate::sim::{self, Core, Owner, Point};
+use crate::{dispatch, real};
+
+pub(super) const ENDLESS: &str = "a wait without a time-out ends with the lock";
+pub(super) const FREE: &str =
+    "a lock in a static is held by an OS thread, or by a thread that an earlier run has leaked";
+
+/// A lock to take, together with the kind of access that is wanted.
+#[derive(Clone, Copy)]
+pub(super) enum LockRequest<'a> {
+    Plain(&'a Exclusive),
+    Fair(&'a Exclusive),
+    Reentrant(&'a Exclusive),
+    Shared(&'a Shared, Access),
+}
+
+/// Marks a lock as held by a thread in the simulation's bookkeeping, and releases it there when dropped. On OS threads
+/// it holds `None` and does nothing.
+pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
+
+/// A lock guard for a part of the locked data, as `map` returns it. Dropping it releases the lock.
+#[must_use = "if unused the lock is released at once"]
+pub struct MappedGuard<'a, D> {
+    /// The guard of the underlying parking_lot lock. It must be dropped before the field `hold`, whose drop releases
+    /// the lock in the simulation and may let another thread take it.
+    pub(super) data: D,
+    pub(super) hold: Hold<'a>,
+}
+
+impl<'a> LockRequest<'a> {
+    /// Takes the lock within `timeout`, in a simulation or on an OS thread, and returns its guard or `None`. The
+    /// closure `lock` takes the underlying parking_lot lock, at once or within a given time. The closure `reset`
+    /// restores the initial data when a run first takes a static lock.
+    #[inline]
+    #[track_caller]
+    pub(super) fn take<D>(
+        self,
+        timeout: Timeout,
+        lock: impl Fn(Option<Duration>) -> Option<D>,
+        reset: &dyn Fn() -> Reset,
+    ) -> Option<MappedGuard<'a, D>> {
+        let mode = mode();
+        if mode == Mode::Simulated {
+            let hold = self.take_simulated(Location::caller(), timeout, reset)?;
+            return Some(MappedGuard { data: lock(None).expect(FREE), hold });
+        }
+        self.parts().0.outside();
+        let within = (timeout != Timeout::Zero).then(|| timeout.in_machine_time());
+        let data = if mode == Mode::Outside { lock(within) } else { take_real(|| lock(within)) };
+        Some(MappedGuard { data: data?, hold: Hold(None) })
+    }
+
+    #[inline]
+    fn parts(self) -> (&'a Owner, &'a AtomicBool) {
+        match self {
+            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => (&lock.owner, &lock.is_stale),
+            Self::Shared(lock, _) => (&lock.owner, &lock.is_stale),
+        }
+    }
+
+    fn take_simulated(self, place: CallSite, timeout: Timeout, reset: &dyn Fn() -> Reset) -> Option<Hold<'a>> {
+        sim::with(|core| {
+            if timeout != Timeout::Never {
+                core.tries_lock();
+            }
+            core.point_of(Point::Lock, place);
+            let hold = self.acquire(core, place, timeout)?;
+            let is_stale = self.parts().1;
+            if is_stale.load(Ordering::Relaxed) {
+                is_stale.store(false, Ordering::Relaxed);
+                reset().report(core, place);
+            }
+            core.point_with_lock(place);
+            Some(hold)
+        })
+    }
+
+    /// Takes the lock in the simulation's bookkeeping, with no preemption point. Returns `None` on a time-out.
+    #[inline]
+    pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
+        let is_taken = match self {
+            Self::Reentrant(lock) if lock.take_again(core, place) => return Some(Hold(Some(self))),
+            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => lock.take(core, place, timeout),
+            Self::Shared(lock, access) => lock.take(core, place, access, timeout),
+        };
+        let hold = is_taken.then(|| Hold(Some(self)))?;
+        if timeout == Timeout::Never {
+            core.check_order(place); // A thread that gives up in time blocks no other for ever.
+        }
+        Some(hold)
+    }
+
+    /// Returns true if the lock is held in a way that would block this request. On OS threads it returns the result of
+    /// the closure `outside`, which asks the underlying parking_lot lock.
+    #[track_caller]
+    pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
+        let place = Location::caller();
+        dispatch::in_simulation(Core::tries_lock);
+        dispatch::step(place);
+        let simulated = |core: &Core| {
+            self.parts().0.is_in(core)
+                && match self {
+                    Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => lock.is_taken(),
+                    Self::Shared(lock, access) => lock.excludes(access),
+                }
+        };
+        dispatch::in_simulation(simulated).unwrap_or_else(outside)
+    }
+}
+
+fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
+    loop {
+        real::check();
+        let Some(data) = lock() else { return real::stay(None) };
+        // While this thread waited it may have been paused: then others shall have the lock. Or it may have died.
+        if !real::is_paused() {
+            real::check_alive();
+            return Some(data);
+        }
+    }
+}
+
+impl Hold<'_> {
+    /// Releases the lock without letting another thread run. Returns the call site that took it, or `None` if the lock
+    /// is reentrant and still held.
+    #[inline]
+    pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
+        match self.0.take()? {
+            LockRequest::Plain(lock) | LockRequest::Reentrant(lock) => lock.release(core, is_fair),
+            LockRequest::Fair(lock) => lock.release(core, true),
+            LockRequest::Shared(lock, access) => Some(lock.release(core, access, is_fair)),
+        }
+    }
+
+    pub(super) fn unlock(&mut self, is_fair: bool) {
+        dispatch::in_simulation(|core| {
+            if core.config.rules.preempts_drops
+                && let Some(place) = core.last_taken()
+            {
+                let killed = OnDrop(|| _ = self.release(core, is_fair));
+                core.point_with_lock(place);
+                killed.cancel();
+            }
+            if let Some(place) = self.release(core, is_fair) {
+                core.settle_observed(place);
+                core.point(place);
+            }
+        });
+    }
+
+    /// Upgrades a simulated read lock to a write lock within `timeout`, and returns whether it did. Always returns true
+    /// on OS threads, where parking_lot decides.
+    pub(super) fn upgrade(&mut self, place: CallSite, timeout: Timeout) -> bool {
+        let Some(LockRequest::Shared(lock, access)) = &mut self.0 else { return true };
+        sim::with(|core| {
+            core.tries_lock();
+            core.point_of(Point::Lock, place);
+            lock.upgrade(core, place, timeout).then(|| *access = Access::Write).is_some()
+        })
+    }
+
+    pub(super) fn downgrade(&mut self, to: Access) {
+        if let Some(LockRequest::Shared(lock, access)) = &mut self.0 {
+            sim::with(|core| lock.change(core, std::mem::replace(access, to), to));
+        }
+    }
+}
+
+impl Drop for Hold<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.0.is_some() {
+            self.unlock(false);
+        }
+    }
+}
+
+/// Returns where the calling thread took each lock that it holds, oldest first. The list is always empty on OS threads,
+/// where locks are not tracked.
+pub fn locks_held() -> Vec<&'static Location<'static>> {
+    match mode() {
+        Mode::Simulated => sim::with(Core::locks_held),
+        Mode::Real | Mode::Outside => Vec::new(),
+    }
+}
+
+/// Returns the source location at which the calling thread's current or latest critical section began. If it has never
+/// held a lock, returns where it was spawned. Returns `None` on OS threads. Takes no simulation step.
+pub fn last_section() -> Option<&'static Location<'static>> {
+    dispatch::in_simulation(Core::last_section).flatten()
+}
+
+/// Runs the closure `wait` without the rule that a thread must not block while it holds a lock. It is for short waits,
+/// such as the sync of a disk.
+///
+/// This is for a library function that waits for a thread of its own, which takes none of its caller's locks and
+/// answers soon.
+///
+/// ```
+/// use labsim::{Config, channel, simulate, sync::{self, Mutex}, thread};
+/// simulate(Config::seed(1), || {
+///     let (saved_tx, saved_rx) = channel::bounded(1);
+///     thread::spawn("saver", move || saved_tx.send(()));
+///     let store = Mutex::new(0);
+///     let _held = store.lock();
+///     sync::brief_wait(|| saved_rx.recv()).unwrap();
+/// }).result.unwrap();
+/// ```
+pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
+    let set = |waits_briefly| dispatch::in_simulation(|core| core.set_waits_briefly(waits_briefly));
+    let outer = set(true).unwrap_or_default();
+    let _restore = OnDrop(|| _ = set(outer));
+    wait()
+}
+
+/// Fails the run if the calling thread holds a lock. Call it before waiting for another thread. `doing` names the wait,
+/// as "sleeps" does in the message "thread `x` sleeps while it holds a lock". Does nothing on OS threads, or if the
+/// [`Rules`](crate::Rules) allow such waits.
+#[track_caller]
+pub fn assert_no_lock_held(doing: &str) {
+    let place = Location::caller();
+    if mode() == Mode::Simulated {
+        sim::with(|core| core.no_lock_held(doing, place));
+    }
+}

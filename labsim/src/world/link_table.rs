@@ -1,0 +1,68 @@
+//! Stores the settings of the network links between nodes, and draws each message's loss or delay.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use crate::base::ids::NodeId;
+use crate::base::link::{Fate, Link};
+use crate::base::random_stream::Stream;
+
+/// The network links between the nodes of a run. Only links whose settings were ever changed have an entry.
+#[derive(Debug, Default)]
+pub(crate) struct LinkTable {
+    /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
+    touched: AtomicBool,
+    entries: Mutex<BTreeMap<(NodeId, NodeId), LinkEntry>>,
+    /// The mutex and condition variable on which a message's thread waits while its link is set to hold messages back.
+    /// They are stored as `Any`, because this module must not depend on labsim's lock types.
+    pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
+}
+
+#[derive(Debug, Default)]
+struct LinkEntry {
+    link: Link,
+    /// How many messages were sent on the link since its settings were first changed. Each message's number seeds the
+    /// random choice of its loss or delay.
+    sent: u64,
+}
+
+impl LinkTable {
+    /// Calls `f` with the settings of the link from `from` to `to`. A link that was never changed is perfect.
+    pub(crate) fn with_link<R>(&self, from: NodeId, to: NodeId, f: impl FnOnce(&Link) -> R) -> R {
+        static PERFECT: Link = Link::PERFECT;
+        if !self.touched.load(Ordering::Relaxed) {
+            return f(&PERFECT);
+        }
+        f(self.entries.lock().get(&(from, to)).map_or(&PERFECT, |entry| &entry.link))
+    }
+
+    pub(crate) fn send(&self, seed: u64, from: NodeId, to: NodeId) -> Fate {
+        if from == to || !self.touched.load(Ordering::Relaxed) {
+            return Fate::AT_ONCE;
+        }
+        let mut entries = self.entries.lock();
+        let Some(entry) = entries.get_mut(&(from, to)) else { return Fate::AT_ONCE };
+        // Every message has a number, whatever becomes of it: removing a cut from a run does not
+        // change the fates of later messages.
+        entry.sent += 1;
+        let owner = (u64::from(from.0) << 32) | u64::from(to.0);
+        entry.link.fate(|| Stream::new(seed, "link", owner, entry.sent))
+    }
+
+    /// Returns the sequence number of the latest message on the link from `from` to `to`, and that link's minimum
+    /// delay. Both are zero for a link whose settings were never changed.
+    pub(crate) fn last_sent(&self, from: NodeId, to: NodeId) -> (u64, Duration) {
+        self.entries.lock().get(&(from, to)).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
+    }
+
+    /// Sets the link from `from` to `to`, and returns its previous settings.
+    pub(crate) fn replace(&self, from: NodeId, to: NodeId, link: Link) -> Link {
+        self.touched.store(true, Ordering::Relaxed);
+        std::mem::replace(&mut self.entries.lock().entry((from, to)).or_default().link, link)
+    }
+}

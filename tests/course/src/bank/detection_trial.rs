@@ -1,0 +1,105 @@
+//! Runs a lab part's tests on a build with a planted bug, until the first failure or warning.
+//!
+//! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
+//! tests run their first seed, then all their second, and so on, until one fails. The number of
+//! seeds up to the failure is the time that a student waits.
+
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::time::Duration;
+
+use super::lost_points::Harm;
+use super::shrink_measurement::Shrunk;
+use ::tests::check::Finding;
+use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};
+use ::tests::suites::LabTest;
+use ::tests::watch::Strictness;
+
+/// The result of testing a planted bug with one block of consecutive seeds. A block has as many seeds as grading uses.
+#[derive(Clone, Debug)]
+pub struct Block {
+    /// The first of the consecutive seeds that the tests were run with.
+    pub first_seed: u64,
+    /// The first failed run, or `None` if all runs passed.
+    pub detection: Option<Detection>,
+    /// CPU time of the runs up to and including the first failure.
+    pub cpu: Duration,
+    /// How far shrinking reduced the failed run to a minimal example, if `--shrink` was given.
+    pub shrunk: Option<Shrunk>,
+    /// The points that a program with the planted bug gets when graded with these seeds, if `--harm` was given.
+    pub harm: Option<Harm>,
+}
+
+/// The first failed run in a block of seeds, which is the run that detected the planted bug.
+#[derive(Clone, Debug)]
+pub struct Detection {
+    /// How many seeds the tests needed to detect the planted bug, including the seed of the failed run.
+    pub seeds: u64,
+    /// The name of the failed test.
+    pub test: &'static str,
+    /// The seed of the failed run.
+    pub seed: u64,
+    /// The problem that the failed run reported.
+    pub finding: Finding,
+}
+
+/// Returns the largest number of seeds that grading uses for any of `tests`. One attempt to detect a planted bug (a
+/// block) covers this many consecutive seeds.
+pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
+    tests.iter().map(|test| test.seeds()).max().unwrap_or(0)
+}
+
+/// Runs `tests` on one block of seeds from `first_seed` on, and stops at the first failure. The tests run in `workers`
+/// processes of the `lab` binary `program`.
+pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
+    let jobs = in_order(tests, first_seed).collect::<Jobs>();
+    let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None };
+    let mut failed = None;
+    let each = |run: Run| {
+        block.cpu += run.result.cpu;
+        if run.finding.is_none() {
+            return ControlFlow::Continue(());
+        }
+        failed = Some(run);
+        ControlFlow::Break(())
+    };
+    supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
+    // The report comes from a recorded rerun.
+    let report = failed.map(|run| run.again_alone(Limits::default(), Some(program.to_owned())));
+    if let Some(Run { result: RunResult { test, seed, .. }, finding: Some(finding), .. }) = report {
+        block.detection = Some(Detection { seeds: seed - first_seed + 1, test: test.name, seed, finding });
+    }
+    Ok(block)
+}
+
+/// Returns the runner settings for running tests in `workers` processes of the `lab` binary `program`.
+pub(super) fn setting(program: &Path, workers: usize) -> Setting {
+    Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
+}
+
+/// Lists the runs (test and seed) of one attempt to detect a planted bug. Each test gets as many seeds as in grading,
+/// from `first_seed` on, and all tests run one seed before any runs the next.
+pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
+    (0..block_seeds(tests)).flat_map(move |nth| {
+        let has_it = move |test: &&&'static LabTest| nth < test.seeds();
+        tests.iter().filter(has_it).map(move |test| Job { test, seed: first_seed + nth })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ::tests::suites;
+
+    #[test]
+    fn a_block_is_a_graded_run_seed_by_seed() {
+        let tests: Vec<_> = suites::all().filter(|test| test.part.name == "2a").collect();
+        let jobs: Vec<_> = in_order(&tests, 100).collect();
+        assert_eq!(jobs.len() as u64, tests.iter().map(|test| test.seeds()).sum::<u64>());
+        for test in &tests {
+            let seeds: Vec<u64> = jobs.iter().filter(|job| job.test.name == test.name).map(|job| job.seed).collect();
+            assert_eq!(seeds, (100..100 + test.seeds()).collect::<Vec<_>>(), "{}", test.name);
+        }
+        assert!(jobs.is_sorted_by_key(|job| job.seed), "every test has a seed before any has the next");
+    }
+}

@@ -1,0 +1,54 @@
+//! Finds obvious violations in a register or mutex history in a single pass, without a search.
+//!
+//! If many calls have no return, a proof that no order exists takes long: each of them may have
+//! taken effect or not. Most broken histories need no search. Either an operation met a value that
+//! cannot have been written by then. Or all writes of that value were over when another write
+//! began, and that write was over before the value was met. One pass over the events finds the
+//! first such operation, and the search has only to show that all is well up to there.
+//!
+//! A history without such a proof may still be broken.
+
+use super::explain::{observed_value, written_value};
+use super::history::{Model, Operation};
+use super::model::{Object, Table};
+use super::search_tables::{Event, NEVER};
+
+/// Finds the first operation that saw a value which was not written yet or was surely overwritten, and returns the
+/// position of its return in `events`. These are the calls and returns on one register or mutex.
+pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], events: &[Event]) -> Option<usize> {
+    if object.model == Model::KeyValue {
+        return None;
+    }
+    // Positions are counted from 1: the initial value was written at 0.
+    let mut ends: Table<usize, u32> = Table::default();
+    ends.extend((1..).zip(events).filter(|(_, event)| event.is_return).map(|(at, event)| (event.index, at)));
+
+    // For each value, the end of its last write, among the writes that have begun so far.
+    let mut written: Table<&str, u32> = Table::from_iter([(object.initial(), 0)]);
+    // Of the effects that have returned, the call of the one that began last.
+    let mut newest = 0;
+    let mut calls: Table<usize, (u32, u32)> = Table::default();
+    for (at, event) in (1..).zip(events) {
+        let operation = &history[event.index];
+        if !event.is_return {
+            calls.insert(event.index, (at, newest));
+            if let Some(value) = written_value(operation) {
+                let end = ends.get(&event.index).copied().unwrap_or(NEVER);
+                let last = written.entry(value).or_default();
+                *last = end.max(*last);
+            }
+            continue;
+        }
+        let (call, before) = calls.remove(&event.index)?;
+        if let Some(value) = observed_value(operation) {
+            // An effect that began after the last write of this value had another value.
+            if written.get(value).is_none_or(|last| *last < before) {
+                return Some(at as usize - 1);
+            }
+        }
+        if written_value(operation).is_some() {
+            newest = call.max(newest);
+        }
+    }
+    None
+}

@@ -1,0 +1,131 @@
+//! Replays saved runs (`.run` files) for `lab run`. They are named on the command line, or are the student's own, which
+//! come before the seeds.
+//!
+//! These runs earn no points, cost none, and are in no sweep record, because a student chooses them.
+
+use std::process::ExitCode;
+
+use super::run_selector::RunSelector;
+use super::strict_flag::StrictFlag;
+use super::{USAGE, print};
+use crate::report::{self, RunSummary, Style};
+use crate::run::{Job, Report, Saved, Setting, TestCase, interrupted};
+use crate::worker;
+use grading::check::Kind;
+use grading::suites::Registry;
+use grading::watch::Strictness;
+
+/// The outcome of replaying saved runs (`.run` files) in one `lab run`: their failures, and the reports that are still
+/// to be printed.
+#[derive(Default)]
+pub(super) struct SavedResults {
+    /// The exit code and a message for each `.run` file that fails or cannot be read.
+    failures: Vec<(u8, String)>,
+    /// The reports of the replayed `.run` files that are not printed yet. Their errors and warnings go into the final
+    /// report of `lab run`.
+    pub(super) unreported: Vec<Report>,
+}
+
+impl SavedResults {
+    /// Returns the exit code for the worst failure among the replayed `.run` files, which is the lowest code. Returns
+    /// `None` if none failed.
+    pub(super) fn code(&self) -> Option<u8> {
+        self.failures.iter().map(|(code, _)| *code).min()
+    }
+
+    /// Returns a line of text for each replayed `.run` file that failed. These lines are printed after the report card,
+    /// which does not count such runs.
+    pub(super) fn reminder(&self) -> String {
+        self.failures.iter().flat_map(|(_, line)| [line, "\n"]).collect()
+    }
+
+    /// Replays one saved run (a `.run` file), and records its failure, if any. The callback `say` gets the run's
+    /// report, and either prints it or hands it back to be printed later.
+    fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
+        let Some(result) = worker::pool(setting).replay(job, saved) else {
+            let line = format!("{} was not run to its end", saved.path);
+            eprintln!("note: {line}");
+            return self.failures.push((interrupted().unwrap_or(Kind::Harness.exit_code()), line));
+        };
+        let line = format!("a saved run fails: cargo lab run {}", result.command_arguments());
+        self.failures.extend(result.run.kind().map(|kind| (kind.exit_code(), line)));
+        let ends_process = result.run.process.must_exit() && setting.workers == 0;
+        self.unreported.extend(say(result));
+        if ends_process {
+            labsim::exit(self.code().map_or(0, i32::from));
+        }
+    }
+}
+
+fn text(result: &Report, style: Style) -> String {
+    match result.run.failure() {
+        Some(_) if style.is_verbose => report::full_report(result, style) + "\n",
+        Some(_) => report::full_report(result, style),
+        None => report::warnings(result, style, |_| true) + &report::file_verdict(result),
+    }
+}
+
+/// Replays the saved runs (`.run` files) that the command line names.
+pub(super) fn run_files(
+    paths: &[String],
+    registry: &Registry,
+    setting: &Setting,
+    strict: StrictFlag,
+    json: bool,
+    style: Style,
+) -> Result<ExitCode, String> {
+    let read = |path: &String| {
+        let run = RunSelector { what: path.clone(), seed: None, only: None, strict }.choose(registry)?;
+        let saved =
+            run.saved.ok_or_else(|| format!("{path} is the record of a plain seed: cargo lab replay takes it"))?;
+        Ok((run.job, saved))
+    };
+    let say = |result: Report| {
+        print(&if json { RunSummary::from(&result.run).json() + "\n" } else { text(&result, style) });
+        if json && result.run.failure().is_none() {
+            eprint!("{}", report::file_verdict(&result));
+        }
+        None
+    };
+    let mut results = SavedResults::default();
+    for (job, saved) in paths.iter().map(read).collect::<Result<Vec<_>, String>>()? {
+        results.run(job, &saved, setting, &say);
+    }
+    Ok(results.code().map_or(ExitCode::SUCCESS, ExitCode::from))
+}
+
+/// Replays the saved `.run` files that belong to `cases`. With `json`, their reports go to standard error.
+pub(super) fn run_saved(
+    cases: &[TestCase],
+    registry: &Registry,
+    setting: &Setting,
+    strictness: Strictness,
+    json: bool,
+    style: Style,
+) -> SavedResults {
+    let say = |result: Report| {
+        if json {
+            eprint!("{}", text(&result, Style::for_stderr(style.is_verbose)));
+        } else if style.is_verbose || result.run.process.must_exit() {
+            print(&text(&result, style));
+        } else {
+            if result.run.failure().is_none() {
+                print(&report::file_verdict(&result));
+            }
+            return Some(result);
+        }
+        None
+    };
+    let mut results = SavedResults::default();
+    for saved in Saved::all().into_iter().take_while(|_| interrupted().is_none()) {
+        match saved.map(|saved| (saved.find_job(registry, strictness), saved)) {
+            Err(error) => results.failures.push((USAGE, format!("error: {error}"))),
+            Ok((Err(unknown), _)) => eprintln!("note: {unknown}"),
+            Ok((Ok(job), saved)) if cases.iter().any(|case| saved.belongs_to(*case)) => {
+                results.run(job, &saved, setting, &say);
+            }
+            Ok(_) => {}
+        }
+    }
+    results
+}

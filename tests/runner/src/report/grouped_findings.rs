@@ -1,0 +1,400 @@
+//! Groups the findings of many runs by mistake, so that a mistake that fails ten tests gets one report.
+//!
+//! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
+//! mistake comes last, since the end of the output is what a reader sees.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use grading::check::{Class, Code, Finding, Kind};
+use grading::suites::Registry;
+use grading::watch::Strictness;
+
+use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
+use super::one_screen_report::screen;
+use super::run_json::{FindingFields, RunSummary};
+use super::source_excerpt::split_place;
+use super::verbose::command;
+use crate::run::{Job, Report, Run, TestCase, strictness};
+
+/// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules.
+const ERRORS_SHOWN: usize = 3;
+/// The largest number of warnings that are reported in full when there is also an error. If there are more, each gets
+/// only one line, because they are often effects of the error.
+const WARNINGS_BESIDE_ERROR: usize = 2;
+/// How many other source locations the report of an error lists.
+const PLACES_SHOWN: usize = 2;
+const TESTS_SHOWN: usize = 2;
+/// The largest number of occurrences that are stored for one mistake.
+const OCCURRENCES_MAX: usize = 64;
+
+/// The findings of several runs, grouped so that those with the same code and rule count as one mistake. The mistakes
+/// are in the order in which they were found.
+#[derive(Debug, Default)]
+pub(crate) struct Mistakes(Vec<Mistake>);
+
+#[derive(Debug)]
+struct Mistake {
+    /// The finding code that names this mistake, such as `two-leaders`. Results from an earlier release have no code,
+    /// and use the rule id or the failure kind.
+    name: String,
+    rule: Option<String>,
+    class: Class,
+    /// True if the mistake's findings are warnings, which do not stop a run.
+    is_warning: bool,
+    runs: u64,
+    tests: Vec<String>,
+    /// The first occurrence of this mistake at each source line. A warning also has one for each quantity that it
+    /// measures.
+    occurrences: Vec<Occurrence>,
+    /// The report of the first run with this mistake. It is `None` if that run passed or was read from stored results.
+    report: Option<Report>,
+}
+
+#[derive(Debug)]
+struct Occurrence {
+    test: String,
+    /// The seed of the run, or `None` if the run was replayed from a `.run` file.
+    seed: Option<u64>,
+    /// The arguments of `cargo lab run` that repeat the run in which the mistake occurred.
+    arguments: String,
+    /// The extra flags that `cargo lab run` needs for the run to fail with this finding, such as `--strict` for a
+    /// warning.
+    flags: String,
+    sentence: String,
+    place: Option<String>,
+    figure: Option<String>,
+}
+
+impl Mistakes {
+    /// Adds the findings of a run that has just ended.
+    pub(crate) fn add(&mut self, report: Report) {
+        let (file, run) = (report.saved.as_ref().map(|_| report.arguments()), &report.run);
+        if let Some(new) = self.add_findings(&run.into(), file.as_deref(), run.job.strictness, run.stats.is_real) {
+            self.0[new].report = Some(report);
+        }
+    }
+
+    /// Adds the findings of a run that was read from a file of stored results. `strictness` says which warnings failed
+    /// that run, and `is_real` whether it ran on OS threads.
+    pub(crate) fn add_line(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
+        self.add_findings(run, None, strictness, is_real);
+    }
+
+    /// Files each warning of a run, and its failure, under the mistake with the same code and rule. If no earlier run
+    /// failed with that mistake, returns the mistake's index in the list.
+    fn add_findings(
+        &mut self,
+        run: &RunSummary,
+        file: Option<&str>,
+        strictness: Strictness,
+        is_real: bool,
+    ) -> Option<usize> {
+        let case = |finding: &FindingFields, message: &str, flags: String| Occurrence {
+            test: run.test.clone(),
+            seed: file.is_none().then_some(run.seed),
+            arguments: file.map_or_else(|| format!("{} --seed {}", run.test, run.seed), str::to_owned),
+            flags: flags + if is_real { " --real" } else { "" },
+            sentence: title(finding, message).to_owned(),
+            place: finding.place.clone(),
+            figure: finding.figure.clone().filter(|_| finding.class == Some(Class::Warning)),
+        };
+        let mut counted = Vec::new();
+        for warning in &run.warnings {
+            let name = warning.finding.code.as_deref().unwrap_or_default();
+            let number = self.find_or_add(name, &warning.rule, Class::Warning, true);
+            self.0[number]
+                .add(case(&warning.finding, &warning.message, format!(" --strict={name}")), !counted.contains(&number));
+            counted.push(number);
+        }
+        let name = run.finding.code.as_deref().or(run.rule.as_deref()).or(run.kind.map(Kind::name))?;
+        let class = run.class().filter(|_| name != Code::NotTried.name())?;
+        let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
+        let number = self.find_or_add(name, &run.rule, class, false);
+        self.0[number].add(
+            case(&run.finding, run.message.as_deref().unwrap_or_default(), strictness::flag(strictness) + twice),
+            true,
+        );
+        (self.0[number].runs == 1).then_some(number)
+    }
+
+    fn find_or_add(&mut self, name: &str, rule: &Option<String>, class: Class, is_warning: bool) -> usize {
+        let known =
+            self.0.iter().position(|known| (&*known.name, &known.rule, known.is_warning) == (name, rule, is_warning));
+        known.unwrap_or_else(|| {
+            let (name, rule) = (name.to_owned(), rule.clone());
+            self.0.push(Mistake {
+                name,
+                rule,
+                class,
+                is_warning,
+                runs: 0,
+                tests: Vec::new(),
+                occurrences: Vec::new(),
+                report: None,
+            });
+            self.0.len() - 1
+        })
+    }
+
+    /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
+    pub(crate) fn keep_warnings(&mut self) {
+        self.0.retain(|mistake| mistake.is_warning);
+    }
+
+    /// Returns the indexes of the mistakes, the worst first. Of two equally bad ones, the one with more runs is worse.
+    fn ranked(&self) -> Vec<usize> {
+        let mut numbers = Vec::from_iter(0..self.0.len());
+        numbers
+            .sort_by_key(|number| (self.0[*number].class, self.0[*number].is_warning, Reverse(self.0[*number].runs)));
+        numbers
+    }
+
+    /// Removes and returns the report of the first run that failed with the most severe mistake. Returns `None` if that
+    /// run passed, or was read from stored results.
+    pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
+        let worst = *self.ranked().first()?;
+        self.0[worst].report.take()
+    }
+
+    /// Returns a job that reproduces the most severe mistake: the test and the seed that first showed it. If the
+    /// mistake is a warning, the job makes that warning fail the run. Otherwise it keeps `strictness`, the setting of
+    /// the original runs.
+    pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
+        let worst = &self.0[*self.ranked().first()?];
+        let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
+        Some(Job {
+            case: TestCase::find(registry, &worst.occurrences[0].test)?,
+            seed: worst.occurrences[0].seed?,
+            strictness,
+        })
+    }
+
+    /// Formats one report per mistake, each after an empty line. The most severe mistake comes last, with the full
+    /// report of `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room
+    /// on the screen.
+    pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
+        let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
+        let Some((worst, others)) = ranked.split_first() else { return String::new() };
+        let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
+        // Warnings that mark the same line are one habit, which the worst of them explains.
+        let mut places = BTreeSet::from_iter(worst.occurrences[0].place.clone().filter(|_| worst.is_warning));
+        let is_new = |warning: &&Mistake| {
+            style.is_verbose || warning.occurrences[0].place.clone().is_none_or(|place| places.insert(place))
+        };
+        let (warnings, repeats): (Vec<&Mistake>, Vec<&Mistake>) = warnings.into_iter().partition(is_new);
+        let has_room = worst.is_warning && warnings.len() <= 1;
+        let source_lines = if has_room { SourceLines::Marked } else { SourceLines::None };
+        let mut reports = if worst.is_warning || warnings.len() <= WARNINGS_BESIDE_ERROR {
+            Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)))
+        } else {
+            let lines: String = warnings.iter().rev().map(|warning| warning.line()).collect();
+            vec![lines + "--verbose says why these warnings matter, and how to get their reports\n"]
+        };
+        if !repeats.is_empty() {
+            let with_reason = |warning: &&Mistake| {
+                let reason = Code::from_name(&warning.name).map(Code::reason).filter(|_| worst.is_warning);
+                let lines = reason.iter().flat_map(|reason| wrapped(reason, COLUMNS - 2, 0));
+                lines.fold(warning.line(), |text, line| format!("{text}  {line}\n"))
+            };
+            reports.push(repeats.iter().rev().map(with_reason).collect());
+        }
+        let (shown, hidden) =
+            errors.split_at(if style.is_verbose { errors.len() } else { errors.len().min(ERRORS_SHOWN - 1) });
+        if !hidden.is_empty() {
+            let names = Vec::from_iter(hidden.iter().map(|error| &*error.name)).join(", ");
+            let line = format!("other runs fail with {names}; --verbose has all reports");
+            reports.push(wrapped(&line, COLUMNS, 2).join("\n") + "\n");
+        }
+        reports.extend(shown.iter().rev().map(|error| error.short(SourceLines::None, style)));
+        // The run that was made for a warning may have ended with something else.
+        let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
+        let lines_above =
+            card.lines().count() + reports.iter().map(|report| report.lines().count() + 1).sum::<usize>() + 1;
+        reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
+            Some((report, finding)) => screen(report, finding, worst.is_warning, worst.elsewhere(), lines_above, style),
+            None => worst.short(SourceLines::Marked, style),
+        });
+        reports.iter().flat_map(|report| ["\n", report]).collect()
+    }
+}
+
+/// Chooses the title of a finding's report: the first line of `message`, or the finding's short headline if that line
+/// is too long. A finding of wasted resources (`Thrift`) always uses the line, because that has the advice.
+fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
+    let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
+    let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
+    finding.headline.as_deref().filter(|_| !is_kept).unwrap_or(sentence)
+}
+
+impl Mistake {
+    fn add(&mut self, case: Occurrence, is_new_run: bool) {
+        self.runs += u64::from(is_new_run);
+        if !self.tests.contains(&case.test) {
+            self.tests.push(case.test.clone());
+        }
+        let is_known = self
+            .occurrences
+            .iter()
+            .any(|known| known.figure == case.figure && (known.place == case.place || case.place.is_none()));
+        if !is_known && self.occurrences.len() < OCCURRENCES_MAX {
+            self.occurrences.push(case);
+        }
+    }
+
+    /// Formats a warning briefly, as its code, its source location and the arguments that repeat its run.
+    fn line(&self) -> String {
+        let Occurrence { place, arguments, .. } = &self.occurrences[0];
+        let place =
+            place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!("{file}:{line}, "));
+        let start = format!("warning[{}]: {place}", self.name);
+        if start.len() + arguments.len() <= COLUMNS {
+            format!("{start}{arguments}\n")
+        } else {
+            format!("{}\n  {arguments}\n", start.trim_end())
+        }
+    }
+
+    /// Formats a short report of the mistake from the stored data, without running the test again.
+    fn short(&self, source_lines: SourceLines, style: Style) -> String {
+        let first = &self.occurrences[0];
+        let mut notes = Vec::new();
+        if self.class == Class::Warning {
+            notes.push(Note::of("why", Code::from_name(&self.name).map(Code::reason), 0));
+        }
+        notes.extend(self.elsewhere());
+        notes.push(Note::verbatim("report", [format!("cargo lab run {}{}", first.arguments, first.flags)]));
+        let (title, place) = (&first.sentence, first.place.as_deref());
+        Diagnostic { is_warning: self.is_warning, code: &self.name, title, place, label: None, source_lines, notes }
+            .render(style)
+    }
+
+    /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
+    /// and at which other source lines or with which other measurements.
+    fn elsewhere(&self) -> Vec<Note> {
+        let tests = match &self.tests[..] {
+            few if few.len() <= TESTS_SHOWN => few.join(" and "),
+            many => format!("{} tests", many.len()),
+        };
+        let seen = (self.runs > 1).then(|| format!("in {} runs of {tests}", self.runs));
+        let other = |case: &Occurrence| {
+            let what = match (&case.place, case.figure == self.occurrences[0].figure) {
+                (Some(place), true) => format!("at {place}"),
+                (Some(place), false) => format!("{}, at {place}", case.sentence),
+                (None, _) => case.sentence.clone(),
+            };
+            format!("{what} ({})", case.arguments)
+        };
+        let others = &self.occurrences[1..];
+        let shown = if self.is_warning { others.len() } else { others.len().min(PLACES_SHOWN) };
+        let more = (shown < others.len()).then(|| format!("at {} more lines", others.len() - shown));
+        vec![Note::of("seen", seen, 0), Note::of("also", others[..shown].iter().map(other).chain(more), 2)]
+    }
+}
+
+/// Formats the warnings of a run that `is_wanted` accepts, each followed by an empty line.
+pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(&Finding) -> bool) -> String {
+    let warnings = Vec::from_iter(report.run.warnings.iter().filter(|warning| is_wanted(warning)).cloned());
+    if warnings.is_empty() {
+        return String::new();
+    }
+    let mut mistakes = Mistakes::default();
+    let run = Run { warnings, outcome: Default::default(), ..report.run.clone() };
+    mistakes.add(Report { saved: report.saved.clone(), ..run.into() });
+    mistakes.0.iter().map(|mistake| mistake.short(SourceLines::Marked, style) + "\n").collect()
+}
+
+/// Formats a brief report of a failed run that refers to `first_test`, where the same mistake is reported in full.
+pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
+    let Some(finding) = report.run.finding() else { return String::new() };
+    let title = format!("see {first_test}");
+    let (code, place) = (finding.code.name(), finding.place.as_deref());
+    let notes = vec![Note::verbatim("report", [command(report)])];
+    Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
+        .render(style)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn finding(code: Code, line: u32) -> Finding {
+        let mut finding = Finding::quoting(code, format!("words of {code}"));
+        finding.place = Some(format!("raft/src/gone.rs:{line}:1"));
+        finding
+    }
+
+    fn run(test: usize, seed: u64, fatal: Option<Finding>, warnings: Vec<Finding>) -> Report {
+        let test = grading::suites::all().nth(test).expect("there are many");
+        Run { warnings, ..Run::sample(test.name, seed, fatal) }.into()
+    }
+
+    fn rendered(mut mistakes: Mistakes) -> String {
+        let worst = mistakes.take_worst_run();
+        mistakes.render("", worst.as_ref(), Style::default())
+    }
+
+    fn titles(text: &str) -> Vec<&str> {
+        text.lines().filter_map(|line| Some(line.split_once("]: ").filter(|_| !line.starts_with(' '))?.0)).collect()
+    }
+
+    #[test]
+    fn one_mistake_in_many_tests_and_lines_has_one_report() {
+        let mut mistakes = Mistakes::default();
+        (0..30).for_each(|test| {
+            mistakes.add(run(test, 0, Some(finding(Code::TermFalls, 1 + test as u32 % 5)), Vec::new()))
+        });
+        let text = rendered(mistakes);
+        assert_eq!(titles(&text), ["error[term-falls"]);
+        for part in ["in 30 runs of 30 tests", "at raft/src/gone.rs:2:1", "at 2 more lines", "rule: Monotone"] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
+    }
+
+    #[test]
+    fn the_many_effects_of_one_mistake_fit_the_screen() {
+        let mut mistakes = Mistakes::default();
+        let of_class = |class| Code::ALL.iter().filter(move |code| code.class() == class).take(8);
+        let warnings = Vec::from_iter(of_class(Class::Warning).map(|code| finding(*code, 7)));
+        mistakes.add(run(1, 0, None, warnings));
+        of_class(Class::Safety).for_each(|code| mistakes.add(run(1, 1, Some(finding(*code, 1)), Vec::new())));
+        let text = rendered(mistakes);
+        assert!(text.lines().count() <= 36, "{text}");
+        assert!(
+            of_class(Class::Warning).chain(of_class(Class::Safety)).all(|code| text.contains(code.name())),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn warnings_at_one_line_have_one_report_and_keep_their_reasons() {
+        let mut mistakes = Mistakes::default();
+        let codes = [Code::NoElection, Code::NoNewElection, Code::ElectionTooLate];
+        mistakes.add(run(0, 3, None, codes.map(|code| finding(code, 7)).into()));
+        let text = rendered(mistakes);
+        assert_eq!(text.matches("= report: ").count(), 1, "{text}");
+        assert!(codes.iter().all(|code| text.contains(code.name()) && text.contains(&code.reason()[..30])), "{text}");
+    }
+
+    #[test]
+    fn the_worst_mistake_comes_last_and_each_warning_once() {
+        let mut mistakes = Mistakes::default();
+        let warnings = || vec![finding(Code::WaitUnderLock, 7), finding(Code::WaitUnderLock, 9)];
+        mistakes.add(run(0, 3, None, warnings()));
+        mistakes.add(run(1, 0, Some(finding(Code::TwoLeaders, 1)), warnings()));
+        (0..9).for_each(|seed| mistakes.add(run(2, seed, Some(finding(Code::Panic, 2)), Vec::new())));
+        mistakes.add(run(2, 9, Some(finding(Code::NotTried, 2)), Vec::new()));
+        let text = rendered(mistakes);
+        assert_eq!(titles(&text), ["warning[wait-under-lock", "error[panic", "error[two-leaders"]);
+        for part in [
+            "cargo lab run initial_election_2a --seed 3 --strict=wait-under-lock\n",
+            "seen: in 2 runs of",
+            "also: at raft/src/gone.rs:9:1",
+            "possible cause: warning[wait-under-lock]",
+            &Code::WaitUnderLock.reason()[..20],
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+    }
+}

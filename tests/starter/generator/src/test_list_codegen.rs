@@ -1,0 +1,51 @@
+//! Generates the two Rust files that list a workspace's lab parts and tests, from `tests/course.toml`.
+
+use course_config::Part;
+
+use crate::Files;
+
+const NOTICE: &str = "\
+// Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
+// `UPDATE_COPIES=1 cargo test -p course --test project copied_file` does in the repository with the solution.
+";
+
+const LABS_HEAD: &str = "\
+//! The lab tests, as cargo and editors see them: one `#[test]` for each.
+//!
+//! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
+//! seed of it. The body of a test is in `tests/grading/src/suites`, in the file of its part.
+
+use tests::run::cargo_test;
+
+/// A test of the registry that is missing here would never run under cargo.
+#[test]
+fn every_lab_test_is_here() {
+    for test in tests::suites::all() {
+        let is_here = include_str!(\"labs.rs\").contains(&format!(\"fn {}()\", test.name));
+        assert!(is_here, \"{} has no #[test] in tests/labs/tests/labs.rs; see the first lines there\", test.name);
+    }
+}
+";
+
+const PARTS_HEAD: &str = "\
+//! The parts of this workspace, as a constant.
+
+use grading::suites::Part;
+
+/// The parts of this workspace, in the order in which they are solved.
+#[rustfmt::skip]
+pub const PARTS: &[Part] = &[
+";
+
+/// Generates `labs.rs`, with a `#[test]` for each test of the lab `parts`, and `parts.rs`, which lists these parts.
+pub fn rust_files(parts: &[&Part]) -> Files {
+    let tests = parts.iter().flat_map(|part| part.tests.keys());
+    let tests: String =
+        tests.map(|name| format!("\n#[test]\nfn {name}() {{\n    cargo_test({name:?});\n}}\n")).collect();
+    let entry = |part: &&Part| format!("    Part {{ name: {:?}, title: {:?} }},\n", part.name, part.title);
+    let entries: String = parts.iter().map(entry).collect();
+    Files::from([
+        ("tests/labs/tests/labs.rs".into(), format!("{NOTICE}\n{LABS_HEAD}{tests}").into_bytes()),
+        ("tests/src/parts.rs".into(), format!("{NOTICE}\n{PARTS_HEAD}{entries}];\n").into_bytes()),
+    ])
+}

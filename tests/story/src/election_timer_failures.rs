@@ -1,0 +1,124 @@
+//! Explains failures in which an election timer fires too early, too late or never.
+
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+use super::failed_run::Event;
+use super::sentences::heard;
+use super::{FailedRun, Field, Step, Story, step};
+use crate::events::RaftEvent::{Boot, Deadline, Timer};
+use crate::events::event_descriptions::seconds;
+use crate::events::{Body, Message};
+use grading::check::Code;
+
+/// How many of the latest resets of an election timer the explanation shows.
+const SETTINGS_SHOWN: usize = 3;
+
+/// Explains an election timer bug. It shows the server's last reason to reset its timer, and the resets that were
+/// recorded.
+pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
+    let (server, code) = (failed.server()?, failed.finding.code);
+    let started = failed.last(server, is!(Boot(_)))?;
+    // The candidacy that is too early or too late has set the timer once more.
+    let candidacy =
+        failed.last(server, |event| event.candidacy().is_some() && event.candidacy() == failed.finding.term);
+    let until = candidacy.filter(|_| !failed.finding.is_omission).unwrap_or(failed.end);
+    let events = failed.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
+    let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
+    let reason = events.clone().rfind(|event| is_reason_to_wait(failed, event));
+    let since = reason.unwrap_or(started).number;
+
+    let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
+    let mut steps: Vec<_> = shown.iter().map(|event| Some(setting(failed, server, event))).collect();
+    let is_shown = |reason: Event<'_>| {
+        shown.iter().any(|event| failed.trace.origin(event).is_some_and(|by| by.number == reason.number))
+    };
+    let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| match reason.arrived() {
+        Some(message) => Some(step(reason, heard(message))),
+        None => failed.role(server, until).filter(|role| role.at == reason.at).or_else(|| failed.said(reason)),
+    });
+
+    let last = *settings.last()?;
+    // A long record drops its settings from the first one on.
+    let is_last = failed.trace.record.dropped == 0 || matches!(last.what, Deadline(Some(_)));
+    let unheeded =
+        reason.and_then(|reason| reason.arrived()).filter(|_| is_last && last.number < since && due(last).is_some());
+    let is_postponed = |pair: &&[Event<'_>]| {
+        let is_later = due(pair[0]).is_some() && due(pair[1]) > due(pair[0]);
+        pair[1].at > reason.unwrap_or(started).at
+            && is_later
+            && failed.trace.origin(pair[1]).is_some_and(|by| is_refused_vote(failed, by))
+    };
+    let (mut facts, mut hint) = (None, None);
+    if let Some(message) = unheeded.filter(|_| code == Code::ElectionTooEarly) {
+        let does = if message.is_of_leader() {
+            format!("receives an {} from its leader", message.method)
+        } else {
+            "grants a vote".to_owned()
+        };
+        reason_step.iter_mut().for_each(|step| step.text += "; its election timer stays as it is");
+        hint = Some(format!("{server} {does}, and does not restart its election timer"));
+        facts = Some([format!("{server} {does}"), "its election timer is not restarted".to_owned()]);
+    } else if code != Code::ElectionTooEarly && settings.windows(2).any(|pair| is_postponed(&pair)) {
+        hint = Some(format!(
+            "{server} restarts its election timer when it refuses a vote; only a vote that it grants is a reason to wait"
+        ));
+        facts = Some([format!("{server} refuses a vote"), "it restarts its election timer".to_owned()]);
+    } else if let Some(due) = due(last).filter(|due| is_last && failed.finding.is_omission && *due < until.at) {
+        let rings = format!("{server}'s timer should ring at {} s", seconds(due));
+        facts = Some([rings, format!("at {} s it has started no election", seconds(until.at))]);
+    } else if shown.is_empty() {
+        // A server that shows no timer: what else has reached it is all that is known.
+        let refused =
+            events.rev().take_while(|event| event.number > since).filter(|event| is_refused_vote(failed, event));
+        steps.extend(refused.take(SETTINGS_SHOWN).map(|arrival| Some(step(arrival, arrived(failed, arrival)?))));
+    }
+    steps.push(reason_step);
+    let mut story = Story { hint, ..failed.story(steps) };
+    story.facts = facts.map_or(story.facts, |texts| failed.facts(Field::Message, texts));
+    Some(story)
+}
+
+/// True if Raft's rules call for a reset of the election timer at this event: a request arrives from the current
+/// leader, the server grants a vote, or it starts an election.
+fn is_reason_to_wait(failed: &FailedRun<'_>, event: Event<'_>) -> bool {
+    let is_heeded = |request: Message<'_>| {
+        let reply = request.is_request.then(|| failed.reply_to(event)).flatten();
+        reply.is_some_and(|reply| {
+            reply.body == Body::VoteReply { granted: true } || request.is_of_leader() && reply.term <= request.term
+        })
+    };
+    event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
+}
+
+fn is_refused_vote(failed: &FailedRun<'_>, arrival: Event<'_>) -> bool {
+    let is_asked = arrival.arrived().is_some_and(|request| matches!(request.body, Body::VoteRequest { .. }));
+    is_asked && failed.reply_to(arrival).is_some_and(|reply| reply.is_refusal())
+}
+
+/// Returns the deadline to which an event sets the election timer, if it sets one.
+pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
+    match &setting.what {
+        Deadline(due) => *due,
+        Boot(whole) => whole.deadline,
+        _ => None,
+    }
+}
+
+/// Returns a sentence that says which message a server receives in the event `arrival`. If it is a vote request that
+/// the server denies, the sentence ends with `which it refuses`.
+fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
+    Some(heard(arrival.arrived()?) + if is_refused_vote(failed, arrival) { ", which it refuses" } else { "" })
+}
+
+fn setting(failed: &FailedRun<'_>, server: ServerId, event: Event<'_>) -> Step {
+    let occasion = failed.trace.origin(event).and_then(|cause| match cause.what {
+        Timer { .. } => Some(format!("{server} times out")),
+        _ => arrived(failed, cause),
+    });
+    let timer = due(event).map_or("it has no election timer now".to_owned(), |due| {
+        format!("its election timer will ring at {} s", seconds(due))
+    });
+    step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
+}

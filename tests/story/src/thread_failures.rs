@@ -1,0 +1,242 @@
+//! Explains threading failures: deadlocks, locks that are held too long, threads that wait forever, and busy loops.
+//!
+//! The threads and their locks are those of the `fail` event.
+
+use std::time::Duration;
+
+use raft_interface::ServerId;
+use serde::Deserialize;
+
+use super::failed_run::{Event, fact};
+use super::{FailedRun, Field, LockOrder, NamedLock, Step, Story, at_most, micros, step};
+use crate::events::RaftEvent::{Append, Applied, Commit, Kill, Note, Role, Snapshot, ThreadBegin, ThreadEnd};
+use crate::events::event_descriptions::{machine, source_line, thread};
+use crate::events::typed::from_micros;
+use grading::check::{Code, Rule};
+
+/// The most waiting threads that the explanation of a failure lists.
+const WAITING_SHOWN: usize = 3;
+
+/// A thread, as [`labsim::record`] describes it.
+#[derive(Clone, Deserialize)]
+struct Thread {
+    name: String,
+    node: Option<ServerId>,
+    at_us: f64,
+    holds: Vec<Held>,
+    waits_for: Option<Wait>,
+    lock: Option<u64>,
+    place: Option<String>,
+}
+
+/// What a thread waits for.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Wait {
+    Lock,
+    Condvar,
+    Receive,
+    Send,
+    Thread,
+    #[serde(other)]
+    Time,
+}
+
+#[derive(Clone, Deserialize)]
+struct Held {
+    lock: u64,
+    place: String,
+}
+
+/// Explains a deadlock or a lock-order cycle, in which each thread holds a lock and takes the one that the next holds.
+pub(super) fn lock_cycle(failed: &FailedRun<'_>) -> Option<Story> {
+    let mut cycle = listed(failed, "cycle");
+    let (verb, all) = (if cycle.is_empty() { "waits for" } else { "takes" }, listed(failed, "threads"));
+    if cycle.is_empty() {
+        cycle = all.iter().find_map(|first| waits_in_a_circle(&all, first))?;
+    }
+    cycle.sort_by_key(Thread::at);
+    let named = |held: &Held| {
+        let holds_it = |thread: &Thread| thread.holds.first().is_some_and(|own| own.lock == held.lock);
+        let letter = ('A'..='Z').nth(cycle.iter().position(holds_it)?)?;
+        Some(NamedLock { name: format!("lock {letter}"), place: source_line(&held.place) })
+    };
+    let mut story = Story::default();
+    for thread in &cycle {
+        let locks = [named(thread.holds.first()?)?, named(thread.holds.get(1)?)?];
+        let does = format!("holds {}, and {verb} {}", locks[0].name, locks[1].name);
+        let step = thread.step(failed, &does, Some(&locks[1].place))?;
+        story.facts.extend((cycle.len() == 2).then(|| fact(failed.end, Field::Message, step.text.clone())));
+        story.steps.push(step);
+        story.lock_orders.push(LockOrder { thread: thread.name.clone(), locks });
+    }
+    story.headline = match cycle.len() {
+        2 => "Two threads take two locks in opposite orders".to_owned(),
+        count => format!("{count} threads take {count} locks in a circle"),
+    };
+    Some(Story { steps: at_most(story.steps), ..story })
+}
+
+/// Returns the cycle of waiting threads that includes `first`, each with the lock that it holds and the one that it
+/// waits for.
+fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
+    let (mut circle, mut waiter) = (Vec::new(), first);
+    while circle.len() < all.len() {
+        let (holder, held) = waiter.blocked_by(all)?;
+        let wanted = Held { lock: holder.lock?, place: holder.place.clone()? };
+        circle.push(Thread { holds: vec![held.clone(), wanted], ..holder.clone() });
+        if std::ptr::eq(holder, first) {
+            return Some(circle).filter(|circle| circle.len() > 1);
+        }
+        waiter = holder;
+    }
+    None
+}
+
+/// Explains a stuck thread or a deadlock by when the threads began to wait. Returns `None` if the failing thread is
+/// running.
+pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
+    let all = listed(failed, "threads");
+    let is_stuck = failed.finding.code == Code::ThreadStuck;
+    if !is_stuck && all.first().is_some_and(|own| own.waits_for.is_none() && !own.holds.is_empty()) {
+        return None;
+    }
+    let mut waiters: Vec<&Thread> = all.iter().filter(|thread| !is_stuck || thread.is_blamed(failed)).collect();
+    waiters.sort_by_key(|thread| thread.node.is_none());
+    let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(failed, &all)).take(WAITING_SHOWN).collect();
+    let since = steps.iter().map(|step| step.at).max()?;
+    Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
+}
+
+/// Explains why a committed entry was not applied. It shows whether the thread that applied the previous entry has
+/// ended, or what it is waiting for.
+pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
+    let (server, all) = (failed.server()?, listed(failed, "threads"));
+    let applied = failed.last(server, is!(Applied { .. }));
+    let applier = applied.and_then(|applied| {
+        let name = thread(failed.trace.record, applied.raw);
+        let end =
+            failed.last(server, |event| matches!(event.what, ThreadEnd) && event.raw.thread == applied.raw.thread);
+        let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(failed, &all);
+        end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
+    });
+    let steps =
+        [applied.and_then(|applied| failed.said(applied)), applier, failed.said_last(server, is!(Commit { .. }))];
+    Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
+}
+
+/// Explains a thread that survives `kill`. It shows when the thread began to wait, and when `kill` was called.
+pub(super) fn left_after_kill(failed: &FailedRun<'_>) -> Option<Story> {
+    let mut story = failed.story([blamed_wait(failed), failed.said_last(failed.server()?, is!(Kill))]);
+    story.steps.last_mut()?.place = failed.finding.place.as_deref().map(source_line);
+    Some(story)
+}
+
+/// Returns an explanation step that says when the thread named by the finding began to wait.
+pub(super) fn blamed_wait(failed: &FailedRun<'_>) -> Option<Step> {
+    let all = listed(failed, "threads");
+    all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
+}
+
+/// Explains a failure of a thread that was running and not blocked, such as a busy loop or a wait with a lock held. It
+/// shows what woke the thread, the lock that it holds, and a thread that waits for that lock.
+pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {
+    let (record, end, rule) = (failed.trace.record, failed.end, failed.finding.rule);
+    let (all, name) = (listed(failed, "threads"), thread(record, end.raw));
+    // A thread that was stopped from outside has only its names.
+    let by_name = || (0..).zip(&record.nodes).find(|(_, node)| Some(node.as_str()) == end.raw.text_of("node_name"));
+    let node = end.node.or_else(|| Some(ServerId(by_name()?.0)));
+    let is_own = |event: &Event<'_>| match all[..] {
+        [] => thread(record, event.raw) == name && event.node == node,
+        _ => event.raw.thread == end.raw.thread,
+    };
+    let (own, who) = (|| failed.before.iter().rev().filter(is_own), full_name(failed, name, node));
+    let begun = || own().find(is!(ThreadBegin)).map(|event| step(event, format!("{who} begins")));
+    let mut steps = vec![failed.occasion(end).or_else(begun), own().find_map(|event| failed.said(event))];
+    let place = failed.finding.place.as_deref().or(end.raw.text_of("place")).map(source_line);
+    let mut facts = Vec::new();
+    if rule == Some(Rule::Stuck) {
+        // The thread's condition has come true, and this is the last change of its server.
+        steps.push(node.and_then(|server| {
+            failed.said_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
+        }));
+    } else if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
+        let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));
+        let holds = format!("{who} holds the lock that it took at {}", source_line(&held.place));
+        steps.extend([waiter.and_then(|thread| thread.wait(failed, &all)), Some(failed.last_step(holds.clone()))]);
+        let does = match rule {
+            Some(Rule::LockHeld) => Some("it is about to wait"),
+            Some(Rule::Deadlock) if all[0].holds.len() == 1 => Some("it takes that lock again"),
+            _ => None,
+        };
+        if let Some((does, place)) = does.zip(place.as_ref()) {
+            facts = [holds, format!("{does}, at {place}")].map(|text| fact(end, Field::Message, text)).into();
+        }
+    }
+    let mut story = Story { facts, ..failed.story(steps) };
+    story.steps.last_mut()?.place = place;
+    Some(story)
+}
+
+/// Returns the threads that are listed in `field` of the `fail` event. Files of older releases list none.
+fn listed(failed: &FailedRun<'_>, field: &str) -> Vec<Thread> {
+    failed.end.structure(field).unwrap_or_default()
+}
+
+fn full_name(failed: &FailedRun<'_>, name: &str, node: Option<ServerId>) -> String {
+    node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", machine(failed.trace.record, node)))
+}
+
+impl Thread {
+    fn at(&self) -> Duration {
+        from_micros(self.at_us).unwrap_or_default()
+    }
+
+    /// True if the finding is about this thread.
+    fn is_blamed(&self, failed: &FailedRun<'_>) -> bool {
+        let finding = failed.finding;
+        let line = |place: &Option<String>| place.as_deref().map(source_line);
+        let is_there = finding.node.is_none_or(|node| self.node == Some(ServerId(node)));
+        let is_it = if finding.place.is_some() {
+            line(&finding.place) == line(&self.place)
+        } else {
+            finding.thread.as_ref() == Some(&self.name)
+        };
+        is_there && is_it
+    }
+
+    /// The thread that holds the lock for which this one waits.
+    fn blocked_by<'a>(&self, all: &'a [Self]) -> Option<(&'a Self, &'a Held)> {
+        all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
+    }
+
+    /// Returns a story line that says what this thread does: its name, followed by the text `does`, at the source line
+    /// `place`. Locking and waiting have no recorded events, so the line links to the last earlier event of the
+    /// thread's node.
+    fn step(&self, failed: &FailedRun<'_>, does: &str, place: Option<&str>) -> Option<Step> {
+        let until = || failed.before.iter().chain([failed.end]).rev().filter(|event| event.at <= self.at());
+        let event = until()
+            .find(|event| event.node == self.node && !matches!(event.what, Note))
+            .or_else(|| until().next())?
+            .number;
+        Some(Step {
+            event,
+            at: self.at(),
+            text: format!("{} {does}", full_name(failed, &self.name, self.node)),
+            place: place.map(source_line),
+        })
+    }
+
+    fn wait(&self, failed: &FailedRun<'_>, all: &[Self]) -> Option<Step> {
+        let what = match (self.waits_for?, self.blocked_by(all)) {
+            (_, Some((holder, _))) => &format!("for a lock that `{}` holds", holder.name),
+            (Wait::Lock, _) => "for a lock",
+            (Wait::Condvar, _) => "on a Condvar",
+            (Wait::Receive, _) => "for a message",
+            (Wait::Send, _) => "in a send on a channel",
+            (Wait::Thread, _) => "for another thread",
+            (Wait::Time, _) => return None,
+        };
+        self.step(failed, &format!("begins to wait {what}, and still waits at the end"), self.place.as_deref())
+    }
+}
