@@ -156,11 +156,13 @@ impl Route {
 
         // 3. The request travels.
         let [outbound, inbound] = network.unreliability.draw(call);
+        let (fate, extra) = network.diversions.apply(call, CallPhase::RequestLeaves, fate);
         let Fate::Arrives { after, again_after } = fate else {
             trace.lost("lost");
             return Err(NoReply::within(call, LOSS_MS));
         };
-        let outbound = outbound.kept(call, Leg::Request);
+        let mut outbound = outbound.kept(call, Leg::Request);
+        outbound.delay += extra;
         if outbound.is_lost {
             trace.lost("lost");
             return Err(NoReply::LostAfter(outbound.delay));
@@ -225,12 +227,12 @@ impl Route {
             trace.lost("lost");
             return lost;
         }
-        let Fate::Arrives { after, .. } = links::send_as(self.to, self.from, false, &|| call.describe(Leg::Reply))
-        else {
+        let fate = links::send_as(self.to, self.from, false, &|| call.describe(Leg::Reply));
+        let (Fate::Arrives { after, .. }, extra) = network.diversions.apply(call, CallPhase::ReplyLeaves, fate) else {
             trace.lost("lost");
             return Err(NoReply::within(call, LOSS_MS));
         };
-        let delay = inbound.delay + after;
+        let delay = inbound.delay + after + extra;
         if !delay.is_zero() {
             links::travel(delay);
         }

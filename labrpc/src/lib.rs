@@ -53,6 +53,7 @@
 //! | `service.rs` | the methods that a server offers |
 //! | `call_id.rs` | the identity of a call, and its random streams |
 //! | `arrival_faults.rs` | the faults that change or drop an arriving message |
+//! | `diversion.rs` | the loss, delay or duplicate of one chosen message |
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
 //! | `call_trace.rs` | the events that a call adds to the record of a run |
 //! | `network_state.rs` | the servers, switches and counts of a network |
@@ -72,6 +73,7 @@ mod client_end;
 mod codec;
 mod compat;
 mod connection_error;
+mod diversion;
 mod error;
 mod network;
 mod network_state;
@@ -84,6 +86,7 @@ pub use arrival_faults::Arrival;
 pub use client_end::ClientEnd;
 pub use codec::{DecodeError, decode, encode};
 pub use compat::*;
+pub use diversion::Diversion;
 pub use error::CallError;
 pub use network::Network;
 pub use network_state::Traffic;

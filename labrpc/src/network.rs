@@ -7,8 +7,9 @@ use labsim::node::Node;
 
 use crate::arrival_faults::Arrival;
 use crate::client_end::ClientEnd;
+use crate::diversion::Diversion;
 use crate::network_state::{NetworkState, Server, Traffic};
-use crate::observe::ObservedMessage;
+use crate::observe::{CallPhase, ObservedMessage};
 use crate::service::Service;
 
 /// Connects the nodes of a simulation. Clones are the same network.
@@ -121,6 +122,26 @@ impl Network {
     /// ```
     pub fn add_fault(&self, fault: impl Fn(&mut Arrival) + Send + Sync + 'static) {
         self.state.faults.push(Arc::new(fault));
+    }
+
+    /// Loses, delays or duplicates one message. An observer calls this as the message leaves, with the message's `call`
+    /// and `moment`. For a message that is arriving, this does nothing.
+    ///
+    /// ```
+    /// use labrpc::{CallError, CallPhase, Diversion, Network, Service};
+    /// use labsim::node::Node;
+    ///
+    /// labsim::check(|| {
+    ///     let (client, server) = (Node::new("client"), Node::new("server"));
+    ///     let network = Network::new();
+    ///     network.serve(server, Service::new().method("double", |n: u64| 2 * n));
+    ///     network.divert(2, CallPhase::ReplyLeaves, Diversion::Lose); // Calls are numbered from 1.
+    ///     let end = network.end(client, server);
+    ///     assert_eq!([1, 2, 3].map(|n: u64| end.call("double", &n)), [Ok(2_u64), Err(CallError::Lost), Ok(6)]);
+    /// });
+    /// ```
+    pub fn divert(&self, call: u64, moment: CallPhase, diversion: Diversion) {
+        self.state.diversions.add(call, moment, diversion);
     }
 
     /// Returns how many requests `node` has begun to handle since the last [`serve`](Self::serve) on it.

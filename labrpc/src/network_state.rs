@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use crate::arrival_faults::{Arrival, Arrived, Fault};
 use crate::call_id::{CallId, Leg};
+use crate::diversion::Diversions;
 use crate::observe::{CallPhase, Message, ObservedMessage, Observer};
 use crate::service::Service;
 use crate::unreliable::Unreliability;
@@ -25,6 +26,7 @@ pub(crate) struct NetworkState {
     /// The observers, in the order in which they were added.
     pub(crate) observers: AppendOnlyList<Observer>,
     pub(crate) faults: AppendOnlyList<Fault>,
+    pub(crate) diversions: Diversions,
     /// The RPC service that each node has registered. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
     /// A count of the calls so far for each pair of caller and server. Each call takes its sequence number from here,

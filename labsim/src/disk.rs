@@ -80,6 +80,30 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     dispatch::on_world(|world| world.watchers.lock().disks.push(observer));
 }
 
+/// Registers `observer`, which is called with the node whenever a sync of a node's disk begins in this run. Nothing of
+/// that sync is durable yet. The observer may do what an observer of writes may do (see [`observe`]).
+///
+/// ```
+/// use labsim::{Config, disk, node::Node, simulate};
+/// let outcome = simulate(Config::seed(1), || {
+///     let node = Node::new("server");
+///     disk::observe_sync_start(move |_| node.crash());
+///     let _ = node.spawn("saver", move || node.disk().save(b"state".to_vec(), Vec::new())).join();
+///     node.restart();
+///     node.disk().load().0
+/// });
+/// assert_eq!(outcome.result.unwrap(), b"");
+/// ```
+///
+/// # Panics
+///
+/// Panics outside of `simulate` and `run_real`.
+#[track_caller]
+pub fn observe_sync_start(observer: impl Fn(crate::node::NodeId) + Send + Sync + 'static) {
+    let observer = Arc::new(observer);
+    dispatch::on_world(|world| world.watchers.lock().sync_starts.push(observer));
+}
+
 /// Reads the files of a disk that is stored in a real folder, as its last complete sync wrote them.
 ///
 /// This takes no lock and changes nothing, so another process may have the disk [open](Disk::open). If that process
@@ -283,6 +307,9 @@ impl Disk {
             return directory.sync();
         }
         let place = Location::caller();
+        let observer =
+            |at| dispatch::with_world(|world| world.watchers.lock().sync_starts.get(at).map(Arc::clone)).flatten();
+        (0..).map_while(observer).for_each(|observer| observer(self.life().node));
         self.wait_for_platter(place);
         if dispatch::is_dying() {
             return;

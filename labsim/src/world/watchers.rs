@@ -28,11 +28,13 @@ pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
 pub(crate) struct WatchTable {
     pub(crate) listeners: Vec<(TypeId, Listener)>,
     pub(crate) disks: Vec<DiskObserver>,
+    /// The callbacks that are told when a node begins to sync its disk.
+    pub(crate) sync_starts: Vec<Arc<dyn Fn(NodeId) + Send + Sync>>,
 }
 
 impl WatchTable {
     pub(crate) fn is_empty(&self) -> bool {
-        self.listeners.is_empty() && self.disks.is_empty()
+        self.listeners.is_empty() && self.disks.is_empty() && self.sync_starts.is_empty()
     }
 }
 

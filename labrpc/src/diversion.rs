@@ -1,0 +1,48 @@
+//! Lets a test lose, delay or duplicate one chosen message, whatever its link does.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use labsim::links::Fate;
+use parking_lot::Mutex;
+
+use crate::call_id::CallId;
+use crate::observe::CallPhase;
+
+/// A fault for one message, which an observer passes to [`Network::divert`](crate::Network::divert).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Diversion {
+    /// The message is lost.
+    Lose,
+    /// The message takes this much longer.
+    Delay(Duration),
+    /// A copy of the request arrives this long after the original. A reply is never duplicated.
+    Duplicate(Duration),
+}
+
+/// The faults that wait for their messages, by the number of the call and the phase in which the message leaves.
+#[derive(Default)]
+pub(crate) struct Diversions(Mutex<BTreeMap<(u64, CallPhase), Vec<Diversion>>>);
+
+impl Diversions {
+    pub(crate) fn add(&self, call: u64, phase: CallPhase, diversion: Diversion) {
+        self.0.lock().entry((call, phase)).or_default().push(diversion);
+    }
+
+    /// Applies the faults of one message to the fate that its link has drawn. Returns the new fate, and an extra delay.
+    pub(crate) fn apply(&self, call: CallId, phase: CallPhase, mut fate: Fate) -> (Fate, Duration) {
+        let mut extra = Duration::ZERO;
+        for diversion in self.0.lock().remove(&(call.number, phase)).unwrap_or_default() {
+            match (diversion, &mut fate) {
+                (_, Fate::Cut | Fate::Lost) => {}
+                (Diversion::Lose, _) => fate = Fate::Lost,
+                (Diversion::Delay(delay), _) => extra += delay,
+                (Diversion::Duplicate(later), Fate::Arrives { after, again_after }) => {
+                    *again_after = Some(*after + later)
+                }
+            }
+        }
+        (fate, extra)
+    }
+}
