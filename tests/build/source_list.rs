@@ -16,7 +16,7 @@ const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
 /// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
 /// produce a list of their own with this build script.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
-    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface"]),
+    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface", "tests/scenario-file"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
 ];
 

@@ -37,11 +37,18 @@ impl Student for Own {
         (Box::new(start), Box::new(std::iter::from_fn(move || apply_rx.recv().ok().map(applied))))
     }
 
-    fn key_value(&self, start: Start, max_raft_state: Option<usize>, reads_by_index: bool) -> Unstarted {
+    fn key_value(
+        &self,
+        start: Start,
+        max_raft_state: Option<usize>,
+        reads_by_index: bool,
+        sessions_max: Option<usize>,
+    ) -> Unstarted {
         let Start { ends, me, disk, settings } = start;
         let reads = if reads_by_index { kvraft::Reads::Index } else { kvraft::Reads::Log };
         let raft = raft_settings(settings);
-        let settings = kvraft::Settings { max_raft_state, reads, raft, ..kvraft::Settings::default() };
+        let mut settings = kvraft::Settings { max_raft_state, reads, raft, ..kvraft::Settings::default() };
+        settings.sessions_max = sessions_max.unwrap_or(settings.sessions_max);
         Box::new(move || Arc::new(UnderService(kvraft::KvServer::new(ends, raft::ServerId(me.0), disk, settings))))
     }
 

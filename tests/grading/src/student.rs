@@ -44,7 +44,13 @@ pub trait Student: Sync {
 
     /// Returns a closure that starts the student's key-value server. It takes a snapshot when its log reaches
     /// `max_raft_state` bytes, and may serve reads by ReadIndex if `reads_by_index` is true.
-    fn key_value(&self, start: Start, max_raft_state: Option<usize>, reads_by_index: bool) -> Unstarted;
+    fn key_value(
+        &self,
+        start: Start,
+        max_raft_state: Option<usize>,
+        reads_by_index: bool,
+        sessions_max: Option<usize>,
+    ) -> Unstarted;
 
     /// Creates a client of the key-value service that calls these servers.
     fn clerk(&self, servers: Vec<ClientEnd>) -> Box<dyn Clerk>;

@@ -20,7 +20,11 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/history-reader", &["linear"]),
     ("tests/raft-interface", &["labsim"]),
     ("tests/course-config", &[]),
-    ("tests/grading", &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface"]),
+    ("tests/scenario-file", &[]),
+    (
+        "tests/grading",
+        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
+    ),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
     ("tests/runner", &["labsim", "linear", "course-config", "history-reader", "grading", "story", "page"]),

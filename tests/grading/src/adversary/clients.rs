@@ -92,7 +92,9 @@ impl Callers {
         lab.change_client_requests(|link| *link = Link::PERFECT);
         self.working.into_iter().chain(director.writers.drain(..)).for_each(|client| lab.finish(client));
 
-        leave_core(lab);
+        if !lab.has_spare_servers() {
+            leave_core(lab);
+        }
         lab.with_client(|client| client.append("0", "core,"));
         lab.heal();
         lab.with_client(|client| (0..KEYS).for_each(|key| _ = client.get(&key.to_string())));

@@ -13,20 +13,18 @@
 //!
 //! `scenarios` and `triggers.rs` decide which faults happen, and when.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labsim::decision::Kind::Operation;
 use labsim::time::Duration;
-use parking_lot::Mutex;
 use raft_interface::Term;
 
 pub(super) use super::injector::Leader;
-use super::injector::{Injector, Later, SIDE_LANE, State};
+use super::injector::{Injector, Later, SIDE_LANE};
 use super::plan::Client;
 use super::rng::Rng;
 use super::scenario::Down;
-use super::triggers::{Armed, FaultAction, Trigger};
+use super::triggers::{FaultAction, Trigger};
 use crate::check::{Code, Finding};
 use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};
 
@@ -44,14 +42,19 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
 const CALLS_MAX: u64 = 80_000;
+/// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
+/// for the final recovery check, even with long election timeouts.
+pub(super) const LAST_SCENARIO: Duration = Duration::from_secs(55);
 
 /// The interface through which the adversary's fault scripts inject faults, offer commands and wait. It runs on the
 /// test's own thread.
 #[doc(hidden)]
 pub struct Director<'a> {
     pub(super) lab: &'a Lab,
-    injector: Arc<Injector>,
+    pub(super) injector: Arc<Injector>,
     commands: u64,
+    /// The number of RPCs above which the run fails as a message storm.
+    calls_max: u64,
     client: Option<(Client, Rng, Duration)>,
     /// The current scenario's triggers (faults that fire when a server does something specific), and that scenario's
     /// number. They stay inactive until [`arm_drawn`](Self::arm_drawn) enables them.
@@ -63,17 +66,22 @@ pub struct Director<'a> {
 impl<'a> Director<'a> {
     /// Creates a director and registers it as the observer of `lab`'s server events. The lab must have no observer yet.
     pub fn new(lab: &'a Lab) -> Self {
-        let state = State {
-            armed: Armed::new(lab.count()),
-            leader: None,
-            apart: vec![false; lab.count()],
-            later: BTreeMap::new(),
-            listed: 0,
-        };
-        let injector = Arc::new(Injector { lab: lab.downgrade(), state: Mutex::new(state) });
+        let injector = Injector::new(lab);
         let observer = Arc::clone(&injector);
         lab.on_event(move |happening| observer.observe(happening));
-        Self { lab, injector, commands: 0, client: None, drawn: (Vec::new(), 0), writers: Vec::new() }
+        Self::with(lab, injector)
+    }
+
+    /// Creates a director for an injector that observes `lab` already.
+    pub(super) fn with(lab: &'a Lab, injector: Arc<Injector>) -> Self {
+        let (drawn, writers) = ((Vec::new(), 0), Vec::new());
+        Self { lab, injector, commands: 0, calls_max: CALLS_MAX, client: None, drawn, writers }
+    }
+
+    /// Creates a director that runs beside the body of any test. It allows any number of RPCs, and its commands differ
+    /// from the commands of the test's own director.
+    pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) -> Self {
+        Self { commands: 1_000_000, calls_max: u64::MAX, ..Self::with(lab, injector) }
     }
 
     /// Activates `triggers`, which are faults that fire when a server does something specific, and deactivates all
@@ -142,7 +150,7 @@ impl<'a> Director<'a> {
 
     fn do_due_actions(&mut self) {
         let calls = self.lab.network().traffic().calls();
-        if calls > CALLS_MAX {
+        if calls > self.calls_max {
             self.lab.end(Finding::new(Code::MessageStorm).actual(calls).expected(CALLS_MAX));
         }
         loop {
@@ -156,6 +164,8 @@ impl<'a> Director<'a> {
                 Later::Restart => self.restart(server),
                 Later::Rejoin => self.injector.rejoin(self.lab, server),
                 Later::Release => self.lab.hold_from(server, false),
+                Later::Repair(to) => self.lab.change_link(server, to, |link| link.up = true),
+                Later::ReleaseTo(to) => self.lab.change_link(server, to, |link| link.held = false),
                 Later::Crash(ms) => self.injector.inject(self.lab, server, FaultAction::Crash(ms)),
             }
         }
@@ -167,7 +177,7 @@ impl<'a> Director<'a> {
         if self.has_commands()
             && self.lab.keeps(Operation, SIDE_LANE, || "a client offers a command to each server".to_owned())
         {
-            (0..self.lab.count()).for_each(|server| self.offer(server, 1));
+            (0..self.lab.count()).for_each(|server| self.offer(server, 1, None));
         }
     }
 
@@ -180,14 +190,17 @@ impl<'a> Director<'a> {
     /// Waits up to `limit_ms` for a leader, other than the server `but`, whose term is above `after`. Returns `None` on
     /// a timeout.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
-        self.wait(for_declared_timeouts(limit_ms), |director| {
-            let leader = {
-                let state = director.injector.state.lock();
-                state.leader.filter(|leader| !state.apart[leader.server])
-            };
-            let leader = leader.filter(|leader| leader.term > after && Some(leader.server) != but)?;
-            (director.lab.status(leader.server) == Some((leader.term, true))).then_some(leader)
-        })
+        self.wait(for_declared_timeouts(limit_ms), |director| director.present_leader(but, after))
+    }
+
+    /// Returns the leader that [`leader_but`](Self::leader_but) would accept, if there is such a leader now.
+    pub(super) fn present_leader(&self, but: Option<usize>, after: Term) -> Option<Leader> {
+        let leader = {
+            let state = self.injector.state.lock();
+            state.leader.filter(|leader| !state.apart[leader.server])
+        };
+        let leader = leader.filter(|leader| leader.term > after && Some(leader.server) != but)?;
+        (self.lab.status(leader.server) == Some((leader.term, true))).then_some(leader)
     }
 
     /// Returns the leader of the highest term seen so far, even if it has crashed or stepped down since.
@@ -213,17 +226,19 @@ impl<'a> Director<'a> {
                     format!("a client offers a command to {server}", server = self.lab.name_of(server))
                 })
         };
-        self.offer(server, (0..count).filter(is_kept).count());
+        self.offer(server, (0..count).filter(is_kept).count(), None);
     }
 
     fn has_commands(&self) -> bool {
         !matches!(self.lab.service(), Service::KeyValue { .. })
     }
 
-    fn offer(&mut self, server: usize, count: usize) {
+    /// Offers `count` commands to `server`, each padded to `bytes` if given, and stops at the first that it rejects.
+    pub(super) fn offer(&mut self, server: usize, count: usize, bytes: Option<usize>) {
         for _ in 0..count {
-            self.commands += 1;
-            if self.lab.start(server, command(self.commands)).is_none() {
+            let mut command = self.next_command().to_vec();
+            command.resize(bytes.unwrap_or(0).max(command.len()), b'.');
+            if self.lab.start(server, command).is_none() {
                 return;
             }
         }
@@ -268,9 +283,7 @@ impl<'a> Director<'a> {
         }) {
             return;
         }
-        let mut command = self.next_command().to_vec();
-        command.resize(bytes, b'.');
-        let _ = self.lab.start(server, command); // It may no longer lead: then there is no such command.
+        self.offer(server, 1, Some(bytes));
     }
 
     /// Asks `server` to change the cluster's membership to `members`.

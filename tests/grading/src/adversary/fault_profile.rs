@@ -79,7 +79,14 @@ impl FaultProfile {
         sum > 0.0 || *long_reordering || *disk_ms_max > 0 || !slow.is_empty()
     }
 
-    /// Applies this profile to a cluster whose servers are all up. Links that are cut or held back stay so.
+    /// Returns the longest delay that late thread starts and slow disks can cause together under this profile.
+    pub(super) fn slack(&self) -> Duration {
+        // Several threads may wait for one disk, one after the other.
+        const IN_A_ROW: u32 = 4;
+        Duration::from_micros(self.start_us_max) + IN_A_ROW * Duration::from_millis(self.disk_ms_max)
+    }
+
+    /// Applies this profile to all links and threads, and to the disks of running servers. Cut and held links stay so.
     pub(super) fn apply_to(&self, lab: &Lab) {
         let micros = Duration::from_micros;
         let millis = Duration::from_millis;
@@ -109,7 +116,9 @@ impl FaultProfile {
                     };
                 });
             }
-            lab.set_sync_delay(from, millis(self.disk_ms_max));
+            if lab.is_up(from) {
+                lab.set_sync_delay(from, millis(self.disk_ms_max));
+            }
             lab.set_start_delay(from, micros(self.start_us_max));
         }
         lab.network().set_long_reordering(self.long_reordering);

@@ -31,6 +31,9 @@ const STAY_MS: u64 = 1000;
 const START_US_MAX: u64 = 200;
 /// How long the recovery check waits for a commit before it offers the same leader another command, in milliseconds.
 const ASK_AGAIN_MS: u64 = 300;
+/// The number under which the final recovery check is listed beside the numbered scenarios, so that shrinking can tell
+/// its decisions from theirs. It is larger than any scenario's number.
+pub(super) const HEAL_ROUND: u64 = 0xfe;
 
 /// Repairs all faults, and fails the run unless first a bare majority and then all servers make progress.
 pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {

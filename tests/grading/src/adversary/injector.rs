@@ -1,12 +1,14 @@
 //! Injects faults at the moment when a server does something specific, such as voting, and schedules their repairs.
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
 
 use labsim::decision::Kind;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft_interface::Term;
 
+use super::script::ScriptState;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
 
@@ -29,6 +31,10 @@ pub(super) enum Later {
     Restart,
     Rejoin,
     Release,
+    /// Repairs the cut link from the server to the server with this number.
+    Repair(usize),
+    /// Releases the messages on the link from the server to the server with this number.
+    ReleaseTo(usize),
     /// Crashes the server, and keeps it down for this number of milliseconds.
     Crash(u64),
 }
@@ -36,6 +42,7 @@ pub(super) enum Later {
 /// Injects faults in reaction to server events, on the thread of the server that caused the event.
 pub(super) struct Injector {
     pub(super) lab: WeakLab,
+    own: Weak<Self>,
     /// The injector's mutable state. It is never locked during a call to a server or to the simulator.
     pub(super) state: Mutex<State>,
 }
@@ -48,12 +55,33 @@ pub(super) struct State {
     /// to these servers stay cut.
     pub(super) apart: Vec<bool>,
     pub(super) later: BTreeMap<(Duration, u64), (usize, Later)>,
-    pub(super) listed: u64,
+    listed: u64,
+    /// The steps that wait for their moments, if the injector serves a script.
+    pub(super) script: Option<ScriptState>,
 }
 
 impl Injector {
+    /// Creates an injector for `lab`. The caller has to pass it the lab's events.
+    pub(super) fn new(lab: &Lab) -> Arc<Self> {
+        let (armed, apart) = (Armed::new(lab.count()), vec![false; lab.count()]);
+        let state = Mutex::new(State { armed, leader: None, apart, later: BTreeMap::new(), listed: 0, script: None });
+        Arc::new_cyclic(|own| Self { lab: lab.downgrade(), own: Weak::clone(own), state })
+    }
+
+    /// Returns a handle to this injector that another thread can own.
+    pub(super) fn shared(&self) -> Arc<Self> {
+        self.own.upgrade().expect("the caller has a handle")
+    }
+
+    /// Makes the director take `action` on `server` after this time.
+    pub(super) fn schedule(&self, after: Duration, server: usize, action: Later) {
+        let state = &mut *self.state.lock();
+        state.listed += 1;
+        state.later.insert((labsim::elapsed() + after, state.listed), (server, action));
+    }
+
     pub(super) fn observe(&self, event: &ServerEvent<'_>) {
-        let deeds = {
+        let (deeds, for_script) = {
             let mut state = self.state.lock();
             if let ServerEvent::Message(wire) = event
                 && wire.leaves
@@ -62,8 +90,12 @@ impl Injector {
             {
                 state.leader = Some(Leader { server: wire.from.0 as usize, term: wire.term() });
             }
-            state.armed.due(event)
+            let moments = state.armed.read(event);
+            (state.armed.due(moments), state.script.is_some().then_some(moments))
         };
+        for (moment, server) in for_script.into_iter().flatten().flatten() {
+            self.observe_moment(moment, server, event);
+        }
         if deeds.is_empty() {
             return;
         }
@@ -90,12 +122,7 @@ impl Injector {
             FaultAction::Hold(ms) => (ms, Later::Release),
             FaultAction::ReleaseAll => return lab.release_all(),
         };
-        {
-            let state = &mut *self.state.lock();
-            state.listed += 1;
-            let due = labsim::elapsed() + Duration::from_millis(after_ms);
-            state.later.insert((due, state.listed), (server, repair));
-        }
+        self.schedule(Duration::from_millis(after_ms), server, repair);
         match deed {
             FaultAction::Crash(_) => lab.stop(server),
             FaultAction::Isolate(_) => self.isolate(lab, server),

@@ -18,6 +18,9 @@
 //! Read `recipes.rs` first, then a scenario: `figure_8` in `scenarios/logs.rs` is the paper's own. `plan.rs` is a run as
 //! data, and `play.rs` plays it.
 //!
+//! Beside these scenarios, `swarm.rs` generates scripts from any fault at any moment. `script` plays such a script, and
+//! also the scenario files that people write.
+//!
 //! Left out: the loss of messages in flight when a link is cut (labrpc's requests and replies
 //! survive a cut once they travel), and triggers that would need to see into a server.
 //!
@@ -34,6 +37,8 @@ mod recipes;
 mod rng;
 mod scenario;
 mod scenarios;
+pub mod script;
+mod swarm;
 mod triggers;
 
 pub use self::fault_profile::FaultProfile;
@@ -41,6 +46,7 @@ pub use self::plan::{Client, Episode, Plan};
 pub use self::play::run;
 pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 pub use self::scenarios::ScenarioKind;
+pub(crate) use self::swarm::generate;
 pub use self::triggers::{FaultAction, Moment, Trigger};
 #[doc(hidden)]
 pub use self::{clients::Calls, director::Director};

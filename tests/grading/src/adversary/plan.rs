@@ -91,12 +91,7 @@ impl Plan {
 
     /// Returns the longest delay that this plan's late thread starts and slow disks can cause together.
     pub fn slack(&self) -> Duration {
-        let late = |weather: &FaultProfile| {
-            // Several threads may wait for one disk, one after the other.
-            const IN_A_ROW: u32 = 4;
-            Duration::from_micros(weather.start_us_max) + IN_A_ROW * Duration::from_millis(weather.disk_ms_max)
-        };
-        self.episodes.iter().map(|episode| late(&episode.network)).max().unwrap_or_default()
+        self.episodes.iter().map(|episode| episode.network.slack()).max().unwrap_or_default()
     }
 }
 

@@ -2,8 +2,8 @@
 //! recovers.
 
 use super::clients::Calls;
-use super::director::{Director, LEADER_LIMIT_MS};
-use super::heal::heal_test;
+use super::director::{Director, LAST_SCENARIO, LEADER_LIMIT_MS};
+use super::heal::{HEAL_ROUND, heal_test};
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
 use super::rng::Rng;
@@ -12,14 +12,6 @@ use crate::harness::{Lab, Service};
 /// The index that selects the random number generator for the pauses between the background client's commands. It is
 /// large so that it cannot collide with the indices of a scenario's event-triggered faults, which count from 0.
 const CLIENT_STREAM: u64 = 1 << 32;
-
-/// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
-/// for the final recovery check, even with long election timeouts.
-const LAST_SCENARIO: std::time::Duration = std::time::Duration::from_secs(55);
-
-/// The number under which the final recovery check is listed beside the numbered scenarios, so that shrinking can tell
-/// its decisions from theirs. It is larger than any scenario's number.
-const HEAL_ROUND: u64 = 0xfe;
 
 /// Plays the random fault scenarios of `recipe` on the cluster `lab`, and then checks that the cluster recovers. `lab`
 /// must be set up for the plan that the seed gives, and may select a single scenario.

@@ -22,6 +22,11 @@ impl Rng {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
+    /// Creates the generator from which a swarm test draws its script. `part` is a number for the test.
+    pub(super) fn of_swarm(seed: u64, part: u64) -> Self {
+        Self(Stream::new(seed, "swarm", part, 0))
+    }
+
     /// Creates the random number generator for one trigger, a fault that may fire when a server does something
     /// specific. `fault` is the number of the trigger's scenario, and `index` its position among that scenario's
     /// triggers.

@@ -246,9 +246,9 @@ impl Armed {
     }
 
     /// Returns the faults of the triggers that fire at this event, each with the server that it hits.
-    pub(super) fn due(&mut self, event: &ServerEvent<'_>) -> Vec<(usize, FaultAction)> {
+    pub(super) fn due(&mut self, moments: [Option<(Moment, usize)>; 3]) -> Vec<(usize, FaultAction)> {
         let mut deeds = Vec::new();
-        for (moment, server) in self.read(event).into_iter().flatten() {
+        for (moment, server) in moments.into_iter().flatten() {
             let waits = self.triggers.iter_mut().filter(|(trigger, _)| trigger.at == moment && trigger.times > 0);
             for (trigger, rng) in waits {
                 if rng.chance(trigger.p) {
@@ -262,7 +262,7 @@ impl Armed {
 
     /// Returns the trigger conditions (`Moment`s) that a server event meets, each with the server that caused it. One
     /// event can meet up to three, as when a leader's first message also has a new term.
-    fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
+    pub(super) fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];
         match happening {
@@ -367,11 +367,11 @@ mod tests {
         let mut armed = Armed::new(3);
         let trigger = Trigger { at: Moment::Cuts, deed: FaultAction::Crash(5), p: 1.0, times: 2 };
         armed.arm(vec![(trigger, Rng::of_trigger(1, 0, 0))]);
-        let cut = ServerEvent::Writes { server: 2, is_cut: true };
-        let whole = ServerEvent::Writes { server: 2, is_cut: false };
-        assert_eq!(armed.due(&whole), []);
-        assert_eq!(armed.due(&cut), [(2, FaultAction::Crash(5))]);
-        assert_eq!(armed.due(&cut), [(2, FaultAction::Crash(5))]);
-        assert_eq!(armed.due(&cut), []);
+        let cut = armed.read(&ServerEvent::Writes { server: 2, is_cut: true });
+        let whole = armed.read(&ServerEvent::Writes { server: 2, is_cut: false });
+        assert_eq!(armed.due(whole), []);
+        assert_eq!(armed.due(cut), [(2, FaultAction::Crash(5))]);
+        assert_eq!(armed.due(cut), [(2, FaultAction::Crash(5))]);
+        assert_eq!(armed.due(cut), []);
     }
 }

@@ -236,7 +236,9 @@ impl Client {
 
     /// Makes a call through the clerk, and records it. An error ends the run, because a clerk without a time limit must
     /// retry until it has a reply.
-    fn call<T>(
+    ///
+    /// With few sessions, a service may evict this clerk. The call then stays without a result, and returns a default.
+    fn call<T: Default>(
         &mut self,
         call: Call,
         ask: impl FnOnce(&mut dyn Clerk) -> Result<T, String>,
@@ -271,6 +273,7 @@ impl Client {
                 (operation.outcome, operation.returned_at) = (outcome(&answer), now());
                 answer
             }
+            Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
             Err(error) => {
                 let message = format!(
                     "{} of client {} ends in an error: {error}; a clerk without a time limit tries until it is answered",

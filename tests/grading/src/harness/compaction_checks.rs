@@ -58,6 +58,9 @@ impl RaftGroup {
     /// Ends the run if a log on disk is too large or, when snapshots are turned off, if there is a snapshot.
     pub(crate) fn check_sizes(&self) {
         let Service::KeyValue { max_raft_state } = self.service() else { return };
+        if !self.shared.limits_log_size {
+            return;
+        }
         let Some(max) = max_raft_state else {
             let snapshot = (0..self.count()).map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
             if snapshot > 0 {

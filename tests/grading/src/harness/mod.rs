@@ -10,6 +10,7 @@
 
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use labsim::time::Duration;
 use parking_lot::Mutex;
@@ -38,6 +39,7 @@ mod retained_commands;
 mod server_lifecycle;
 mod setup;
 mod soft_limits;
+mod time_faults;
 mod timeout_report;
 
 pub use self::agreement::Retry;
@@ -45,6 +47,7 @@ pub(crate) use self::client_shrinking::Timetable;
 pub use self::clients::Client;
 pub(crate) use self::deadline_extensions::{BatchAllowance, for_declared_timeouts};
 pub use self::observer::{Events, Reports, ServerEvent, WeakLab};
+pub(crate) use self::setup::ProgramSettings;
 pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;
 pub use crate::testbed::{ClientHandle, RunArtifacts, TIME_LIMIT, Watching};
@@ -88,6 +91,12 @@ struct Shared {
     /// True if the key-value service may answer a read without adding a log entry for it, by the ReadIndex protocol. A
     /// service that does not support that ignores it.
     reads_by_index: bool,
+    /// The most sessions that the key-value service keeps, if a script limits them. A clerk may then give calls up.
+    sessions_max: Option<usize>,
+    /// True if the limits of the run allow a service to keep its log short with few snapshots, as the handout asks.
+    limits_log_size: bool,
+    /// For each server, whether it is paused.
+    paused: Vec<AtomicBool>,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
@@ -162,8 +171,15 @@ impl RaftGroup {
         let has_clients = matches!(setup.service, Service::KeyValue { .. });
         let starts_us: &[u64] = if has_clients { &KV_THREAD_START_US } else { &THREAD_START_US };
         let start_delay = Duration::from_micros(starts_us[any_of(starts_us.len())]);
-        let settings = Settings { batch_entries: setup.batches[any_of(setup.batches.len())] };
-        let reads_by_index = has_clients && any_of(2) == 1;
+        let drawn = ProgramSettings {
+            batch_entries: setup.batches[any_of(setup.batches.len())],
+            reads_by_index: has_clients && any_of(2) == 1,
+            sessions_max: None,
+            limits_log_size: true,
+        };
+        let ProgramSettings { batch_entries, reads_by_index, sessions_max, limits_log_size } =
+            labsim::environment::get().unwrap_or(drawn);
+        let settings = Settings { batch_entries };
         // Coverage is counted by terms and servers, which each group has for itself.
         let coverage = if name.is_none() { Arc::clone(&testbed.artifacts().sights) } else { Arc::default() };
         let (group, shared) = testbed.add_group(name, setup.servers, true, start_delay, |layout: &GroupLayout| {
@@ -180,6 +196,9 @@ impl RaftGroup {
                 constructor,
                 only: setup.only,
                 reads_by_index,
+                sessions_max,
+                limits_log_size,
+                paused: (0..setup.servers).map(|_| AtomicBool::new(false)).collect(),
                 clients: Clients::default(),
                 snapshot_receivers: Arc::default(),
                 watchers: Arc::new(Mutex::new(watchers)),
@@ -231,9 +250,9 @@ impl RaftGroup {
     }
 
     /// Runs `call` on a server, with the current thread acting as a thread of its node. Returns `None` if the server is
-    /// down or crashes during the call.
+    /// down or paused, or crashes during the call.
     fn ask<T>(&self, server: usize, call: impl FnOnce(&dyn student::Server) -> T) -> Option<T> {
-        let raft = self.raft(server)?;
+        let raft = self.raft(server).filter(|_| !self.shared.paused[server].load(Ordering::Relaxed))?;
         self.node(server).visit(move || call(&*raft)).ok()
     }
 

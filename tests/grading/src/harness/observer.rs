@@ -55,11 +55,15 @@ type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
 
 /// The slot for the callback that a test sets to observe server events.
 #[derive(Default)]
-pub(super) struct Observer(OnceLock<Callback>);
+pub(super) struct Observer {
+    of_test: OnceLock<Callback>,
+    /// The callbacks of a swarm test's script, and of a scenario file.
+    of_scripts: [OnceLock<Callback>; 2],
+}
 
 impl Observer {
     pub(super) fn show(&self, event: &ServerEvent<'_>) {
-        if let Some(callback) = self.0.get() {
+        for callback in self.of_scripts.iter().chain([&self.of_test]).filter_map(OnceLock::get) {
             callback(event);
         }
     }
@@ -107,7 +111,18 @@ impl Lab {
 
     /// Sets the callback that observes server events. It gets messages in the types of `raft_interface`.
     pub(crate) fn on_event(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
-        let set = self.shared.observer.0.set(Box::new(callback));
+        let set = self.shared.observer.of_test.set(Box::new(callback));
         assert!(set.is_ok(), "there is an observer already");
+    }
+
+    /// Sets a callback with which a script observes server events, beside the test's own callback.
+    pub(crate) fn on_event_for_script(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
+        let free = self.shared.observer.of_scripts.iter().find(|slot| slot.get().is_none());
+        let _ = free.expect("a run has at most two scripts").set(Box::new(callback));
+    }
+
+    /// Calls `callback` when a server publishes another role, commit index or configuration. It must not wait or lock.
+    pub(crate) fn on_state_change(&self, callback: impl Fn(usize, scenario_file::Change) + Send + Sync + 'static) {
+        self.shared.watchers.lock().on_change(callback);
     }
 }

@@ -28,6 +28,7 @@ impl Program for Shared {
         let raft = self.servers.lock()[server].take();
         // This comes first: a thread of that node that crashes it never returns.
         self.watchers.lock().crashes(server_id(server));
+        self.end_pause(server);
         crash();
         drop(raft);
     }
@@ -76,7 +77,7 @@ impl RaftGroup {
                 (Box::new(move || constructor(&host, start)), None)
             }
             (None, Service::KeyValue { max_raft_state }) => {
-                (student().key_value(start, max_raft_state, self.shared.reads_by_index), None)
+                (student().key_value(start, max_raft_state, self.shared.reads_by_index, self.shared.sessions_max), None)
             }
             (None, Service::Recorder { .. }) => {
                 // Without a buffer, as in the course: the thread that sends to the service waits for it.

@@ -123,3 +123,17 @@ pub enum Service {
         max_raft_state: Option<usize>,
     },
 }
+
+/// The settings that the harness passes to the programs under test. A script puts its own into the run's environment,
+/// and otherwise they are drawn from the seed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ProgramSettings {
+    /// The most entries in one AppendEntries.
+    pub(crate) batch_entries: usize,
+    /// True if the key-value service may answer a get without a log entry.
+    pub(crate) reads_by_index: bool,
+    /// The most sessions that the key-value service keeps, or `None` for the service's default.
+    pub(crate) sessions_max: Option<usize>,
+    /// True if the size of the log and the number of snapshots are checked. Unusual limits turn these checks off.
+    pub(crate) limits_log_size: bool,
+}

@@ -87,7 +87,7 @@ impl RaftGroup {
             self.thrift(millis, CALL_MS, measurement_labels::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
-        if max_raft_state.is_some() && commands > 0 {
+        if max_raft_state.is_some() && commands > 0 && self.shared.limits_log_size {
             let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
             self.thrift(snapshots * 100 / commands, SNAPSHOTS, measurement_labels::SNAPSHOTS);
             self.thrift(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES);

@@ -25,7 +25,7 @@ impl Student for Idle {
     fn raft(&self, start: Start, _: bool) -> (Unstarted, Applied) {
         (self.key_value(start, None, false), Box::new(std::iter::empty()))
     }
-    fn key_value(&self, _: Start, _: Option<usize>, _: bool) -> Unstarted {
+    fn key_value(&self, _: Start, _: Option<usize>, _: bool, _: Option<usize>) -> Unstarted {
         Box::new(|| Arc::new(Self))
     }
     fn clerk(&self, _: Vec<ClientEnd>) -> Box<dyn Clerk> {

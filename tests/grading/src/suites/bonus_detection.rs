@@ -13,6 +13,17 @@ pub(super) fn uses(path: &Path, words: &[String]) -> bool {
     code.is_some_and(|code| !words.is_empty() && words.iter().all(|word| code.contains(word)))
 }
 
+/// Returns true if a Rust file at or below `path` still has a stub of the skeleton for the lab part `part`, such as `3A`.
+pub(super) fn has_stub(path: &Path, part: &str) -> bool {
+    if let Ok(entries) = fs::read_dir(path) {
+        return entries.flatten().any(|entry| has_stub(&entry.path(), part));
+    }
+    let is_rust = path.extension().is_some_and(|extension| extension == "rs");
+    let stub = format!("\"{part}: not implemented yet");
+    let is_stub = |line: &str| line.split("//").next().is_some_and(|code| code.contains(&stub));
+    is_rust && fs::read_to_string(path).is_ok_and(|source| source.lines().any(is_stub))
+}
+
 /// A Rust source without its comments and strings.
 fn code_of(mut source: &str) -> String {
     let mut code = String::new();

@@ -1,12 +1,41 @@
-//! Starts the cluster that a test runs on.
+//! Starts the cluster that a test runs on, and runs the test on it.
+
+use std::sync::Arc;
+
+use scenario_file::Script;
 
 use super::{LabTest, PART_2E, Setup, part_2e};
+use crate::adversary::script;
 use crate::harness::{Lab, RunArtifacts};
 
 impl LabTest {
+    /// Runs this test in the current simulation. `setup` is the test's setup for the simulation's seed. `file` is the
+    /// scenario file that the test was [made for](super::Registry::test_of_script), if any.
+    #[doc(hidden)]
+    pub fn play(&self, setup: &Setup, artifacts: RunArtifacts, file: Option<&Script>) {
+        let (added, own) = match file.cloned().map(Arc::new) {
+            Some(file) if file.test.is_some() => (Some(file), None),
+            own => (None, own),
+        };
+        own.into_iter().for_each(labsim::environment::set);
+        let lab = self.lab(setup, artifacts);
+        match added {
+            Some(added) => script::add_to_test(&lab, &added, self.body),
+            None => (self.body)(&lab),
+        }
+        lab.sum_up();
+    }
+
     /// Starts the cluster for this test. `setup` is the test's setup for the seed of the current simulation.
     pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
         let setup = &setup.kept();
+        self.generated_script(labsim::seed().unwrap_or_default())
+            .map(Arc::new)
+            .into_iter()
+            .for_each(labsim::environment::set);
+        if let Some(own) = labsim::environment::get::<Arc<Script>>() {
+            return script::launch(&own, setup, artifacts);
+        }
         if self.part.name != PART_2E.name {
             return Lab::new(setup, artifacts);
         }

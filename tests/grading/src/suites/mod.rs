@@ -19,6 +19,7 @@ mod part_3b;
 mod parts_and_points;
 mod scoring;
 mod single_scenario;
+mod swarm;
 
 pub use course_config::{Weights, workspace_around};
 
@@ -97,7 +98,14 @@ impl LabTest {
     /// Returns whether the test runs by default. A test of a bonus lab part that the student has not started runs only
     /// when named.
     pub fn is_expected(&self) -> bool {
-        !parts_and_points::is_untouched_bonus(self.part.name)
+        !parts_and_points::is_untouched_bonus(self.part.name) && self.unbegun_other_part().is_none()
+    }
+
+    /// Returns the name of another lab part that this test needs and the student has not begun, if there is such a part.
+    /// The test then runs only when it is named, and not with its own part.
+    #[doc(hidden)]
+    pub fn unbegun_other_part(&self) -> Option<&'static str> {
+        (self.name == swarm::SERVICE_2E && !parts_and_points::has_service()).then_some(PART_3A.name)
     }
 
     /// Returns the number of seeds with which this test is run for grading.
@@ -125,6 +133,7 @@ fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
         part_3a::TESTS,
         part_3b::TESTS,
         adversary::TESTS,
+        swarm::TESTS,
     ];
     lists.into_iter().flatten()
 }

@@ -31,7 +31,7 @@ pub(super) fn workspace() -> &'static Workspace {
         let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|mistake| {
             let course = Course::default();
-            Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter()) }
+            Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter(), None) }
         });
         Workspace { handout: around.and(workspace.handout), ..workspace }
     });
@@ -66,6 +66,32 @@ pub(super) fn is_untouched_bonus(name: &str) -> bool {
     UNTOUCHED.contains(&name)
 }
 
+/// Returns true if the workspace has part 3A, and its key-value service has none of the skeleton's stubs left.
+pub(super) fn has_service() -> bool {
+    static HAS_SERVICE: LazyLock<bool> = LazyLock::new(|| {
+        let Workspace { course, parts, root, .. } = workspace();
+        let part = course.part(super::PART_3A.name).filter(|own| parts.iter().any(|part| part.name == own.name));
+        part.is_some_and(|part| !bonus_detection::has_stub(&root.join(&part.package).join("src"), "3A"))
+    });
+    *HAS_SERVICE
+}
+
+/// Returns the points of a test of the lab part `listed`.
+///
+/// From handout 3 on, a swarm test that the course does not list takes half of the adversary's points, rounded down.
+/// Before that handout it has none, and the points that the course lists for it go to the adversary.
+fn points_of(test: &LabTest, listed: &course_config::Part, handout: Option<i64>) -> u32 {
+    let [adversary, swarm] = ["adversary", "swarm"].map(|kind| format!("{kind}_{}", listed.name));
+    let get = |name: &str| listed.tests.get(name).copied().map(u32::from);
+    let both = get(&adversary).unwrap_or(0) + get(&swarm).unwrap_or(0);
+    let of_swarm = if handout >= Some(3) { get(&swarm).unwrap_or(both / 2) } else { 0 };
+    match test.name {
+        name if name == swarm => of_swarm,
+        name if name == adversary => both - of_swarm,
+        name => get(name).unwrap_or(test.points),
+    }
+}
+
 impl Workspace {
     fn read(root: &Path) -> Result<Self, String> {
         Self::new(root, Course::read(root)?, &Metadata::read(root)?)
@@ -76,20 +102,25 @@ impl Workspace {
         course.parts.iter().try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
         let chosen = metadata.parts.as_ref().map_or(Ok(course.parts.iter().collect()), |names| course.select(names));
         let chosen = chosen.map_err(|mistake| in_file("Cargo.toml", format!("correct `parts`: {mistake}")))?;
-        Ok(Self { handout: metadata.handout, root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter()) })
+        Ok(Self { root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
     }
 
-    fn with_parts<'a>(course: &Course, chosen: impl Iterator<Item = &'a course_config::Part>) -> Self {
+    fn with_parts<'a>(
+        course: &Course,
+        chosen: impl Iterator<Item = &'a course_config::Part>,
+        handout: Option<i64>,
+    ) -> Self {
         let (mut parts, mut tests) = (Vec::new(), Vec::new());
         for listed in chosen {
             let part = Part { name: listed.name.clone().leak(), title: listed.title.clone().leak() };
             parts.push(part);
-            tests.extend(compiled_tests().filter(|test| test.part.name == part.name).map(|test| {
-                let points = listed.tests.get(test.name).map_or(test.points, |points| u32::from(*points));
-                LabTest { part, points, ..*test }
+            tests.extend(compiled_tests().filter(|test| test.part.name == part.name).map(|test| LabTest {
+                part,
+                points: points_of(test, listed, handout),
+                ..*test
             }));
         }
-        Self { course: course.clone(), handout: None, parts, tests, root: PathBuf::new(), mistake: None }
+        Self { course: course.clone(), handout, parts, tests, root: PathBuf::new(), mistake: None }
     }
 }
 
@@ -127,6 +158,18 @@ mod tests {
         assert_eq!(parts, [super::super::PART_2A, Part { name: "2b", title: "logs" }]);
         assert!(tests.iter().all(|test| parts.contains(&test.part)));
         assert_eq!(Vec::from_iter(tests[..2].iter().map(|test| test.points)), [0, 77]);
+    }
+
+    #[test]
+    fn the_swarm_has_half_of_the_adversarys_points_from_handout_3_on() {
+        let points = |handout, listed: Option<u16>| {
+            let mut part = Course::default().parts.swap_remove(0);
+            part.tests.extend(listed.map(|points| ("swarm_2a".to_owned(), points)));
+            let test = |name| compiled_tests().find(|test| test.name == name).expect("it is compiled");
+            ["adversary_2a", "swarm_2a"].map(|name| points_of(test(name), &part, handout))
+        };
+        assert_eq!([None, Some(2), Some(3)].map(|handout| points(handout, None)), [[7, 0], [7, 0], [4, 3]]);
+        assert_eq!([Some(2), Some(3)].map(|handout| points(handout, Some(5))), [[12, 0], [7, 5]]);
     }
 
     #[test]

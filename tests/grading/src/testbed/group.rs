@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use labrpc::Service;
 use labsim::node::Node;
@@ -235,6 +236,9 @@ impl Group {
     pub fn restart(&self, server: usize) {
         if self.is_up(server) && self.lacks_a_fault() {
             return; // Its crash was left out.
+        }
+        if self.testbed.state.has_other_restarts.load(Ordering::Relaxed) && self.node(server).is_up() {
+            return;
         }
         self.node(server).restart();
         self.start_server(server);

@@ -91,6 +91,8 @@ pub(crate) struct TestbedState {
     is_reliable: bool,
     /// True once a server has crashed, or a link was changed.
     is_disturbed: AtomicBool,
+    /// True once a scenario file has added a step to the test, and may restart a server that the test has crashed.
+    has_other_restarts: AtomicBool,
     artifacts: RunArtifacts,
 }
 
@@ -125,6 +127,7 @@ impl Testbed {
             streams: AtomicU64::new(0),
             is_reliable,
             is_disturbed: AtomicBool::new(false),
+            has_other_restarts: AtomicBool::new(false),
             artifacts,
         };
         Self { state: Arc::new(state), scope: None }
@@ -189,6 +192,16 @@ impl Testbed {
     /// True once a server has crashed, or a link was changed.
     pub(crate) fn is_disturbed(&self) -> bool {
         self.state.is_disturbed.load(Ordering::Relaxed)
+    }
+
+    /// Lets a restart do nothing if another thread has restarted the server already.
+    pub(crate) fn allow_other_restarts(&self) {
+        self.state.has_other_restarts.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the number of the client that runs on `node`.
+    pub(crate) fn client_number(&self, node: Node) -> Option<usize> {
+        self.state.clients.lock().iter().position(|client| *client == node)
     }
 
     pub(crate) fn disturb(&self) {

@@ -31,6 +31,8 @@ pub struct ClusterModel {
     /// The extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and disks.
     /// `None` turns the timing checks off.
     pub(super) slack: Option<Duration>,
+    /// The servers whose timing is not judged, because they were paused or their clocks drift.
+    pub(super) excuses: super::timing_excuses::TimingExcuses,
     /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub(super) is_volatile: bool,
     /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.

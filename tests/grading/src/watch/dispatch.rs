@@ -11,7 +11,8 @@ use labsim::disk::{self, Change};
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 use raft_config::Configuration;
-use raft_interface::{EntryId, Index, ServerId, Settings, Term, View};
+use raft_interface::{EntryId, Index, RoleName, ServerId, Settings, Term, View};
+use scenario_file::Change as StateChange;
 
 use super::pre_vote_detection::{MessageKind, PreVotes};
 use super::timeout_diagnosis::Diagnosis;
@@ -83,6 +84,21 @@ pub struct Watchers {
     unplaced: BTreeMap<ServerId, Finding>,
     /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
     full_batches: Vec<u32>,
+    change_listeners: ChangeListeners,
+}
+
+/// The callbacks that are told when a server's role, commit index or configuration changes.
+#[derive(Default)]
+struct ChangeListeners {
+    callbacks: Vec<Arc<dyn Fn(usize, StateChange) + Send + Sync>>,
+    /// The changes in the last view, which the callbacks get once the watchers are unlocked.
+    untold: Vec<StateChange>,
+}
+
+impl std::fmt::Debug for ChangeListeners {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.untold.fmt(f)
+    }
 }
 
 impl Watchers {
@@ -114,6 +130,7 @@ impl Watchers {
             pre_votes: PreVotes::default(),
             unplaced: BTreeMap::new(),
             full_batches: vec![0; servers],
+            change_listeners: ChangeListeners::default(),
         }
     }
 
@@ -195,6 +212,22 @@ impl Watchers {
         self.model.allow(slack);
     }
 
+    /// Stops judging the timing of a paused server. `until` is the end of the pause, or `Duration::MAX` while it lasts.
+    pub(crate) fn skip_timing(&mut self, server: ServerId, until: Duration) {
+        self.model.excuses.resumed.insert(server, until);
+    }
+
+    /// Stops judging the timing of a server whose clock drifts, for the rest of the run.
+    pub(crate) fn distrust_clock(&mut self, server: ServerId) {
+        self.model.excuses.drifted.insert(server);
+    }
+
+    /// Calls `callback` when a server publishes another role, commit index or configuration. It runs at the end of that
+    /// critical section, and must not wait or lock.
+    pub(crate) fn on_change(&mut self, callback: impl Fn(usize, StateChange) + Send + Sync + 'static) {
+        self.change_listeners.callbacks.push(Arc::new(callback));
+    }
+
     /// Tells the watchers that a server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         // This cannot end the run, but the restart shows a promise that the server has forgotten.
@@ -239,6 +272,19 @@ impl Watchers {
         }
         let diff = self.model.take(moment, view);
         let own = self.model.in_force(view.server);
+        if let Some(before) = diff.before.filter(|_| !self.change_listeners.callbacks.is_empty()) {
+            let (is_new_role, is_new_term) = (view.role != before.role, view.term != before.term);
+            let changes = [
+                (StateChange::BecomesLeader, view.role == RoleName::Leader && is_new_role),
+                (StateChange::BecomesCandidate, view.role == RoleName::Candidate && (is_new_role || is_new_term)),
+                (StateChange::BecomesFollower, view.role == RoleName::Follower && is_new_role),
+                (StateChange::Commits, view.commit_index > before.commit_index),
+                (StateChange::Reconfigures, own.configuration != self.model.in_force_before(view.server).configuration),
+            ];
+            self.change_listeners
+                .untold
+                .extend(changes.into_iter().filter_map(|(change, is_so)| is_so.then_some(change)));
+        }
         if self.recorder.is_some() && own != self.model.in_force_before(view.server) {
             events::members(self.model.group.node(view.server), own.index, &own.configuration);
         }
@@ -382,8 +428,17 @@ pub fn install(
     let (views, own) = (Arc::clone(watchers), group.clone());
     student().subscribe(Box::new(move |seen, owner, view| {
         if is_view_of(&own, owner) {
-            let judged = views.lock().judge_view(seen.at, view);
+            let mut watchers = views.lock();
+            let judged = watchers.judge_view(seen.at, view);
+            let ChangeListeners { callbacks, untold } = &mut watchers.change_listeners;
+            let changes = (!untold.is_empty()).then(|| (callbacks.clone(), std::mem::take(untold)));
+            drop(watchers);
             end_if(judged);
+            if let Some((callbacks, changes)) = changes {
+                for change in changes {
+                    callbacks.iter().for_each(|callback| callback(view.server.0 as usize, change));
+                }
+            }
         }
     }));
     let (bases, own) = (Arc::clone(watchers), group.clone());
@@ -459,6 +514,9 @@ fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
 /// Stores a warning in the log, or returns the finding as an error if it has to end the run.
 #[cold]
 fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
+    if model.excuses.cover(&finding) {
+        return Ok(());
+    }
     let finding = located(Finding { group: model.group.name.clone(), ..finding });
     match log {
         Some(log) => log.admit(finding),

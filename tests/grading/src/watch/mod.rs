@@ -15,6 +15,7 @@
 //! | `pre_vote_detection.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `configuration_tracker.rs` | | the configuration by which each server has to count |
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
+//! | `timing_excuses.rs` | | which findings do not count for a server that was paused, or whose clock drifts |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
@@ -97,6 +98,7 @@ mod test_fixtures;
 mod tests;
 pub mod threads;
 mod timeout_diagnosis;
+mod timing_excuses;
 mod unjustified_refusals;
 mod vote_majority;
 pub(crate) mod watcher;

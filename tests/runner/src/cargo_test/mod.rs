@@ -62,6 +62,9 @@ pub fn cargo_test_of(test: &'static LabTest) {
     // A filter that finds only tests of the bonus asks for them.
     let finds_others = |word: &str| suites::all().any(|other| other.is_expected() && other.name.contains(word));
     let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
+    if let Some(part) = test.unbegun_other_part().filter(|_| !std::env::args().any(|word| word == test.name)) {
+        return report::to_stderr(&format!("{} is not run: it needs part {part} too\n", test.name));
+    }
     if !test.is_expected() && !std::env::args().any(is_named) {
         let (name, part) = (test.name, test.part.name);
         return report::to_stderr(&format!(

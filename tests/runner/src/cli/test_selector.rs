@@ -45,7 +45,7 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
         registry.all().filter(|test| keep(test)).map(|test| test.name).collect()
     };
     for found in [
-        named(&|test| test.part.name == lower),
+        named(&|test| test.part.name == lower && test.unbegun_other_part().is_none()),
         named(&|test| test.name == lower),
         named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
         named(&|test| !lower.is_empty() && test.name.contains(&lower)),
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn what_is_chosen() {
-        assert_eq!(names(&["2a"]).len(), 4);
+        assert_eq!(names(&["2a"]).len(), 5);
         assert_eq!(names(&["2A"]), names(&["2a"]));
         assert_eq!(names(&["2a,2b"]), names(&["2a", "2b"]));
         assert_eq!(names(&["initial_election_2a"]), ["initial_election_2a"]);

@@ -124,9 +124,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         their_decider.iter().for_each(Decider::install);
         their_log.install();
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
-        let lab = test.lab(&Setup { watching, ..setup }, theirs);
-        (test.body)(&lab);
-        lab.sum_up();
+        test.play(&Setup { watching, ..setup }, theirs, None);
     };
     let config = config(job, options);
     let begun = Instant::now();

@@ -1,0 +1,171 @@
+//! Injects the faults of a script that take no time, on whichever thread has triggered them, and schedules the repairs.
+
+use std::sync::Arc;
+
+use labrpc::Diversion;
+use labsim::node::Node;
+use labsim::thread;
+use labsim::time::Duration;
+use scenario_file::{Action, Link, Target};
+
+use super::super::injector::{Injector, Later};
+use super::decisions::{Position, keeps_action};
+use super::moments::Context;
+use super::player::Player;
+use crate::harness::Lab;
+
+/// A fault that stops the threads of a server. It comes after a step's other faults, since it may stop the calling
+/// thread too.
+#[derive(Clone, Copy)]
+pub(super) enum Stop {
+    Crash(Option<Duration>),
+    Pause(Duration),
+}
+
+/// Returns true for an action that has to wait for something, which only the player's thread may do.
+pub(super) fn takes_time(action: &Action) -> bool {
+    use Action::*;
+    matches!(action, Restart(_) | Depose | Give { .. } | Read(_) | Write(_) | Members(..) | Network(_) | Heal)
+}
+
+impl Injector {
+    /// Takes the actions of the triggered steps. From a step's first action that takes time on, its actions are left to
+    /// the player's thread, except for the actions on the message.
+    pub(super) fn trigger(&self, lab: &Lab, steps: &[usize], context: Context) {
+        let (script, lacks_player) =
+            self.with_script(|state| (Arc::clone(&state.script), std::mem::take(&mut state.lacks_player)));
+        let mut stops = Vec::new();
+        for &step in steps {
+            let mut is_left = false;
+            for (action, own) in script.steps[step].actions().iter().enumerate() {
+                // Releasing messages takes a lock.
+                is_left |= takes_time(own) || context.is_in_lock && *own == Action::Release;
+                let at = Position { step, action, is_added: script.test.is_some() };
+                if is_left && !matches!(own, Action::Drop | Action::Delay(_) | Action::Duplicate(_)) {
+                    self.with_script(|state| state.pending.push_back((at, context)));
+                } else {
+                    stops.extend(self.inject_action(lab, at, own, context));
+                }
+            }
+        }
+        if lacks_player {
+            lab.allow_other_restarts();
+            let (lab, injector) = (lab.clone(), self.shared());
+            thread::spawn_off_node("scenario", move || Player::beside_test(&lab, injector));
+        }
+        self.stop_servers(lab, stops, context);
+    }
+
+    pub(super) fn resolve<'a>(&self, targets: impl IntoIterator<Item = &'a Target>, context: Context) -> Vec<usize> {
+        self.state.lock().servers(targets, context)
+    }
+
+    /// Takes an action that takes no time, unless shrinking has left it out. Returns the crashes and pauses among its
+    /// faults, which the caller has to pass to [`stop_servers`](Self::stop_servers).
+    pub(super) fn inject_action(
+        &self,
+        lab: &Lab,
+        at: Position,
+        action: &Action,
+        context: Context,
+    ) -> Vec<(usize, Stop)> {
+        if !self.keeps(lab, at, action, 0, context) {
+            return Vec::new();
+        }
+        let servers = |target| self.resolve([target], context).into_iter();
+        let divert =
+            |diversion| context.message.iter().for_each(|(call, phase)| lab.network().divert(*call, *phase, diversion));
+        lab.disturb();
+        match action {
+            Action::Crash(target, down) => return servers(target).map(|server| (server, Stop::Crash(*down))).collect(),
+            Action::Pause(target, time) => return servers(target).map(|server| (server, Stop::Pause(*time))).collect(),
+            Action::Isolate(target, duration) => servers(target).for_each(|server| {
+                duration.iter().for_each(|duration| self.schedule(*duration, server, Later::Rejoin));
+                self.isolate(lab, server);
+            }),
+            Action::Connect(target) => servers(target).for_each(|server| self.rejoin(lab, server)),
+            Action::Partition(side) => {
+                let (side, apart) = (self.resolve(side, context), self.state.lock().apart.clone());
+                for (one, other) in (0..lab.count()).flat_map(|one| (0..one).map(move |other| (one, other))) {
+                    lab.join(one, other, side.contains(&one) == side.contains(&other) && !apart[one] && !apart[other]);
+                }
+            }
+            Action::Cut(links) => self.break_links(lab, links, context, Later::Repair, |link| link.up = false),
+            Action::Hold(links) => self.break_links(lab, links, context, Later::ReleaseTo, |link| link.held = true),
+            Action::Release => lab.release_all(),
+            Action::Drop => divert(Diversion::Lose),
+            Action::Delay(delay) => divert(Diversion::Delay(*delay)),
+            Action::Duplicate(after) => divert(Diversion::Duplicate(*after)),
+            Action::Drift(target, percent) => servers(target).for_each(|server| lab.drift(server, percent * 10_000)),
+            Action::Name(target, name) => {
+                servers(target)
+                    .for_each(|server| _ = self.with_script(|state| state.names.insert(name.clone(), server)));
+            }
+            _ => unreachable!("the player takes the actions that take time"),
+        }
+        Vec::new()
+    }
+
+    /// Returns whether this run takes the action, or offers its command number `command`. Notes the action for reports.
+    pub(super) fn keeps(&self, lab: &Lab, at: Position, action: &Action, command: u64, context: Context) -> bool {
+        let text = || {
+            let mut action = action.with_servers(|target| self.resolve([target], context).first().copied());
+            if let Action::Give { count, .. } = &mut action {
+                *count = 1;
+            }
+            let step = self.with_script(|state| state.script.steps[at.step].moment().map(ToString::to_string));
+            step.map_or(action.to_string(), |moment| format!("{action}, as {moment}"))
+        };
+        let is_kept = keeps_action(at, action, command, text);
+        if is_kept && command == 0 && !matches!(action, Action::Name(..)) {
+            lab.note_fault(format!("{:.3}s {}", labsim::elapsed().as_secs_f64(), text()));
+        }
+        is_kept
+    }
+
+    fn break_links(
+        &self,
+        lab: &Lab,
+        links: &Link,
+        context: Context,
+        repair: fn(usize) -> Later,
+        fault: fn(&mut labsim::links::Link),
+    ) {
+        for from in self.resolve([&links.from], context) {
+            for to in self.resolve([&links.to], context).into_iter().filter(|to| *to != from) {
+                links.duration.iter().for_each(|duration| self.schedule(*duration, from, repair(to)));
+                lab.change_link(from, to, fault);
+            }
+        }
+    }
+
+    /// Crashes and pauses servers, and the calling thread's own server last.
+    pub(super) fn stop_servers(&self, lab: &Lab, mut stops: Vec<(usize, Stop)>, context: Context) {
+        stops.sort_by_key(|(server, _)| Node::current() == Some(lab.node(*server)));
+        for (server, stop) in stops {
+            match stop {
+                Stop::Crash(down) if context.is_in_lock => {
+                    // The server is frozen at this very moment, and another thread crashes it.
+                    let (theirs, injector) = (lab.clone(), self.shared());
+                    thread::spawn_off_node("scenario", move || injector.crash(&theirs, server, down));
+                    lab.pause(server);
+                }
+                Stop::Crash(down) => self.crash(lab, server, down),
+                Stop::Pause(duration) => {
+                    // The player's thread cannot resume the server, since it may be waiting for that server's lock.
+                    let theirs = lab.clone();
+                    thread::spawn_off_node("scenario", move || {
+                        thread::sleep(duration.max(Duration::from_micros(100)));
+                        theirs.resume(server);
+                    });
+                    lab.pause(server);
+                }
+            }
+        }
+    }
+
+    fn crash(&self, lab: &Lab, server: usize, down: Option<Duration>) {
+        down.iter().for_each(|down| self.schedule(*down, server, Later::Restart));
+        lab.stop(server);
+    }
+}

@@ -1,0 +1,275 @@
+//! Recognises the moments that the steps of a script wait for, among the messages, writes and changes of all servers.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use labrpc::{CallPhase, ObservedMessage};
+use labsim::node::Node;
+use scenario_file::{Change, Event, Moment, Phase, Repeat, Rpc, Script, Step, Target};
+
+use super::super::injector::{Injector, State};
+use super::super::triggers;
+use super::decisions::Position;
+use crate::harness::{Lab, ServerEvent};
+use crate::student::{Contents, student};
+
+/// The methods of Figures 2 and 13.
+const PAPER_RPCS: [&str; 3] = ["RequestVote", "AppendEntries", "InstallSnapshot"];
+
+/// A server or a client, by its number.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Party {
+    Server(usize),
+    Client(usize),
+}
+
+/// The circumstances of the event that has triggered a step. The default is for a step that waits for no moment.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct Context {
+    /// The server or client that caused the event.
+    pub(super) it: Option<Party>,
+    /// The other end of the event's message.
+    pub(super) peer: Option<Party>,
+    /// The number of the message's call, and the point that the call has reached.
+    pub(super) message: Option<(u64, CallPhase)>,
+    /// True if the event is the end of a critical section, where no thread may wait or die.
+    pub(super) is_in_lock: bool,
+}
+
+/// An event, in the form in which it is compared with the moments of a script.
+#[derive(Clone, Copy)]
+enum Occurrence<'a> {
+    Change(Change),
+    Message { phase: Phase, method: &'a str, call: Call },
+}
+
+/// What is remembered of a call's request, so that a moment about its reply can refer to it.
+#[derive(Clone, Copy, Default, Debug)]
+struct Call {
+    /// The position of the call among the calls of its method between its two ends, counted from 1.
+    number: u64,
+    has_entries: bool,
+}
+
+/// The progress of a script that is being played: the steps that wait for their moments, and the names of servers.
+#[derive(Default)]
+pub(in crate::adversary) struct ScriptState {
+    pub(super) script: Arc<Script>,
+    /// The positions of the steps that wait for their moments.
+    pub(super) armed: Vec<usize>,
+    /// The positions of the steps that were armed, and whose moments have never come.
+    missed: BTreeSet<usize>,
+    pub(super) names: BTreeMap<String, usize>,
+    /// The triggered actions that take time, which the player's thread has not taken yet.
+    pub(super) pending: VecDeque<(Position, Context)>,
+    /// True if the steps are added to a test, and none has been triggered. No thread plays the script until then.
+    pub(super) lacks_player: bool,
+    /// The clients of which a server has received a request.
+    pub(super) heard_clients: BTreeSet<usize>,
+    /// Each call so far, at the index of its number in the network.
+    calls: Vec<Call>,
+    /// The number of calls so far, by their caller, their server and their method.
+    counts: BTreeMap<(Party, Party, &'static str), u64>,
+}
+
+impl Injector {
+    /// Creates an injector that observes `lab` for the steps of `script`. `is_added` is true if they are added to a test.
+    pub(super) fn of_script(lab: &Lab, script: &Arc<Script>, is_added: bool) -> Arc<Self> {
+        let injector = Self::new(lab);
+        injector.state.lock().script =
+            Some(ScriptState { script: Arc::clone(script), lacks_player: is_added, ..ScriptState::default() });
+        let [of_events, of_messages, of_views, of_syncs] = [(); 4].map(|()| Arc::clone(&injector));
+        lab.on_event_for_script(move |event| of_events.observe(event));
+
+        let (group, weak) = (lab.layout().clone(), lab.downgrade());
+        let party = move |node: Node| match group.server(node.id()) {
+            Some(server) => Some(Party::Server(server.0 as usize)),
+            None => weak.get()?.client_number(node).map(Party::Client),
+        };
+        lab.network().observe(move |message| {
+            if let Some((caller, server)) = party(message.caller).zip(party(message.server)) {
+                of_messages.observe_message(message, caller, server);
+            }
+        });
+        let at = |server, is_in_lock| Context { it: Some(Party::Server(server)), is_in_lock, ..Context::default() };
+        lab.on_state_change(move |server, change| of_views.notice(Occurrence::Change(change), at(server, true)));
+        let group = lab.layout().clone();
+        labsim::disk::observe_sync_start(move |node| {
+            if let Some(server) = group.server(node) {
+                of_syncs.notice(Occurrence::Change(Change::Syncs), at(server.0 as usize, false));
+            }
+        });
+        injector
+    }
+
+    /// Makes the step at this position wait for its moment.
+    pub(super) fn arm_step(&self, step: usize) {
+        self.with_script(|state| {
+            state.armed.push(step);
+            state.missed.insert(step);
+        });
+    }
+
+    pub(super) fn with_script<T>(&self, read: impl FnOnce(&mut ScriptState) -> T) -> T {
+        read(self.state.lock().script.as_mut().expect("the injector was made for a script"))
+    }
+
+    /// Shows the script a moment that the adversary's own triggers recognise too, such as a vote.
+    pub(in crate::adversary) fn observe_moment(
+        &self,
+        moment: triggers::Moment,
+        server: usize,
+        event: &ServerEvent<'_>,
+    ) {
+        let change = match moment {
+            triggers::Moment::VoteLeaves => Change::Votes,
+            triggers::Moment::AckLeaves => Change::Acknowledges,
+            triggers::Moment::Takes => Change::Accepts,
+            triggers::Moment::Commits => Change::Applies,
+            triggers::Moment::Writes => Change::Writes,
+            triggers::Moment::SnapshotSaved => Change::SavesSnapshot,
+            triggers::Moment::SnapshotTold => Change::InstallsSnapshot,
+            _ => return,
+        };
+        let mut context = Context { it: Some(Party::Server(server)), ..Context::default() };
+        if let ServerEvent::Message(reply) = event {
+            context.peer = Some(Party::Server(reply.to.0 as usize));
+            context.message = Some((reply.call, CallPhase::ReplyLeaves));
+        }
+        self.notice(Occurrence::Change(change), context);
+    }
+
+    fn observe_message(&self, message: &ObservedMessage<'_>, caller: Party, server: Party) {
+        let ObservedMessage { method, moment, value, .. } = *message;
+        let (phase, it, peer) = match moment {
+            CallPhase::RequestLeaves => (Phase::Sends, caller, server),
+            CallPhase::RequestArrives => (Phase::Receives, server, caller),
+            CallPhase::ReplyLeaves => (Phase::Replies, server, caller),
+            CallPhase::ReplyArrives => (Phase::ReceivesReply, caller, server),
+        };
+        let has_entries = phase == Phase::Sends
+            && matches!(student().read(value), Some(Contents::AppendEntriesArgs(args)) if !args.entries.is_empty());
+        let call = self.with_script(|state| {
+            let index = message.call as usize;
+            state.calls.resize(state.calls.len().max(index + 1), Call::default());
+            if phase == Phase::Sends {
+                let count = state.counts.entry((caller, server, method)).or_default();
+                *count += 1;
+                state.calls[index] = Call { number: *count, has_entries };
+            } else if let Party::Client(client) = caller {
+                state.heard_clients.insert(client);
+            }
+            state.calls[index]
+        });
+        let context =
+            Context { it: Some(it), peer: Some(peer), message: Some((message.call, moment)), is_in_lock: false };
+        self.notice(Occurrence::Message { phase, method, call }, context);
+    }
+
+    /// Triggers the steps that wait for this event. Does not return if a step crashes the calling thread's server.
+    fn notice(&self, occurrence: Occurrence<'_>, context: Context) {
+        let triggered = {
+            let state = &mut *self.state.lock();
+            let Some(own) = state.script.as_ref().filter(|own| !own.armed.is_empty()) else { return };
+            let is_met = |step: &usize| matches!(&own.script.steps[*step], Step::On(_, moment, _) if state.is_met(moment, occurrence, context));
+            let triggered: Vec<usize> = own.armed.iter().copied().filter(is_met).collect();
+            let Some(own) = state.script.as_mut().filter(|_| !triggered.is_empty() && !labsim::record::is_dying())
+            else {
+                return;
+            };
+            own.armed.retain(|step| {
+                !triggered.contains(step) || matches!(own.script.steps[*step], Step::On(Repeat::Always, ..))
+            });
+            own.missed.retain(|step| !triggered.contains(step));
+            triggered
+        };
+        if let Some(lab) = self.lab.get() {
+            self.trigger(&lab, &triggered, context);
+        }
+    }
+
+    /// Tells the author of a scenario file about each line whose moment has never come.
+    pub(super) fn report_missed_moments(&self, lab: &Lab) {
+        self.with_script(|state| {
+            state.armed.clear();
+            let methods: BTreeSet<&str> = state.counts.keys().map(|(_, _, method)| *method).collect();
+            for step in &state.missed {
+                let (Some(line), Step::On(_, moment, _)) = (state.script.lines.get(*step), &state.script.steps[*step])
+                else {
+                    continue;
+                };
+                let hint = match &moment.event {
+                    Event::Message { rpc: Rpc::Named(name), .. }
+                        if !methods.iter().any(|method| method.eq_ignore_ascii_case(name)) =>
+                    {
+                        format!("; no RPC was called {name}, only {}", Vec::from_iter(methods.clone()).join(", "))
+                    }
+                    _ => String::new(),
+                };
+                lab.warn(format!("line {line}: its moment never came: {}{hint}", state.script.steps[*step]));
+            }
+        });
+    }
+}
+
+impl State {
+    fn is_met(&self, moment: &Moment, occurrence: Occurrence<'_>, context: Context) -> bool {
+        let is_event = match (&moment.event, occurrence) {
+            (Event::Any, _) => true,
+            (Event::Change(wanted), Occurrence::Change(change)) => *wanted == change,
+            (Event::Message { phase: wanted, rpc, number, peer }, Occurrence::Message { phase, method, call }) => {
+                let is_rpc = || match rpc {
+                    Rpc::Any => true,
+                    Rpc::Entries => call.has_entries,
+                    Rpc::Heartbeat => method == "AppendEntries" && !call.has_entries,
+                    Rpc::Other => !PAPER_RPCS.contains(&method),
+                    Rpc::Named(name) => name.eq_ignore_ascii_case(method),
+                };
+                *wanted == phase
+                    && is_rpc()
+                    && number.is_none_or(|number| number == call.number)
+                    && peer.as_ref().is_none_or(|peer| self.is(peer, context.peer))
+            }
+            _ => false,
+        };
+        is_event && self.is(&moment.subject, context.it) && labsim::elapsed() >= moment.after
+    }
+
+    /// Returns true if the target of a moment covers this server or client.
+    fn is(&self, target: &Target, party: Option<Party>) -> bool {
+        match (target, party) {
+            (Target::Client(wanted), Some(Party::Client(client))) => wanted.is_none_or(|wanted| wanted == client),
+            (Target::Follower, Some(Party::Server(server))) => self.leader.is_none_or(|leader| leader.server != server),
+            (Target::All, Some(Party::Server(_))) => true,
+            (_, Some(Party::Server(server))) => self.server(target, Context::default()) == Some(server),
+            _ => false,
+        }
+    }
+
+    /// Returns the one server that the target of an action stands for now, if there is such a server.
+    fn server(&self, target: &Target, context: Context) -> Option<usize> {
+        let (names, leader) = (&self.script.as_ref()?.names, self.leader.map(|leader| leader.server));
+        let of_party = |party| if let Some(Party::Server(server)) = party { Some(server) } else { None };
+        match target {
+            Target::Server(server) => Some(*server).filter(|server| *server < self.apart.len()),
+            Target::Named(name) => names.get(name).copied(),
+            Target::Leader => leader,
+            Target::Follower => {
+                let followers = || (0..self.apart.len()).filter(|server| Some(*server) != leader);
+                followers().find(|server| names.values().all(|named| named != server)).or(followers().next())
+            }
+            Target::It => of_party(context.it),
+            Target::Peer => of_party(context.peer),
+            Target::All | Target::Client(_) => None,
+        }
+    }
+
+    /// Returns the servers that these targets of an action stand for now, in the order of their numbers.
+    pub(super) fn servers<'a>(&self, targets: impl IntoIterator<Item = &'a Target>, context: Context) -> Vec<usize> {
+        let of = |target: &Target| match target {
+            Target::All => (0..self.apart.len()).collect(),
+            _ => Vec::from_iter(self.server(target, context)),
+        };
+        Vec::from_iter(targets.into_iter().flat_map(of).collect::<BTreeSet<usize>>())
+    }
+}

@@ -1,0 +1,237 @@
+//! Goes through the steps of a script, waits as they say, and takes the actions that take time.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use labsim::time::Duration;
+use raft_interface::Term;
+use scenario_file::{Action, Network, Repeat, Script, Step, Target};
+
+use super::super::FaultProfile;
+use super::super::director::{Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
+use super::super::injector::Injector;
+use super::decisions::{Position, blocks, keeps_block, keeps_wait};
+use super::faults::takes_time;
+use super::moments::Context;
+use crate::harness::{Client, Lab, for_declared_timeouts};
+
+/// The key that `read` and `write` use. The clients that call all the time use it too.
+const KEY: &str = "0";
+/// The time that a client's request takes. Without it, a clerk that never sleeps would flood a server that is no leader.
+const CLIENT_DELAY: std::ops::Range<Duration> = Duration::from_millis(2)..Duration::from_millis(6);
+/// The most clients that `read` and `write` start in one run. A step that begins with `whenever` could start any number.
+const CLIENTS_MAX: usize = 100;
+
+/// Plays the steps of a script on one thread, through the adversary's director.
+pub(super) struct Player<'a> {
+    director: Director<'a>,
+    lab: &'a Lab,
+    injector: Arc<Injector>,
+    /// The random faults that the last `network` action has set. `None` if the steps are added to a test.
+    network: Option<Network>,
+    /// The term of the last leader that the script has waited for or deposed.
+    known_term: Term,
+    /// True while a triggered action is being taken. Other triggered actions wait until it is done.
+    is_busy: bool,
+}
+
+impl<'a> Player<'a> {
+    pub(super) fn new(director: Director<'a>) -> Self {
+        let (lab, injector) = (director.lab, Arc::clone(&director.injector));
+        Self { director, lab, injector, network: None, known_term: 0, is_busy: false }
+    }
+
+    /// Takes the triggered actions and the repairs of steps that are added to a test, until the run ends.
+    pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) {
+        Self::new(Director::beside_test(lab, injector)).wait(u64::from(u32::MAX), |_| None::<()>);
+    }
+
+    pub(super) fn into_director(self) -> Director<'a> {
+        self.director
+    }
+
+    /// Plays all steps, and then ends their faults.
+    pub(super) fn play_steps(mut self, script: &Script) -> Self {
+        self.set_network(Network::default());
+        let played = (1..).zip(blocks(script)).filter(|(number, (first, _))| keeps_block(*number, *first));
+        for (position, step) in played.flat_map(|(_, (first, block))| (first..).zip(block)) {
+            let line = script.lines.get(position);
+            if labsim::elapsed() > LAST_SCENARIO {
+                let limit = LAST_SCENARIO.as_secs();
+                line.iter().for_each(|line| self.lab.warn(format!("line {line}: no step begins after {limit} s")));
+                break;
+            }
+            if self.play_step(position, step).is_none() {
+                line.iter().for_each(|line| self.lab.warn(format!("line {line}: no such leader came: {step}")));
+            }
+        }
+        // A thread that has just triggered a step may not have injected all its faults yet.
+        self.injector.with_script(|state| state.armed.clear());
+        self.director.sleep(1);
+        self.heal();
+        self
+    }
+
+    /// Plays one step. Returns `None` if it has waited for a leader in vain.
+    fn play_step(&mut self, position: usize, step: &Step) -> Option<()> {
+        match step {
+            Step::Wait(duration) if keeps_wait(position, step) => {
+                self.wait(duration.as_micros().div_ceil(1000) as u64, |_| None::<()>);
+            }
+            Step::Wait(_) => {}
+            Step::WaitForLeader { is_new, name } => {
+                let leader = self.wait_for_leader(if *is_new { self.known_term } else { 0 });
+                if let Some(name) = name {
+                    self.injector.with_script(|state| match leader {
+                        Some(leader) => state.names.insert(name.clone(), leader.server),
+                        None => state.names.remove(name),
+                    });
+                }
+                self.known_term = leader?.term;
+            }
+            Step::Do(actions) => {
+                for (action, own) in actions.iter().enumerate() {
+                    self.act(Position { step: position, action, is_added: false }, own, Context::default());
+                }
+            }
+            Step::On(repeat, ..) => {
+                self.injector.arm_step(position);
+                if *repeat == Repeat::Until && keeps_wait(position, step) {
+                    let is_over = |director: &Director<'_>| {
+                        director.injector.with_script(|state| !state.armed.contains(&position)).then_some(())
+                    };
+                    self.wait(for_declared_timeouts(NEXT_LIMIT_MS), is_over);
+                    self.injector.with_script(|state| state.armed.retain(|armed| *armed != position));
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile takes triggered actions and repairs.
+    fn wait<T>(&mut self, limit_ms: u64, mut check: impl FnMut(&Director<'_>) -> Option<T>) -> Option<T> {
+        let (deadline, is_free) = (labsim::elapsed() + Duration::from_millis(limit_ms), !self.is_busy);
+        loop {
+            let left_ms = deadline.saturating_sub(labsim::elapsed()).as_millis() as u64;
+            let found = self.director.wait(left_ms, |director| {
+                let pending =
+                    director.injector.with_script(|state| if is_free { state.pending.pop_front() } else { None });
+                pending.map(Err).or_else(|| check(director).map(Ok))
+            });
+            let (at, context) = match found? {
+                Ok(found) => return Some(found),
+                Err(pending) => pending,
+            };
+            let script = self.injector.with_script(|state| Arc::clone(&state.script));
+            self.is_busy = true;
+            self.act(at, &script.steps[at.step].actions()[at.action], context);
+            self.is_busy = false;
+            if labsim::elapsed() > deadline {
+                return check(&self.director);
+            }
+            // An action may trigger its own step again. Time has to pass all the same.
+            self.lab.run_for(Duration::from_micros(100));
+        }
+    }
+
+    fn wait_for_leader(&mut self, after: Term) -> Option<Leader> {
+        let leader = |director: &Director<'_>| director.present_leader(None, after);
+        self.wait(for_declared_timeouts(NEXT_LIMIT_MS), leader)
+    }
+
+    fn act(&mut self, at: Position, action: &Action, context: Context) {
+        let (lab, injector) = (self.lab, Arc::clone(&self.injector));
+        let context = Context { is_in_lock: false, ..context };
+        if !takes_time(action) {
+            return injector.stop_servers(lab, injector.inject_action(lab, at, action, context), context);
+        }
+        let servers = |target: &Target| injector.resolve([target], context);
+        match action {
+            Action::Give { to, count, bytes } => {
+                let count = (0..*count).filter(|command| injector.keeps(lab, at, action, *command, context)).count();
+                servers(to)
+                    .into_iter()
+                    .for_each(|server| self.director.offer(server, count, bytes.map(|bytes| bytes as usize)));
+            }
+            _ if !injector.keeps(lab, at, action, 0, context) => {}
+            Action::Restart(target) => servers(target).into_iter().for_each(|server| self.director.restart(server)),
+            Action::Depose => {
+                let Some(leader) = self.director.last_leader() else { return };
+                self.known_term = leader.term;
+                injector.isolate(lab, leader.server);
+                self.wait_for_leader(leader.term);
+                injector.rejoin(lab, leader.server);
+            }
+            Action::Read(at) => self.call(at.as_ref().map(servers), |client| _ = client.get(KEY)),
+            Action::Write(at) => self.call(at.as_ref().map(servers), |client| {
+                client.append(KEY, &format!("{}.0,", client.number()));
+            }),
+            Action::Members(leader, members) => {
+                let members = injector.resolve(members, context);
+                for leader in servers(leader).into_iter().filter(|_| !members.is_empty()) {
+                    lab.offer_members(leader, &members);
+                }
+            }
+            Action::Network(network) => self.set_network(*network),
+            _ => self.heal(),
+        }
+    }
+
+    /// Starts a client that makes one call, and waits until the call returns. A client that can reach only the servers in
+    /// `only` may never get a result, so then the wait ends when its request has arrived.
+    fn call(&mut self, only: Option<Vec<usize>>, call: fn(&mut Client)) {
+        if only.as_ref().is_some_and(Vec::is_empty) || self.director.writers.len() >= CLIENTS_MAX {
+            return;
+        }
+        let is_done = Arc::new(AtomicBool::new(false));
+        let (theirs, all) = (Arc::clone(&is_done), Vec::from_iter(0..self.lab.count()));
+        let client = self.lab.client(only.as_ref().unwrap_or(&all), move |client| {
+            call(client);
+            theirs.store(true, Ordering::Relaxed);
+        });
+        let number = client.number as usize;
+        self.director.writers.push(client);
+        self.set_client_links();
+        self.wait(for_declared_timeouts(NEXT_LIMIT_MS), |director| {
+            let is_heard = || director.injector.with_script(|state| state.heard_clients.contains(&number));
+            (is_done.load(Ordering::Relaxed) || only.is_some() && is_heard()).then_some(())
+        });
+    }
+
+    fn set_network(&mut self, network: Network) {
+        let (share, ms) = (|percent| percent as f64 / 100.0, |duration: Duration| duration.as_millis() as u64);
+        let profile = FaultProfile {
+            delay_ms_max: ms(network.delay),
+            loss: share(network.loss),
+            duplicate: share(network.duplicate),
+            tail: (share(network.late.0), ms(network.late.1)),
+            disk_ms_max: ms(network.sync),
+            start_us_max: network.threads.as_micros() as u64,
+            ..FaultProfile::default()
+        };
+        self.lab.allow_slack(profile.slack());
+        profile.apply_to(self.lab);
+        self.network = Some(network);
+        self.set_client_links();
+    }
+
+    /// Gives the requests of all clients the losses, duplicates and extra delays of the network.
+    fn set_client_links(&self) {
+        let Some(Network { loss, duplicate, late, .. }) = self.network else { return };
+        self.lab.change_client_requests(|link| {
+            (link.delay, link.reorder_delay) = (CLIENT_DELAY, Duration::ZERO..late.1);
+            [link.loss, link.duplicate, link.reorder] = [loss, duplicate, late.0].map(|percent| percent as f64 / 100.0);
+        });
+    }
+
+    fn heal(&mut self) {
+        self.injector.with_script(|state| {
+            state.armed.clear();
+            state.pending.clear();
+        });
+        (0..self.lab.count()).for_each(|server| self.lab.thaw(server));
+        self.director.repair();
+        self.lab.connect_clients();
+        self.set_network(Network::default());
+    }
+}

@@ -1,0 +1,440 @@
+//! Generates a random script for a lab part, in search of the mistakes for which nobody has written a scenario.
+//!
+//! This is swarm testing (Groce and others, 2012). A seed first draws which *features* are on: a few kinds of faults,
+//! of moments and of client calls, and the limits that the programs are given. With few features on, each feature occurs
+//! often, and none hides the effect of another. The script then has several *blocks*. Each block combines moments with
+//! actions, a few steps deep, and ends with the repair of all faults.
+//!
+//! A script uses only the features of its own part and of the parts that this part requires. Clocks never drift here,
+//! because a Raft may read under a lease.
+
+use labsim::time::Duration;
+use scenario_file::{
+    Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target,
+};
+
+use super::rng::Rng;
+
+/// The names that a block gives to its leaders, in the order in which they are elected.
+const LEADERS: [&str; 5] = ["A", "B", "C", "D", "E"];
+/// The size of a command that exceeds the default `raft_config::Limits::batch_bytes`.
+const HUGE_BYTES: u64 = 300_000;
+
+/// A kind of fault that a run may use.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Fault {
+    Crash,
+    Pause,
+    Isolate,
+    Partition,
+    Cut,
+    Hold,
+    Depose,
+}
+
+/// A kind of moment that the steps of a run may wait for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Cue {
+    Message,
+    Role,
+    Commit,
+    Disk,
+    Snapshot,
+    Configuration,
+}
+
+/// Generates the script that the swarm test of `part` plays under `seed`. `has_service` adds the key-value service to
+/// part 2E; the parts of lab 3 always have it.
+pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
+    let mut script = Script::default();
+    (script.named_part, script.seed) = (Some(part), Some(seed));
+    let has_service = has_service || part >= Part::Service;
+    let mut generator =
+        Generator::new(script, has_service, Rng::of_swarm(seed, 2 * part as u64 + u64::from(has_service)));
+    generator.draw_settings();
+    let blocks = if has_service { 10 } else { 12 };
+    (1..=blocks).for_each(|block| generator.block(block == blocks));
+    generator.script
+}
+
+struct Generator {
+    rng: Rng,
+    script: Script,
+    part: Part,
+    has_service: bool,
+    faults: Vec<Fault>,
+    cues: Vec<Cue>,
+    /// True if single messages may be dropped, delayed or duplicated.
+    diverts: bool,
+    /// True if the network may lose, duplicate and reorder messages at random.
+    is_rough: bool,
+    /// True if disks and new threads may be slow.
+    is_slow: bool,
+    /// The number of leaders that the present block has named.
+    leaders: usize,
+}
+
+impl Generator {
+    fn new(script: Script, has_service: bool, mut rng: Rng) -> Self {
+        let part = script.part();
+        let mut faults = vec![Fault::Pause, Fault::Isolate, Fault::Partition, Fault::Cut, Fault::Hold, Fault::Depose];
+        let mut cues = vec![Cue::Message, Cue::Role];
+        for (needed, fault, cue) in [
+            (Part::Logs, None, Cue::Commit),
+            (Part::Persistence, Some(Fault::Crash), Cue::Disk),
+            (Part::Snapshots, None, Cue::Snapshot),
+            (Part::Membership, None, Cue::Configuration),
+        ] {
+            if part.includes(needed) && (part, cue) != (Part::Service, Cue::Snapshot) {
+                faults.extend(fault.into_iter().chain(fault));
+                cues.push(cue);
+            }
+        }
+        rng.shuffle(&mut faults);
+        faults.truncate(rng.count(2, 4));
+        rng.shuffle(&mut cues);
+        cues.truncate(rng.count(1, 3));
+        let [diverts, is_rough, is_slow] = [0.5, 0.4, 0.4].map(|p| rng.chance(p));
+        Self { rng, script, part, has_service, faults, cues, diverts, is_rough, is_slow, leaders: 0 }
+    }
+
+    /// Gives the setting one of these values with probability `p`. Otherwise the setting keeps its default.
+    fn set(&mut self, setting: Setting, p: f64, values: &[u64]) {
+        if self.rng.chance(p) {
+            self.script.settings.insert(setting, self.rng.one_of(values));
+        }
+    }
+
+    fn draw_settings(&mut self) {
+        let changes_members = self.part == Part::Membership;
+        // No handout before 2E asks for a cluster of one server.
+        self.set(Setting::Servers, 1.0, if changes_members { &[4, 5, 5, 6] } else { &[2, 3, 3, 3, 4, 4, 5, 5, 5, 6] });
+        self.set(Setting::Members, if changes_members { 1.0 } else { 0.0 }, &[1, 2, 3, 3, 3, 3]);
+        self.set(Setting::PreVote, 0.2, &[1]);
+        if self.part.includes(Part::Logs) {
+            self.set(Setting::BatchEntries, 0.8, &[1, 1, 2, 3, 10]);
+            self.set(Setting::BatchBytes, 0.4, &[1, 20, 500]);
+            self.set(Setting::Window, 0.4, &[1, 2]);
+        }
+        if self.has_service {
+            self.set(Setting::Clients, 1.0, &[0, 1, 2, 3]);
+            self.set(Setting::ReadIndex, 0.75, &[1]);
+            self.set(Setting::Sessions, 0.3, &[1, 1, 2]);
+            self.set(Setting::CommandBytes, 0.2, &[32]);
+            self.set(Setting::UncommittedBytes, 0.2, &[1, 100]);
+        }
+        match (self.part, self.has_service) {
+            (Part::Snapshots, _) => self.set(Setting::SnapshotEvery, 1.0, &[1, 2, 3, 5, 10]),
+            (Part::Membership, false) => self.set(Setting::SnapshotEvery, 0.6, &[1, 2, 3, 5, 10]),
+            (Part::ServiceSnapshots, _) => {
+                self.set(Setting::MaxRaftState, 1.0, &[1, 200, 1000]);
+                self.set(Setting::LogPercent, 0.2, &[25, 200]);
+            }
+            _ => return,
+        }
+        self.set(Setting::PieceBytes, 0.5, &[1, 30, 200]);
+        self.set(Setting::SnapshotsSkipped, 0.25, &[1, 3]);
+    }
+
+    fn push(&mut self, step: Step) {
+        self.script.steps.push(step);
+    }
+
+    fn act(&mut self, action: Action) {
+        self.push(Step::Do(vec![action]));
+    }
+
+    /// Draws a time that is shorter than a heartbeat interval, somewhat longer, or longer than an election.
+    fn time(&mut self) -> Duration {
+        let (least, most) = self.rng.one_of(&[(1, 40), (1, 40), (100, 250), (100, 250), (400, 1000)]);
+        Duration::from_millis(self.rng.from(least, most))
+    }
+
+    fn wait(&mut self) {
+        let time = self.time();
+        self.push(Step::Wait(time));
+    }
+
+    fn wait_for_leader(&mut self) {
+        let name = LEADERS.get(self.leaders).map(|name| (*name).to_owned());
+        self.push(Step::WaitForLeader { is_new: self.leaders > 0, name });
+        self.leaders = LEADERS.len().min(self.leaders + 1);
+    }
+
+    fn last_leader(&self) -> Target {
+        Target::Named(LEADERS[self.leaders - 1].to_owned())
+    }
+
+    /// Draws a leader of this block other than the last, if it has had several.
+    fn earlier_leader(&mut self) -> Target {
+        Target::Named(LEADERS[self.rng.count(0, self.leaders.saturating_sub(2))].to_owned())
+    }
+
+    fn any_server(&mut self) -> Target {
+        Target::Server(self.rng.count(0, self.script.servers() - 1))
+    }
+
+    /// Draws this many different servers.
+    fn some_servers(&mut self, count: usize) -> Vec<Target> {
+        let mut servers = Vec::from_iter(0..self.script.servers());
+        self.rng.shuffle(&mut servers);
+        servers.truncate(count);
+        servers.sort_unstable();
+        servers.into_iter().map(Target::Server).collect()
+    }
+
+    /// Adds one block: a leader, steps that lie in wait, a few faults with calls between them, and the repairs.
+    fn block(&mut self, is_last: bool) {
+        self.leaders = 0;
+        self.wait_for_leader();
+        self.network();
+        for _ in 0..self.rng.one_of(&[0, 0, 1, 2]) {
+            self.ambush();
+        }
+        // A Raft may write its whole log at each save, so a huge command comes only near the end.
+        if is_last && !self.has_service && self.part.includes(Part::Logs) && self.rng.chance(0.15) {
+            self.act(Action::Give { to: self.last_leader(), count: 1, bytes: Some(HUGE_BYTES) });
+        }
+        for _ in 0..self.rng.count(1, 4) {
+            self.fault();
+            if self.rng.chance(0.6) {
+                self.calls();
+            }
+            if self.rng.chance(0.25) {
+                self.repair();
+            }
+        }
+        self.calls();
+        if self.faults.contains(&Fault::Hold) {
+            self.act(Action::Release);
+        }
+        self.wait();
+        self.act(Action::Heal);
+        if self.rng.chance(0.5) {
+            self.wait();
+        }
+    }
+
+    fn network(&mut self) {
+        let ms = Duration::from_millis;
+        let mut network = Network { delay: ms(self.rng.one_of(&[1, 5, 5, 27])), ..Network::default() };
+        if self.is_rough && self.rng.chance(0.6) {
+            (network.loss, network.duplicate) = (self.rng.one_of(&[0, 0, 5, 20]), self.rng.one_of(&[0, 10, 50]));
+            network.late = self.rng.one_of(&[(0, ms(0)), (10, ms(1000)), (30, ms(50)), (30, ms(300))]);
+        }
+        if self.is_slow && self.rng.chance(0.6) {
+            network.threads = ms(self.rng.one_of(&[1, 5, 20]));
+            network.sync = ms(if self.part.includes(Part::Persistence) { self.rng.one_of(&[0, 2, 10]) } else { 0 });
+        }
+        self.act(Action::Network(network));
+    }
+
+    /// Adds a step that waits for its moment while the block goes on.
+    fn ambush(&mut self) {
+        if self.diverts && self.rng.chance(0.6) {
+            let (is_request, time) = (self.rng.chance(0.5), self.time());
+            let moment = self.message(if is_request { Phase::Sends } else { Phase::Replies });
+            let action = match self.rng.count(0, if is_request { 3 } else { 2 }) {
+                0 => Action::Drop,
+                1 | 2 => Action::Delay(time),
+                _ => Action::Duplicate(time),
+            };
+            let repeat = self.rng.one_of(&[Repeat::Once, Repeat::Always]);
+            return self.push(Step::On(repeat, moment, vec![action]));
+        }
+        let moment = self.moment();
+        let target = self.target_at(&moment);
+        let actions = self.fault_of(target);
+        self.push(Step::On(Repeat::Once, moment, actions));
+    }
+
+    /// Adds a fault, now or at the next moment of some kind, and then gives the cluster time to react.
+    fn fault(&mut self) {
+        let mut target = match self.rng.count(0, 9) {
+            0..7 => self.last_leader(),
+            7 => self.earlier_leader(),
+            _ => self.any_server(),
+        };
+        let moment = self.rng.chance(0.4).then(|| self.moment());
+        if let Some(moment) = &moment {
+            self.cause(moment);
+            if self.rng.chance(0.5) {
+                target = self.target_at(moment);
+            }
+        }
+        let actions = self.fault_of(target.clone());
+        let ends_term = actions.iter().any(|action| match action {
+            Action::Depose => true,
+            Action::Cut(link) | Action::Hold(link) => link.from == self.last_leader() && link.duration.is_none(),
+            Action::Crash(_, Some(time)) | Action::Isolate(_, Some(time)) | Action::Pause(_, time) => {
+                target == self.last_leader() && time.as_millis() >= 400
+            }
+            _ => target == self.last_leader(),
+        });
+        self.push(match moment {
+            Some(moment) => Step::On(Repeat::Until, moment, actions),
+            None => Step::Do(actions),
+        });
+        if !ends_term {
+            return self.wait();
+        }
+        // A leader that is cut off still accepts commands.
+        if self.rng.chance(0.4) && !self.has_service {
+            self.give(self.last_leader());
+        }
+        self.wait_for_leader();
+    }
+
+    fn fault_of(&mut self, target: Target) -> Vec<Action> {
+        let time = self.time();
+        let duration = self.rng.chance(0.35).then_some(time);
+        let [inbound, outbound] = [(Target::All, target.clone()), (target.clone(), Target::All)]
+            .map(|(from, to)| Link { from, to, duration });
+        match self.rng.one_of(&self.faults) {
+            Fault::Crash if self.rng.chance(0.1) => vec![Action::Crash(Target::All, Some(time))],
+            Fault::Crash => vec![Action::Crash(target, self.rng.chance(0.6).then_some(time))],
+            Fault::Pause => vec![Action::Pause(target, self.rng.one_of(&[time, time + Duration::from_millis(600)]))],
+            Fault::Isolate => vec![Action::Isolate(target, duration)],
+            Fault::Partition => {
+                let others = self.rng.count(1, (self.script.servers() - 1).div_ceil(2));
+                vec![Action::Partition([vec![target], self.some_servers(others)].concat())]
+            }
+            Fault::Cut => vec![Action::Cut(if self.rng.chance(0.5) { inbound } else { outbound })],
+            Fault::Hold => match self.rng.count(0, 3) {
+                0 | 1 => vec![Action::Hold(inbound)],
+                2 => vec![Action::Hold(outbound)],
+                _ => vec![Action::Hold(inbound), Action::Hold(outbound)],
+            },
+            Fault::Depose => vec![Action::Depose],
+        }
+    }
+
+    /// Draws the server that a fault hits at this moment.
+    fn target_at(&mut self, moment: &Moment) -> Target {
+        let has_peer =
+            matches!(moment.event, Event::Message { .. } | Event::Change(Change::Votes | Change::Acknowledges));
+        let is_client = matches!(moment.subject, Target::Client(_));
+        if is_client || has_peer && self.rng.chance(0.3) { Target::Peer } else { Target::It }
+    }
+
+    fn moment(&mut self) -> Moment {
+        let changes: &[Change] = match self.rng.one_of(&self.cues) {
+            Cue::Message => {
+                let phase = self.rng.one_of(&[Phase::Sends, Phase::Receives, Phase::Replies, Phase::ReceivesReply]);
+                return self.message(phase);
+            }
+            Cue::Role => &[Change::Votes, Change::BecomesLeader, Change::BecomesCandidate, Change::BecomesFollower],
+            Cue::Commit if self.has_service => &[Change::Commits, Change::Acknowledges],
+            Cue::Commit => &[Change::Commits, Change::Acknowledges, Change::Accepts, Change::Applies],
+            Cue::Disk => &[Change::Syncs, Change::Writes],
+            Cue::Snapshot if self.has_service || self.rng.chance(0.4) => {
+                let phase = self.rng.one_of(&[Phase::Sends, Phase::Receives, Phase::Replies]);
+                return of(Target::All, message(phase, Rpc::Named("InstallSnapshot".to_owned())));
+            }
+            Cue::Snapshot => &[Change::SavesSnapshot, Change::InstallsSnapshot],
+            Cue::Configuration => &[Change::Reconfigures],
+        };
+        let change = self.rng.one_of(changes);
+        let has_choice = matches!(change, Change::Commits | Change::Syncs | Change::Writes | Change::Reconfigures);
+        of(if has_choice && self.rng.chance(0.5) { Target::Follower } else { Target::All }, Event::Change(change))
+    }
+
+    /// Draws a moment at which a call reaches this phase. It may be a call of a method that only the program knows.
+    fn message(&mut self, phase: Phase) -> Moment {
+        let mut rpcs = vec![Rpc::Any, Rpc::Heartbeat, Rpc::Named("RequestVote".to_owned())];
+        if self.part.includes(Part::Logs) {
+            rpcs.extend([Rpc::Entries, Rpc::Entries]);
+        }
+        if self.cues.contains(&Cue::Snapshot) {
+            rpcs.push(Rpc::Named("InstallSnapshot".to_owned()));
+        }
+        if self.has_service || self.script.get(Setting::PreVote).is_some() {
+            rpcs.extend([Rpc::Other, Rpc::Other]);
+        }
+        let rpc = rpcs.swap_remove(self.rng.count(0, rpcs.len() - 1));
+        let is_callers = matches!(phase, Phase::Sends | Phase::ReceivesReply);
+        let subject = match rpc {
+            Rpc::Other if is_callers && self.has_service => Target::Client(None),
+            _ if !is_callers && self.rng.chance(0.4) => self.any_server(),
+            _ => Target::All,
+        };
+        of(subject, message(phase, rpc))
+    }
+
+    /// Adds the step without which the moment would not come: a fault that starts an election, or a command.
+    fn cause(&mut self, moment: &Moment) {
+        use Change::{BecomesCandidate, BecomesFollower, BecomesLeader, Reconfigures, Votes};
+        match &moment.event {
+            Event::Message { rpc: Rpc::Any | Rpc::Heartbeat, .. } => {}
+            Event::Message { rpc: Rpc::Named(name), .. } if name == "RequestVote" => self.start_election(),
+            Event::Change(Votes | BecomesLeader | BecomesCandidate | BecomesFollower) => self.start_election(),
+            Event::Change(Reconfigures) => self.change_members(),
+            _ if self.has_service => self.act(Action::Write(Some(self.last_leader()))),
+            _ => self.give(self.last_leader()),
+        }
+    }
+
+    fn start_election(&mut self) {
+        let duration = Some(Duration::from_millis(self.rng.from(500, 900)));
+        self.act(Action::Cut(Link { from: self.last_leader(), to: Target::All, duration }));
+    }
+
+    fn change_members(&mut self) {
+        let count = self.rng.count(1, self.script.servers());
+        let members = self.some_servers(count);
+        let leader = if self.rng.chance(0.6) { self.last_leader() } else { self.earlier_leader() };
+        self.act(Action::Members(leader, members));
+    }
+
+    fn give(&mut self, to: Target) {
+        if self.part.includes(Part::Logs) {
+            let most = self.rng.one_of(&[1, 3, 3, 12]);
+            let (count, bytes) = (self.rng.from(1, most), self.rng.chance(0.05).then_some(2000));
+            self.act(Action::Give { to, count, bytes });
+        }
+    }
+
+    /// Adds what clients do between two faults: they call the last leader, and may call an earlier leader too.
+    fn calls(&mut self) {
+        if self.part == Part::Membership && self.rng.chance(0.4) {
+            self.change_members();
+        }
+        let earlier = self.earlier_leader();
+        if self.has_service {
+            if self.rng.chance(0.8) {
+                self.act(Action::Write(None));
+            }
+            let at = if self.rng.chance(0.8) { earlier } else { self.any_server() };
+            let is_read = self.rng.chance(0.8);
+            self.act(if is_read { Action::Read(Some(at)) } else { Action::Write(Some(at)) });
+            let time = Duration::from_millis(self.rng.from(1, 40));
+            return self.push(Step::Wait(time));
+        }
+        // Silence is a fault too: some mistakes show only while no new command comes.
+        if self.rng.chance(0.8) {
+            let to = if self.rng.chance(0.8) { self.last_leader() } else { earlier };
+            self.give(to);
+        }
+        if self.rng.chance(0.6) {
+            self.wait();
+        }
+    }
+
+    /// Adds the repair of an earlier leader's faults, or the release of all held messages.
+    fn repair(&mut self) {
+        if self.faults.contains(&Fault::Hold) && self.rng.chance(0.4) {
+            return self.act(Action::Release);
+        }
+        let server = self.earlier_leader();
+        let restart = self.faults.contains(&Fault::Crash).then(|| Action::Restart(server.clone()));
+        self.push(Step::Do([Action::Connect(server)].into_iter().chain(restart).collect()));
+    }
+}
+
+fn of(subject: Target, event: Event) -> Moment {
+    Moment { subject, event, after: Duration::ZERO }
+}
+
+fn message(phase: Phase, rpc: Rpc) -> Event {
+    Event::Message { phase, rpc, number: None, peer: None }
+}

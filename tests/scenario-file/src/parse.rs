@@ -1,0 +1,332 @@
+//! Parses the text of a scenario file. Each line is a setting or a step.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use crate::words::{Words, printable};
+use crate::{Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target};
+
+/// The latest virtual time that a step may name. Every run ends by then.
+const TIME_MAX: Duration = Duration::from_secs(120);
+/// The most commands that one action offers.
+const COMMANDS_MAX: u64 = 1000;
+/// The most bytes that the commands of one action have together.
+const COMMAND_BYTES_MAX: u64 = 4 << 20;
+
+const HEADERS: [&str; 4] = ["version", "test", "part", "seed"];
+const STEPS: [&str; 4] = ["wait", "when", "whenever", "at"];
+const ACTIONS: [&str; 21] = [
+    "crash",
+    "restart",
+    "pause",
+    "isolate",
+    "connect",
+    "partition",
+    "cut",
+    "hold",
+    "release",
+    "drop",
+    "delay",
+    "duplicate",
+    "depose",
+    "give",
+    "read",
+    "write",
+    "ask",
+    "network",
+    "drift",
+    "name",
+    "heal",
+];
+/// The words that people use for an action, each with the word that the language has for it.
+const SYNONYMS: [(&str, &str); 12] = [
+    ("kill", "crash S0"),
+    ("stop", "crash S0"),
+    ("start", "restart S0"),
+    ("sleep", "wait 100ms"),
+    ("disconnect", "isolate S0"),
+    ("reconnect", "connect S0"),
+    ("split", "partition S0 S1"),
+    ("lose", "drop"),
+    ("command", "give the leader a command"),
+    ("submit", "give the leader a command"),
+    ("get", "read"),
+    ("put", "write"),
+];
+const PHASES: [(&str, Phase); 4] = [
+    ("sends", Phase::Sends),
+    ("receives the reply to", Phase::ReceivesReply),
+    ("receives", Phase::Receives),
+    ("replies to", Phase::Replies),
+];
+
+/// A mistake in a scenario file. It prints as `line 3: MESSAGE`, followed by that line of the file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ParseError {
+    /// The number of the line with the mistake, counted from 1. It is 0 if the mistake is in the file as a whole.
+    pub line: usize,
+    /// The text of that line.
+    pub text: String,
+    /// What is wrong, and what to write instead.
+    pub message: String,
+}
+
+impl fmt::Display for ParseError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { line, text, message } = self;
+        if *line == 0 { f.write_str(message) } else { write!(f, "line {line}: {message}\n{line:>4} | {text}") }
+    }
+}
+
+impl std::error::Error for ParseError {}
+
+impl FromStr for Script {
+    type Err = ParseError;
+
+    fn from_str(text: &str) -> Result<Self, ParseError> {
+        let of_file = |message| ParseError { line: 0, text: String::new(), message };
+        if text.len() > Self::BYTES_MAX {
+            return Err(of_file(format!("a scenario has at most {} KiB; shorten it", Self::BYTES_MAX >> 10)));
+        }
+        let text = text.replace("\r\n", "\n");
+        let lines: Vec<&str> = text.split(['\n', '\r']).collect();
+        let in_line = |line: usize, message| ParseError { line, text: printable(lines[line - 1].trim(), 200), message };
+        let (mut script, mut names) = (Self::default(), BTreeSet::new());
+        let mut setting_lines = Vec::new();
+        for (line, text) in (1..).zip(&lines) {
+            let words = &mut Words::new(text);
+            let setting = script.read_line(words, line).map_err(|message| in_line(line, message))?;
+            setting_lines.extend(setting.map(|setting| (setting, line)));
+        }
+        if script.steps.is_empty() && script.test.is_none() && script.settings.is_empty() {
+            return Err(of_file("it has no step; begin with a line such as `wait for a leader`".to_owned()));
+        }
+        for (setting, line) in setting_lines {
+            script.check_setting(setting).map_err(|message| in_line(line, message))?;
+        }
+        for (step, line) in script.steps.iter().zip(&script.lines) {
+            script.check_step(step, &mut names).map_err(|message| in_line(*line, message))?;
+        }
+        Ok(script)
+    }
+}
+
+impl Script {
+    /// Adds one line to the script, and returns the setting that the line gives, if any.
+    fn read_line(&mut self, words: &mut Words<'_>, line: usize) -> Result<Option<Setting>, String> {
+        let Some(first) = words.peek().map(str::to_lowercase) else { return Ok(None) };
+        let setting = words.one_of(Setting::WORDS);
+        let is_repeated = if let Some(setting) = setting {
+            let value = setting.range().map_or(Ok(1), |(least, most)| words.number(least, most))?;
+            self.settings.insert(setting, value).is_some()
+        } else if words.take("version") {
+            let version = words.number(0, u64::MAX)?;
+            if version != Self::VERSION {
+                return Err(format!("these tests read version {}, not {version}; update them", Self::VERSION));
+            }
+            false
+        } else if words.take("test") {
+            let mut test = words.next("the name of a test, as in `test reelection_2a`")?.to_owned();
+            if let Some(number) = words.clause("--only", |words| words.number(0, u64::MAX))? {
+                test += &format!(" --only {number}");
+            }
+            self.test.replace(printable(&test, 200)).is_some()
+        } else if words.take("part") {
+            let part = words.one_of(&Part::NAMES).ok_or_else(|| words.unexpected("a part from `2a` to `3b`", []))?;
+            self.named_part.replace(part).is_some()
+        } else if words.take("seed") {
+            self.seed.replace(words.number(0, u64::MAX)?).is_some()
+        } else {
+            self.steps.push(step(words)?);
+            self.lines.push(line);
+            false
+        };
+        match words.peek() {
+            _ if is_repeated => Err(format!("an earlier line has `{first}` too; remove one of them")),
+            None => Ok(setting),
+            Some(_) => Err(words.unexpected("the end of the line, or a comma before the next action", ["for", "from"])),
+        }
+    }
+}
+
+fn step(words: &mut Words<'_>) -> Result<Step, String> {
+    if let Some(is_new) = words.one_of(&[("wait for leader", false), ("wait for new leader", true)]) {
+        return Ok(Step::WaitForLeader { is_new, name: words.clause("as", Words::name)? });
+    }
+    if let Some(repeat) =
+        words.one_of(&[("wait until", Repeat::Until), ("when", Repeat::Once), ("whenever", Repeat::Always)])
+    {
+        let moment = moment(words)?;
+        if repeat == Repeat::Until && words.peek().is_none() {
+            return Ok(Step::On(repeat, moment, Vec::new()));
+        }
+        words.expect(":", "when S0 votes: isolate it")?;
+        return Ok(Step::On(repeat, moment, actions(words)?));
+    }
+    if words.take("at") {
+        let moment = Moment { subject: Target::All, event: Event::Any, after: words.duration_within(TIME_MAX)? };
+        words.expect(":", "at 1.5s: isolate the leader")?;
+        return Ok(Step::On(Repeat::Once, moment, actions(words)?));
+    }
+    if words.take("wait for") || words.take("wait") {
+        if !words.peek().is_some_and(|word| word.starts_with(|char: char| !char.is_alphabetic())) {
+            let wanted = "`wait 100ms`, `wait for a leader`, `wait for a new leader` or `wait until S0 commits`";
+            return Err(words.unexpected(wanted, ["leader", "new leader", "until"]));
+        }
+        return Ok(Step::Wait(words.duration()?));
+    }
+    actions(words).map(Step::Do)
+}
+
+fn moment(words: &mut Words<'_>) -> Result<Moment, String> {
+    let subject = words.target()?;
+    let event = if let Some(change) = words.one_of(&Change::PHRASES) {
+        Event::Change(change)
+    } else if let Some(phase) = words.one_of(&PHASES) {
+        let rpc = rpc(words)?;
+        let number = words.clause("number", |words| words.number(1, u64::MAX))?;
+        let peer = (words.take("to") || words.take("from")).then(|| words.target()).transpose()?;
+        Event::Message { phase, rpc, number, peer }
+    } else {
+        let known = PHASES.iter().map(|(phrase, _)| *phrase).chain(Change::PHRASES.map(|(phrase, _)| phrase));
+        let wanted = format!("one of: {}", Vec::from_iter(known.clone()).join(", "));
+        return Err(words.unexpected(&wanted, known));
+    };
+    let after = words.clause("after", |words| words.duration_within(TIME_MAX))?.unwrap_or_default();
+    Ok(Moment { subject, event, after })
+}
+
+fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
+    let kinds = [
+        ("request", Rpc::Any),
+        ("entries", Rpc::Entries),
+        ("heartbeat", Rpc::Heartbeat),
+        ("another request", Rpc::Other),
+    ];
+    let wanted = "the name of an RPC, `a request`, `entries`, `a heartbeat` or `another request`";
+    match words.one_of(&kinds) {
+        Some(rpc) => Ok(rpc),
+        None if words.peek().is_some_and(|word| [":", ",", "to", "from"].contains(&word)) => {
+            Err(words.unexpected(wanted, []))
+        }
+        None => Ok(Rpc::Named(printable(words.next(wanted)?, 200))),
+    }
+}
+
+fn actions(words: &mut Words<'_>) -> Result<Vec<Action>, String> {
+    let mut actions = vec![action(words)?];
+    while words.take(",") {
+        actions.push(action(words)?);
+    }
+    Ok(actions)
+}
+
+fn action(words: &mut Words<'_>) -> Result<Action, String> {
+    let Some(verb) = ACTIONS.into_iter().find(|verb| words.take(verb)) else { return Err(unknown_action(words)) };
+    Ok(match verb {
+        "crash" => Action::Crash(words.target()?, words.clause("for", Words::duration)?),
+        "restart" => Action::Restart(words.target()?),
+        "pause" => {
+            let target = words.target()?;
+            words.expect("for", "pause S0 for 500ms")?;
+            Action::Pause(target, words.duration()?)
+        }
+        "isolate" => Action::Isolate(words.target()?, words.clause("for", Words::duration)?),
+        "connect" => Action::Connect(words.target()?),
+        "partition" => Action::Partition(words.targets()?),
+        "cut" => Action::Cut(link(words)?),
+        "hold" => Action::Hold(link(words)?),
+        "release" => Action::Release,
+        "drop" => {
+            words.take("it");
+            Action::Drop
+        }
+        "delay" => {
+            _ = (words.take("it"), words.take("by"));
+            Action::Delay(words.duration()?)
+        }
+        "duplicate" => {
+            words.take("it");
+            Action::Duplicate(words.clause("after", Words::duration)?.unwrap_or_default())
+        }
+        "depose" => words.expect("the leader", "depose the leader").map(|()| Action::Depose)?,
+        "give" => give(words)?,
+        "read" => Action::Read(words.clause("at", Words::target)?),
+        "write" => Action::Write(words.clause("at", Words::target)?),
+        "ask" => {
+            let leader = words.target()?;
+            words.expect("for members", "ask the leader for members S0 S1 S3")?;
+            Action::Members(leader, words.targets()?)
+        }
+        "network" => Action::Network(network(words)?),
+        "drift" => Action::Drift(words.target()?, words.percent(-90, 90)?),
+        "name" => Action::Name(words.target()?, words.name()?),
+        _ => Action::Heal,
+    })
+}
+
+fn unknown_action(words: &mut Words<'_>) -> String {
+    let known = ACTIONS.into_iter().chain(STEPS).chain(HEADERS).chain(Setting::WORDS.iter().map(|(word, _)| *word));
+    let wanted = "a step, such as `wait`, `when`, `crash`, `isolate` or `give` (tests/docs/scenarios.md has all)";
+    let is_next = |word: &str| words.peek().is_some_and(|next| next.eq_ignore_ascii_case(word));
+    if let Some((_, line)) = SYNONYMS.iter().find(|(word, _)| is_next(word)) {
+        return format!("{}; did you mean `{line}`?", words.unexpected(wanted, []));
+    }
+    match known.clone().find(|word| is_next(word)) {
+        Some(word) => format!("`{word}` is no action; write it on a line of its own"),
+        None => words.unexpected(wanted, known),
+    }
+}
+
+fn link(words: &mut Words<'_>) -> Result<Link, String> {
+    let (from, to) = (words.clause("from", Words::target)?, words.clause("to", Words::target)?);
+    if from.is_none() && to.is_none() {
+        return Err(words.unexpected("`from`, `to` or both, as in `hold from S0 to S1`", ["from", "to"]));
+    }
+    let duration = words.clause("for", Words::duration)?;
+    Ok(Link { from: from.unwrap_or(Target::All), to: to.unwrap_or(Target::All), duration })
+}
+
+fn give(words: &mut Words<'_>) -> Result<Action, String> {
+    let to = words.target()?;
+    let has_count = words.peek().is_some_and(|word| word.starts_with(|char: char| !char.is_alphabetic()));
+    let count = if has_count { words.number(1, COMMANDS_MAX)? } else { 1 };
+    if !words.take("command") {
+        words.expect("commands", "give the leader 3 commands")?;
+    }
+    let bytes = words.clause("of", |words| words.number(8, COMMAND_BYTES_MAX / count))?;
+    if bytes.is_some() {
+        words.expect("bytes", "give the leader a command of 5000 bytes")?;
+    }
+    Ok(Action::Give { to, count, bytes })
+}
+
+fn network(words: &mut Words<'_>) -> Result<Network, String> {
+    const FAULTS: [&str; 6] = ["delay", "loss", "duplicate", "late", "sync", "threads"];
+    let share = |words: &mut Words<'_>| words.percent(0, 100).map(|percent| percent.unsigned_abs().into());
+    let whole_ms = |words: &mut Words<'_>, least_ms, most_ms| {
+        let time = words.duration_within(Duration::from_millis(most_ms))?;
+        let is_whole = time.subsec_micros().is_multiple_of(1000) && time >= Duration::from_millis(least_ms);
+        if is_whole { Ok(time) } else { Err(format!("this time has to be whole milliseconds, at least {least_ms}ms")) }
+    };
+    let mut network = Network::default();
+    while words.peek().is_some_and(|word| word != ",") {
+        match FAULTS.into_iter().find(|fault| words.take(fault)) {
+            Some("delay") => network.delay = whole_ms(words, 1, 10_000)?,
+            Some("loss") => network.loss = share(words)?,
+            Some("duplicate") => network.duplicate = share(words)?,
+            Some("late") => {
+                network.late.0 = share(words)?;
+                words.expect("by", "network late 10% by 500ms")?;
+                network.late.1 = whole_ms(words, 0, 10_000)?;
+            }
+            Some("sync") => network.sync = whole_ms(words, 0, 100)?,
+            Some(_) => network.threads = words.duration_within(Duration::from_millis(100))?,
+            None => return Err(words.unexpected(&format!("one of: {}", FAULTS.join(", ")), FAULTS)),
+        }
+    }
+    Ok(network)
+}
