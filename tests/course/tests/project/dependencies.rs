@@ -27,7 +27,10 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
-    ("tests/runner", &["labsim", "linear", "course-config", "history-reader", "grading", "story", "page"]),
+    (
+        "tests/runner",
+        &["labsim", "linear", "course-config", "history-reader", "scenario-file", "grading", "story", "page"],
+    ),
     ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),
 ];

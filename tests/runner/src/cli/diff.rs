@@ -12,7 +12,7 @@ use labsim::shrink::RunFile;
 use super::print;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::strict_flag::StrictFlag;
-use crate::run::parse_seed;
+use crate::run::{ScenarioFile, parse_seed};
 use grading::check::Violation;
 use grading::suites::Registry;
 use story::diff;
@@ -24,9 +24,9 @@ const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `c
 #[derive(Args)]
 #[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
 pub(super) struct Diff {
-    /// The two runs to compare, each a seed, a .run file, or a file that --ndjson has written. A seed is run with TEST,
-    /// or else with the other run's test. Given only one .run file, its failing run is compared with a passing one that
-    /// lacks one of its decisions, such as a fault
+    /// The two runs to compare, each a seed, a .run file, a scenario file that names its seed, or a file that --ndjson has
+    /// written. A seed is run with TEST, which may be a scenario file, or else with the other run's test.
+    /// Given only one .run file, its failing run is compared with a passing one that lacks one of its decisions, such as a fault
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
     #[command(flatten)]
@@ -109,7 +109,12 @@ impl Side {
             },
             Err(_) => RunSelector { what: word.to_owned(), seed: None, only: None, strict },
         };
-        if run.seed.is_some() || RunFile::is_at(Path::new(word)) {
+        if ScenarioFile::is_named(word) && ScenarioFile::read(registry, word)?.script.seed.is_none() {
+            return Err(format!(
+                "{word} names no seed; add a line such as `seed 3`, or say `cargo lab diff {word} 3 4`"
+            ));
+        }
+        if run.seed.is_some() || RunFile::is_at(Path::new(word)) || ScenarioFile::is_named(word) {
             return Self::made(&run.choose(registry)?, "");
         }
         let file =
@@ -139,7 +144,10 @@ impl Side {
         } else {
             title(&(name + remark), run.violation().as_ref())
         };
-        Ok(Self { test: run.job.case.to_string(), title, record, is_cut: false })
+        // A seed beside steps that are added to a test means the test without those steps.
+        let is_added = run.job.case.file.is_some_and(|file| file.script.test.is_some());
+        let test = if is_added { run.job.case.test.name.to_owned() } else { run.job.case.to_string() };
+        Ok(Self { test, title, record, is_cut: false })
     }
 }
 

@@ -14,8 +14,8 @@ use labsim::shrink::RunFile;
 use super::run_selector::RunSelector;
 use super::{exit_code, print, workspace};
 use crate::report::{self, Style};
-use crate::run::Report;
 use crate::run::paths::page_of;
+use crate::run::{Report, ScenarioFile};
 use grading::suites::Registry;
 use story::events::{LogFormat, read_ndjson, why, write_log};
 
@@ -159,6 +159,10 @@ impl Replay {
         {
             return Err(format!("that would replace the run in {}; give the output another name", path.display()));
         }
+        let is_scenario = |path: &&PathBuf| ScenarioFile::is_named(&path.to_string_lossy());
+        if let Some(path) = [&self.ndjson, &self.html].into_iter().flatten().find(is_scenario) {
+            return Err(format!("{} is the name of a scenario file; give the output another name", path.display()));
+        }
         let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
         if self.log.is_some() && prints_ndjson {
             return Err("--log and --ndjson - both print; name a file for one, as --ndjson FILE".to_owned());
@@ -283,5 +287,7 @@ fn describe(result: &Report, record: &Record, style: Style) -> String {
             )
         }
     };
-    report::warnings(result, style, |_| true) + &verdict
+    let is_of_file = result.run.job.case.file.is_some() && result.saved.is_none();
+    let remarks = if is_of_file { report::remarks(&result.run) } else { String::new() };
+    remarks + &report::warnings(result, style, |_| true) + &verdict
 }

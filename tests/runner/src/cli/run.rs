@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use labsim::shrink::RunFile;
 
+use super::run_selector::is_json;
 use super::saved_run_replay::{SavedResults, run_files, run_saved};
 use super::strict_flag::StrictFlag;
 use super::sweep::{Sweep, SweepOptions};
@@ -14,7 +15,9 @@ use super::sweep_record::{self, RecordWriter, RunSet, SweepFile, SweepPlan, Swee
 use super::test_selector::select_cases;
 use super::{print, processors, workspace};
 use crate::report::{Mistakes, Style};
-use crate::run::{Limits, Mode, SeedRange, Setting, TestCase, note_signals, parse_seed, sources};
+use crate::run::{
+    Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, note_signals, parse_seed, path_in, sources,
+};
 use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
 
@@ -24,8 +27,8 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 /// Run tests: all of them, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// The lab parts and tests to run, each by its exact name or else by a substring; or saved runs (.run files) to
-    /// replay
+    /// The lab parts and tests to run, each by its exact name or else by a substring; scenario files (.scenario) to
+    /// play; or saved runs (.run files) to replay
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// Run only this seed, decimal or 0x
@@ -143,11 +146,16 @@ impl RunCommand {
     /// Returns true if the arguments of `lab run` name saved runs (`.run` files), and false if they name tests. Fails
     /// if files are mixed with tests, or with flags that select seeds or a mode. No test's name has a dot or a slash.
     fn has_files(&self) -> Result<bool, String> {
-        let is_file =
-            |word: &&String| RunFile::is_at(Path::new(word)) || word.contains(['.', '/']) && Path::new(word).is_file();
+        let is_file = |word: &&String| {
+            let path = Path::new(word);
+            !ScenarioFile::is_named(word) && (RunFile::is_at(path) || word.contains(['.', '/']) && path.is_file())
+        };
         let Some(file) = self.words.iter().find(is_file) else { return Ok(false) };
         let chooses =
             self.seed.is_some() || self.seeds.is_some() || self.only.is_some() || self.real || self.check_determinism;
+        if !RunFile::is_at(Path::new(file)) && !is_json(Path::new(file)) {
+            return Err(format!("{file} is no saved run; if it is a scenario file, let its name end in .scenario"));
+        }
         if chooses || !self.words.iter().all(|word| is_file(&word)) {
             return Err(format!(
                 "{file} is one simulated run, with its test and seed: name files alone, without tests, seeds, --only, --real or --check-determinism"
@@ -166,7 +174,7 @@ impl RunCommand {
         let seeds = self.seed.map(SeedRange::only).or(self.seeds).or(self.real.then_some(REAL_SEEDS));
         let mut runs = RunSet::default();
         for case in cases {
-            runs.add(&case.to_string(), seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() }));
+            runs.add(&case.to_string(), seeds.unwrap_or(case.seeds()));
         }
         begin(SweepPlan::new(&digest(registry), mode, strictness, runs), registry)
     }
@@ -185,6 +193,9 @@ impl RunCommand {
                  --resume\nwhat it came to until then: cargo lab report {}",
                 path.display()
             ));
+        }
+        if plan.scenarios != plan.runs.scenario_digests(registry) {
+            return Err("a scenario file of the last run has changed or moved; start over without --resume".to_owned());
         }
         let jobs = plan.runs.without(&results.runs).jobs(registry, plan.strictness);
         let (count, store) = (results.card.total().runs, SweepStore::here()?);
@@ -232,6 +243,7 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
         }
     }
     for test in runs.unknown(registry) {
+        path_in(test).map(|path| ScenarioFile::read(registry, &path)).transpose()?;
         eprintln!("note: there is no test {test} any more, so it is left out");
     }
     let mut plan = SweepPlan::new(&digest(registry), mode, strictness, runs);
@@ -247,7 +259,8 @@ fn digest(registry: &Registry) -> String {
 }
 
 /// Begins a new batch of runs (a sweep), and creates the file that records its results.
-fn begin(plan: SweepPlan, registry: &Registry) -> Sweep {
+fn begin(mut plan: SweepPlan, registry: &Registry) -> Sweep {
+    plan.scenarios = plan.runs.scenario_digests(registry);
     let jobs = plan.runs.jobs(registry, plan.strictness);
     // Outside a workspace there is no place for it.
     let record = SweepStore::here().ok().and_then(|store| match store.begin(&plan) {

@@ -1,7 +1,8 @@
-//! Selects one run by a command's arguments: a test with a seed, a `.run` file, or a file that `--ndjson` wrote.
+//! Selects one run by a command's arguments: a test or a scenario file with a seed, a `.run` file, or a file that
+//! `--ndjson` wrote.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 use clap::Args;
@@ -11,18 +12,18 @@ use labsim::shrink::RunFile;
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::run::sources::digest;
-use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, once, parse_seed, strictness};
+use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use grading::suites::Registry;
 use story::events::read_ndjson;
 
 /// The arguments that name a run.
 #[derive(Args)]
 pub(super) struct RunSelector {
-    /// The run to use: the name of a test (with --seed), a saved run (.run file), or a file of events that --ndjson has
-    /// written
+    /// The run to use: the name of a test or a scenario file (with --seed), a saved run (.run file), or a file of events
+    /// that --ndjson has written
     #[arg(value_name = "TEST or FILE")]
     pub(super) what: String,
-    /// The seed of the run, in decimal or in hexadecimal with 0x; not needed with a file
+    /// The seed of the run, in decimal or in hexadecimal with 0x; not needed with a file that has its seed
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     pub(super) seed: Option<u64>,
     /// Play only the scenario with this number of an adversary test; not needed with a file
@@ -43,15 +44,17 @@ impl RunSelector {
     /// `--seed` nor `--only`.
     pub(super) fn is_record(&self) -> bool {
         let path = Path::new(&self.what);
-        self.seed.is_none() && self.only.is_none() && path.is_file() && !RunFile::is_at(path)
+        let is_other = RunFile::is_at(path) || ScenarioFile::is_named(&self.what);
+        self.seed.is_none() && self.only.is_none() && path.is_file() && !is_other
     }
 
     pub(super) fn choose(&self, registry: &Registry) -> Result<SelectedRun, String> {
         let (path, shown) = (Path::new(&self.what), &self.what);
         let is_run = RunFile::is_at(path);
-        if !path.is_file() && !is_run {
+        if ScenarioFile::is_named(shown) || !path.is_file() && !is_run {
             let case = one(registry, &self.what, self.only)?;
-            let seed = self.seed.ok_or("which run? say --seed S, as the report of a failure does")?;
+            let seed = self.seed.or(case.file.and_then(|file| file.script.seed));
+            let seed = seed.ok_or("which run? say --seed S, as the report of a failure does")?;
             return Ok(SelectedRun { job: Job { case, seed, strictness: self.strict.strictness()? }, saved: None });
         }
         if self.seed.is_some() || self.only.is_some() {
@@ -76,7 +79,11 @@ impl RunSelector {
         let saved = file.map(|file| Saved { path: shown.clone(), file });
         let recorded = strictness::parse(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
         let strictness = self.strict.or_recorded(recorded)?;
-        Ok(SelectedRun { job: Job { case: one(registry, text("test"), None)?, seed, strictness }, saved })
+        let case = match text("scenario") {
+            "" => one(registry, text("test"), None)?,
+            stored => TestCase::of_stored(registry, stored).map_err(|error| format!("{shown}, line 1: {error}"))?,
+        };
+        Ok(SelectedRun { job: Job { case, seed, strictness }, saved })
     }
 }
 
@@ -100,9 +107,15 @@ impl SelectedRun {
     }
 }
 
+/// Returns true if the file begins with a JSON object, as a file of recorded events does.
+pub(super) fn is_json(path: &Path) -> bool {
+    let mut start = Vec::new();
+    File::open(path).and_then(|file| file.take(16).read_to_end(&mut start)).is_ok() && start.contains(&b'{')
+}
+
 /// Returns the single test that the argument `word` names, limited to the numbered `scenario` if one is given.
 fn one(registry: &Registry, word: &str, scenario: Option<u64>) -> Result<TestCase, String> {
-    let named = select_cases(registry, &[word.to_owned()], None)?;
+    let named = select_cases(registry, &[word.to_owned()], scenario.filter(|_| ScenarioFile::is_named(word)))?;
     match named[..] {
         [case] if scenario.is_none() => Ok(case),
         [case] => TestCase::new(case.test, scenario),

@@ -116,12 +116,16 @@ pub(super) fn run_saved(
         }
         None
     };
+    // The run of a scenario file has no test of its own, so it is replayed with the tests of its lab part.
+    let is_of_part = |job: Job, case: &TestCase| {
+        job.case.file.is_some() && case.is_whole() && job.case.test.part.name == case.test.part.name
+    };
     let mut results = SavedResults::default();
     for saved in Saved::all().into_iter().take_while(|_| interrupted().is_none()) {
         match saved.map(|saved| (saved.find_job(registry, strictness), saved)) {
             Err(error) => results.failures.push((USAGE, format!("error: {error}"))),
             Ok((Err(unknown), _)) => eprintln!("note: {unknown}"),
-            Ok((Ok(job), saved)) if cases.iter().any(|case| saved.belongs_to(*case)) => {
+            Ok((Ok(job), saved)) if cases.iter().any(|case| saved.belongs_to(*case) || is_of_part(job, case)) => {
                 results.run(job, &saved, setting, &say);
             }
             Ok(_) => {}

@@ -117,7 +117,12 @@ impl Sweep {
             let mut summary = RunSummary::from(run);
             let mut text = String::new();
             match (json, style.is_verbose) {
-                (true, _) => text = summary.json() + "\n",
+                (true, _) => {
+                    text = summary.json() + "\n";
+                    if run.job.case.file.is_some() {
+                        bar.suspend(|| eprint!("{}", dedup.short_remarks(run)));
+                    }
+                }
                 (false, true) => text = dedup.remarks(run),
                 (false, false) => short_card += &dedup.short_remarks(run),
             }

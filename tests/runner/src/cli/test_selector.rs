@@ -1,7 +1,8 @@
-//! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, or a substring of one.
+//! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, a substring of a name,
+//! or a scenario file.
 
 use super::mit_name_hints;
-use crate::run::TestCase;
+use crate::run::{ScenarioFile, TestCase};
 use grading::suites::{LabTest, Registry};
 
 /// The least similarity (1 means equal) that a name needs to be suggested for a mistyped word.
@@ -10,6 +11,18 @@ const ALIKE: f64 = 0.5;
 /// Returns the tests that the command-line arguments `words` name. With `--only`, they must name a single test, which
 /// is limited to the scenario of that number.
 pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u64>) -> Result<Vec<TestCase>, String> {
+    let (paths, names): (Vec<String>, Vec<String>) =
+        words.iter().cloned().partition(|word| ScenarioFile::is_named(word));
+    if let Some(path) = paths.first() {
+        if let Some(number) = only {
+            return Err(format!(
+                "{path} takes no --only; a line such as `test adversary_2b --only {number}` does that"
+            ));
+        }
+        let tests = if names.is_empty() { Vec::new() } else { select_cases(registry, &names, None)? };
+        let files = paths.iter().map(|path| ScenarioFile::read(registry, path).map(TestCase::of_file));
+        return tests.into_iter().map(Ok).chain(files).collect();
+    }
     // A recorded run names its scenario together with its test.
     if let ([word], None) = (words, only)
         && let Some(case) = TestCase::find(registry, word)

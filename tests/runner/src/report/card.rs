@@ -188,10 +188,9 @@ impl Card {
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
     }
 
-    /// Returns the card's rows: whole tests in registry order, and then tests that `--only` limits to one scenario.
+    /// Returns the card's rows: whole tests in registry order, and then single scenarios and scenario files.
     fn rows(&self, registry: &Registry) -> Vec<(TestCase, &Row)> {
-        let position =
-            |case: &TestCase| registry.all().position(|test| test.name == case.test.name && case.scenario.is_none());
+        let position = |case: &TestCase| registry.all().position(|test| test.name == case.test.name && case.is_whole());
         let mut rows =
             Vec::from_iter(self.rows.iter().filter_map(|(name, row)| Some((TestCase::find(registry, name)?, row))));
         rows.sort_by_key(|(case, _)| position(case).unwrap_or(usize::MAX));
@@ -298,11 +297,7 @@ impl Card {
         }
         lines.extend(self.lack_of_views());
         for (case, Row { tally, goals, .. }) in &rows {
-            if tally.passed() < tally.runs
-                || self.lacks_goals
-                || !goals.contains(&Goal::View)
-                || case.scenario.is_some()
-            {
+            if tally.passed() < tally.runs || self.lacks_goals || !goals.contains(&Goal::View) || !case.is_whole() {
                 continue; // A failed run ended before it could reach its goals, and a single scenario has none.
             }
             let test = case.test;

@@ -43,7 +43,8 @@ impl ReportDeduplicator {
     /// Formats a run's remarks as `note:` lines for the short output, wrapped to 80 columns. It leaves out those that
     /// an earlier run of any test has already had.
     pub(crate) fn short_remarks(&mut self, run: &Run) -> String {
-        let is_new = |remark: &&String| self.remarks.insert((String::new(), without_numbers(remark)), 1).is_none();
+        let file = run.job.case.file.map_or("", |file| &file.path);
+        let is_new = |remark: &&String| self.remarks.insert((file.to_owned(), without_numbers(remark)), 1).is_none();
         let wrap = |remark: &String| wrapped(remark_line(run, remark).trim_end(), COLUMNS, 2);
         run.remarks.iter().filter(is_new).flat_map(wrap).map(|line| line + "\n").collect()
     }
@@ -66,8 +67,12 @@ impl ReportDeduplicator {
     }
 }
 
-/// Removes the digits from a text, because two runs may differ in their numbers alone.
+/// Removes the digits from a text, because two runs may differ in their numbers alone. A remark about a line of a
+/// scenario file stays whole, since its numbers say which line it is about.
 fn without_numbers(text: &str) -> String {
+    if text.starts_with("line ") {
+        return text.split(';').next().unwrap_or(text).to_owned();
+    }
     text.chars().filter(|char| !char.is_ascii_digit()).collect()
 }
 

@@ -15,7 +15,7 @@ use super::run_json::{FindingFields, WarningLine};
 use super::source_excerpt::Excerpt;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
 use crate::run::sources::{digest, root};
-use crate::run::{Report, strictness};
+use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
 
 /// The header of a recorded run, with its findings.
@@ -31,6 +31,9 @@ struct RunHeader {
     warnings: Vec<WarningLine>,
     /// Which warnings fail the run, as a value of `LAB_STRICT`.
     strict: Option<&'static str>,
+    /// The path and the lines of the run's scenario file, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    scenario: Option<String>,
     /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     excerpts: Vec<Excerpt>,
@@ -137,6 +140,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         finding: run.finding().map(FindingFields::of).unwrap_or_default(),
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
         strict: strictness::value(run.job.strictness),
+        scenario: case.file.map(ScenarioFile::stored),
         excerpts: Vec::new(),
     }
 }

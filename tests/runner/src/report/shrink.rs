@@ -68,7 +68,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
 pub(super) fn sweep_command(run: &Run) -> String {
     let Job { case, strictness, .. } = run.job;
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
-    let only = played.first().filter(|_| played.len() == 1 && case.scenario.is_none());
+    let only = played.first().filter(|_| played.len() == 1 && case.is_whole());
     let case = only.and_then(|name| TestCase::new(case.test, Some(name.1)).ok()).unwrap_or(case);
     format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
 }

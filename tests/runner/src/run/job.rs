@@ -6,7 +6,9 @@ use grading::suites::{LabTest, Registry, Setup};
 use grading::watch::Strictness;
 use serde::{Deserialize, Serialize};
 
+use super::scenario::{ScenarioFile, path_in};
 use super::seeds::SeedRange;
+use super::sources::quoted;
 
 /// The text between a test's name and the number of one of its fault scenarios, in commands and stored files.
 const ONLY: &str = " --only ";
@@ -26,7 +28,8 @@ pub enum Mode {
     Real,
 }
 
-/// A whole test, or one fault scenario of an adversary test. It prints as `adversary_2b --only 3`.
+/// A whole test, one fault scenario of an adversary test, or a scenario file. It prints as the arguments that select it,
+/// such as `adversary_2b --only 3` or `my.scenario`.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct TestCase {
@@ -34,12 +37,19 @@ pub struct TestCase {
     pub test: &'static LabTest,
     /// The number of the only fault scenario to run, or `None` for the whole test.
     pub scenario: Option<u64>,
+    /// The scenario file that the test plays, or whose steps are added to the test.
+    pub file: Option<&'static ScenarioFile>,
 }
 
 impl TestCase {
     /// Selects the whole test.
     pub fn whole(test: &'static LabTest) -> Self {
-        Self { test, scenario: None }
+        Self { test, scenario: None, file: None }
+    }
+
+    /// Selects the test that plays a scenario file.
+    pub fn of_file(file: &'static ScenarioFile) -> Self {
+        Self { test: file.test, scenario: None, file: Some(file) }
     }
 
     /// Selects one fault scenario of `test` by its number, or the whole test if `scenario` is `None`.
@@ -58,16 +68,47 @@ impl TestCase {
                     Vec::from_iter(scenarios.iter().enumerate().map(|(number, name)| format!("{number} {name}")));
                 Err(format!("{name} has no scenario {number}; it plays {}", list.join(", ")))
             }
-            _ => Ok(Self { test, scenario }),
+            _ => Ok(Self { test, scenario, file: None }),
         }
     }
 
-    /// Finds a test case by its name as stored in a results file or a `.run` file, such as `adversary_2b --only 3`.
+    /// Finds a test case by its name as stored in a results file, such as `adversary_2b --only 3`. If the name is that of
+    /// a scenario file, the file is read.
     pub fn find(registry: &Registry, stored_name: &str) -> Option<Self> {
+        if let Some(path) = path_in(stored_name) {
+            return ScenarioFile::read(registry, &path).ok().map(Self::of_file);
+        }
         match stored_name.split_once(ONLY) {
             Some((name, number)) => Self::new(registry.find(name)?, Some(number.parse().ok()?)).ok(),
             None => registry.find(stored_name).map(Self::whole),
         }
+    }
+
+    /// Returns the name of this test case in a `.run` file. For a scenario file it includes the file's lines.
+    pub(crate) fn stored(self) -> String {
+        self.file.map_or_else(|| self.to_string(), ScenarioFile::stored)
+    }
+
+    /// Finds the test case for which [`stored`](Self::stored) has returned `name`, even if its scenario file has changed
+    /// or moved since.
+    pub(crate) fn of_stored(registry: &Registry, name: &str) -> Result<Self, String> {
+        match ScenarioFile::of_stored(registry, name) {
+            Some(file) => Ok(Self::of_file(file?.or_copy(registry))),
+            None => Self::find(registry, name).ok_or_else(|| {
+                format!("it is a run of `{name}`, and there is no such test here; `cargo lab list` shows all")
+            }),
+        }
+    }
+
+    /// Returns the seeds to run unless a command names others: the seed of a scenario file, or those of a graded run.
+    pub(crate) fn seeds(self) -> SeedRange {
+        let own = self.file.and_then(|file| file.script.seed);
+        own.map_or(SeedRange { first: 0, end: self.test.seeds() }, SeedRange::only)
+    }
+
+    /// Returns true for a test as it is graded, and false for one of its fault scenarios or for a scenario file.
+    pub(crate) fn is_whole(self) -> bool {
+        self.scenario.is_none() && self.file.is_none()
     }
 
     /// Returns the test's setup, restricted to the selected fault scenario if there is one.
@@ -75,14 +116,17 @@ impl TestCase {
         Setup { only: self.scenario.or(self.test.setup.only), ..self.test.setup }
     }
 
-    /// Returns the points for passing this test case. A single fault scenario of a test earns none.
+    /// Returns the points for passing this test case. Only a whole test earns any.
     pub fn points(self) -> u32 {
-        if self.scenario.is_some() { 0 } else { self.test.points }
+        if self.is_whole() { self.test.points } else { 0 }
     }
 }
 
 impl fmt::Display for TestCase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(file) = self.file {
+            return f.write_str(&quoted(&file.path));
+        }
         f.write_str(self.test.name)?;
         self.scenario.map_or(Ok(()), |number| write!(f, "{ONLY}{number}"))
     }

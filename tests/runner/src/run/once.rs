@@ -124,7 +124,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         their_decider.iter().for_each(Decider::install);
         their_log.install();
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
-        test.play(&Setup { watching, ..setup }, theirs, None);
+        test.play(&Setup { watching, ..setup }, theirs, job.case.file.map(|file| &file.script));
     };
     let config = config(job, options);
     let begun = Instant::now();

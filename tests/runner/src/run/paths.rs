@@ -31,6 +31,14 @@ pub(crate) fn run_file_of(job: Job, suffix: &str) -> String {
     format!("{}-{}{suffix}.run", stem(&job.case.to_string()), job.seed)
 }
 
-fn stem(test: &str) -> String {
-    format!("{}/{}", lab_folder().display(), test.replace(" --", "-").replace(' ', "-"))
+/// Returns the path of the scenario file called `name` that the `lab` command writes.
+pub(crate) fn scenario_of(name: &str) -> String {
+    format!("{}.scenario", stem(name))
+}
+
+/// Returns a path without an extension for the files of a test case. A scenario file's folder is left out.
+fn stem(case: &str) -> String {
+    let name = case.rsplit(std::path::is_separator).next().unwrap_or(case).replace(" --", "-").replace(' ', "-");
+    let name = name.replace(|char: char| !char.is_alphanumeric() && !"-_.".contains(char), "");
+    format!("{}/{name}", lab_folder().display())
 }

@@ -61,9 +61,7 @@ impl Saved {
     /// Returns the job (test and seed) that the file names, or an error if the registry has no such test.
     pub(crate) fn find_job(&self, registry: &Registry, strictness: Strictness) -> Result<Job, String> {
         let Self { path, file: RunFile { test, seed, .. } } = self;
-        let case = TestCase::find(registry, test).ok_or_else(|| {
-            format!("{path} is a run of `{test}`, and there is no such test here; `cargo lab list` shows all")
-        })?;
+        let case = TestCase::of_stored(registry, test).map_err(|error| format!("{path}: {error}"))?;
         Ok(Job { case, seed: *seed, strictness })
     }
 
@@ -74,7 +72,7 @@ impl Saved {
 
     /// True if this saved run comes from `case`. A whole test also matches the runs of its fault scenarios.
     pub(crate) fn belongs_to(&self, case: TestCase) -> bool {
-        if case.scenario.is_some() { self.file.test == case.to_string() } else { self.is_of(case.test) }
+        if case.is_whole() { self.is_of(case.test) } else { self.file.test == case.stored() }
     }
 
     /// Replays the saved run in this process, and records its events.

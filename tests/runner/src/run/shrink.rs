@@ -90,7 +90,7 @@ impl<'a> Search<'a> {
         let job = self.original.job;
         let shrunk = shrink(self.kept.clone(), self.judge(&self.original), self.budget.steps, &mut self);
         let signal = self.on_progress.and_then(|_| take_signal());
-        let (test, seed) = (job.case.to_string(), job.seed);
+        let (test, seed) = (job.case.stored(), job.seed);
         let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
         let describe = Task::Describe(Saved { path: path.to_owned(), file });
         let saved = self.pool.run_batch(job, vec![describe])?.pop()?.saved?;

@@ -50,6 +50,9 @@ pub(super) struct SweepPlan {
     #[serde(default)]
     pub(super) have_failed: bool,
     pub(super) runs: RunSet,
+    /// A checksum of each scenario file in `runs`. With other lines, the same seeds lead to different runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) scenarios: Vec<u32>,
 }
 
 impl SweepPlan {
@@ -62,6 +65,7 @@ impl SweepPlan {
             strictness,
             have_failed: false,
             runs,
+            scenarios: Vec::new(),
         }
     }
 

@@ -71,13 +71,18 @@ impl RunSet {
     }
 
     /// Converts the set to the ordered list of jobs that the worker processes execute. Whole tests come first, in
-    /// registry order, and then the single scenarios that `--only` selects.
+    /// registry order, and then the single scenarios that `--only` selects and the scenario files.
     pub(in crate::cli) fn jobs(&self, registry: &Registry, strictness: Strictness) -> Jobs {
-        let scenarios =
-            self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| case.scenario.is_some());
+        let scenarios = self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| !case.is_whole());
         let cases = registry.all().map(TestCase::whole).chain(scenarios);
         let ranges = |case: TestCase| Vec::from_iter(self.seeds(&case.to_string()).map(|seeds| (case, seeds)));
         Jobs::new(cases.flat_map(ranges), strictness)
+    }
+
+    /// Returns a checksum of the lines of each scenario file in this set that can be read.
+    pub(in crate::cli) fn scenario_digests(&self, registry: &Registry) -> Vec<u32> {
+        let files = self.0.keys().filter_map(|name| TestCase::find(registry, name)?.file);
+        files.map(|file| crc32fast::hash(file.text.as_bytes())).collect()
     }
 
     /// Returns the names of the tests in this set that `registry` does not have.

@@ -14,7 +14,7 @@ use grading::watch::Strictness;
 use labsim::shrink::Trial;
 use serde::{Deserialize, Serialize};
 
-use crate::run::{FailureSignature, Job, Mode, Report, Saved, TestCase};
+use crate::run::{FailureSignature, Job, Mode, Report, Saved, ScenarioFile, TestCase};
 
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
 /// size is atomic, so other output cannot land inside a frame.
@@ -34,7 +34,7 @@ pub(super) fn draw_token() -> String {
 /// A request from the pool to a worker process to run a test.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct WorkerRequest {
-    /// The name of the test, without a scenario number.
+    /// The name of the test without a scenario number, or the path and the lines of a scenario file.
     test: String,
     scenario: Option<u64>,
     seed: u64,
@@ -45,12 +45,16 @@ pub(crate) struct WorkerRequest {
 
 impl WorkerRequest {
     pub(super) fn new(Job { case, seed, strictness }: Job, mode: Mode, task: Task) -> Self {
-        Self { test: case.test.name.to_owned(), scenario: case.scenario, seed, strictness, mode, task }
+        let test = case.file.map_or_else(|| case.test.name.to_owned(), ScenarioFile::stored);
+        Self { test, scenario: case.scenario, seed, strictness, mode, task }
     }
 
     /// Rebuilds the requested job by looking up its test in the worker's registry.
     pub(crate) fn job(&self, registry: &Registry) -> Option<Job> {
-        let case = TestCase { test: registry.find(&self.test)?, scenario: self.scenario };
+        let case = match ScenarioFile::of_stored(registry, &self.test) {
+            Some(file) => TestCase::of_file(file.ok()?),
+            None => TestCase { scenario: self.scenario, ..TestCase::whole(registry.find(&self.test)?) },
+        };
         Some(Job { case, seed: self.seed, strictness: self.strictness })
     }
 }
