@@ -8,6 +8,7 @@
 mod codes;
 mod finding;
 mod finding_formatter;
+mod harm;
 pub mod measurement_labels;
 pub(crate) mod rule;
 mod violation;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 pub use self::codes::{Class, Code};
 pub use self::finding::{Finding, Signature};
 pub(crate) use self::finding_formatter::at;
+pub use self::harm::Harm;
 pub use self::rule::{Rule, sections};
 pub use self::violation::{Id, Violation};
 pub use crate::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};

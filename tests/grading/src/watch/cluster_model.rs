@@ -7,6 +7,7 @@
 //! moment in between.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
@@ -51,6 +52,8 @@ pub struct ClusterModel {
     /// The call numbers of the InstallSnapshot RPCs whose receiver replied without having the snapshot on disk, because
     /// it declined it or installs it later. Such a reply does not count as an acknowledgement.
     unstored: BTreeSet<u64>,
+    /// True once the run has gone on past a safety violation.
+    pub(super) has_violation: AtomicBool,
 }
 
 /// The first commit of a log index by any server, which decides which entry is committed there.
@@ -89,7 +92,13 @@ impl ClusterModel {
 
     /// Returns true if the timing checks are turned on.
     pub(super) fn judges_time(&self) -> bool {
-        self.slack.is_some()
+        self.slack.is_some() && self.is_intact()
+    }
+
+    /// Returns true unless the run has gone on past a safety violation. Most watchers assume that all earlier events
+    /// were legal, and are not asked after a violation.
+    pub(super) fn is_intact(&self) -> bool {
+        !self.has_violation.load(Ordering::Relaxed)
     }
 
     /// Returns what is known about one server: its last published state, its log, its disk and its unanswered requests.
@@ -243,6 +252,8 @@ impl ClusterModel {
     pub fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
         let Server { log, last_view, .. } = &self.servers[by.0 as usize];
         let in_term = last_view.map_or(0, |last_view| last_view.term);
+        // After a violation, a commit index may be any number.
+        let commit_index = if self.is_intact() { commit_index } else { commit_index.min(log.last().index) };
         for index in self.highest_commit() + 1..=commit_index {
             // An entry that is only in a snapshot was shown by no server.
             let entry = log.at(index).unwrap_or(Shown { term: 0, digest: 0 });

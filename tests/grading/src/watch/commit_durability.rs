@@ -35,7 +35,7 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
     if model.servers().any(|(_, server)| server.views == 0 && server.disk.view == 0) {
         return Ok(());
     }
-    for index in model.highest_commit() + 1..=commit_index {
+    for index in model.highest_commit() + 1..=commit_index.min(model.server(by).log.last().index) {
         let Some(term) = model.server(by).log.term_at(index) else { continue };
         let (have, lack): (Vec<_>, Vec<_>) =
             model.servers().partition(|(_, server)| server.has_on_disk(EntryId { term, index }));

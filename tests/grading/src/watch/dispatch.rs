@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use labrpc::{CallPhase, Network, ObservedMessage};
@@ -21,7 +22,7 @@ use super::{
     ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
     located, panic_diagnosis,
 };
-use crate::check::{Code, Finding};
+use crate::check::{Class, Code, Finding};
 use crate::events::{self, Recorder};
 use crate::student::{Contents, student};
 use crate::topology::{GroupLayout, Topology};
@@ -374,6 +375,9 @@ impl Watchers {
     }
 
     pub(crate) fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
+        if !self.model.is_intact() {
+            return Diagnosis::default();
+        }
         let skipped = Liveness::find_skipped_entry(&self.model, among, received);
         skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
     }
@@ -518,10 +522,10 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
         return Ok(());
     }
     let finding = located(Finding { group: model.group.name.clone(), ..finding });
-    match log {
-        Some(log) => log.admit(finding),
-        None => Err(finding),
-    }
+    let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
+    log.admit(finding)?;
+    model.has_violation.fetch_or(class != Class::Warning, Ordering::Relaxed);
+    Ok(())
 }
 
 #[inline]

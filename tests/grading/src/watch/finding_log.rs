@@ -8,13 +8,13 @@ use labsim::watch::Hazard;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::check::{Class, Code, Finding, Violation};
+use crate::check::{Class, Code, Finding, Harm, Kind, Violation};
 use crate::events;
 
 /// How many distinct warnings of one run are kept, besides the first of each code.
 const WARNINGS_MAX: usize = 64;
 
-/// The policy that says which warnings end a run as failures do.
+/// The policy that says which findings end a run.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Strictness {
@@ -25,6 +25,9 @@ pub enum Strictness {
     Only(Code),
     /// The first warning ends the run.
     Strict,
+    /// No warning ends the run, and a watcher's safety violation does so only if it is [`Harm`]. Any other violation is
+    /// stored among the warnings. Such a run serves to show harm, and is never graded.
+    UntilHarm,
 }
 
 /// Collects the findings of a run. Clones refer to the same log, so it can be read when the run is over.
@@ -93,12 +96,16 @@ impl FindingLog {
 
     /// Stores a warning, or returns the finding as an error if it has to end the run.
     pub(crate) fn admit(&self, finding: Finding) -> Result<(), Finding> {
-        let is_denied = match self.strictness {
-            Strictness::Lenient => false,
-            Strictness::Only(code) => code == finding.code,
-            Strictness::Strict => true,
+        let is_warning = finding.class() == Class::Warning;
+        let goes_on = match self.strictness {
+            Strictness::Lenient => is_warning,
+            Strictness::Only(code) => is_warning && code != finding.code,
+            Strictness::Strict => false,
+            // Only a recorded run may start a server from a copy of its disk, so a failed start must not end the run.
+            Strictness::UntilHarm if finding.class() == Class::Failure => finding.kind == Kind::PromisedBeforePersisted,
+            Strictness::UntilHarm => Harm::of(&finding).is_none(),
         };
-        if is_denied || finding.class() != Class::Warning {
+        if !goes_on {
             return Err(finding);
         }
         let (warnings, signature) = (&mut self.entries.lock().warnings, finding.signature());

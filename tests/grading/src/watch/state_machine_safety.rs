@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raft_interface::{Bytes, Index, ServerId};
 
-use super::at;
+use super::{FindingLog, at};
 use crate::check::{Code, Finding};
 use crate::model::item_after;
 
@@ -127,7 +127,9 @@ impl Applies {
         let last = self.last(server);
         let is_its_own = self.restored.remove(&server) && index == last;
         if index <= last && !is_its_own {
-            return Err(Finding::of(Code::SnapshotBehindService, server, moment).index(index).expected(last));
+            let finding = Finding::of(Code::SnapshotBehindService, server, moment).index(index).expected(last);
+            let Some(log) = FindingLog::installed() else { return Err(finding) };
+            log.admit(finding)?;
         }
         let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((said, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {

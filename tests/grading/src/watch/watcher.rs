@@ -120,24 +120,25 @@ macro_rules! all_watchers {
 }
 
 // The watchers are asked in this order. They judge a server's role, what it forgot, its log, its messages, its beliefs
-// about others, and the commits that follow from them; and at the end, what came too late.
+// about others, and the commits that follow from them; and at the end, what came too late. A watcher without a
+// condition is also asked in a run that goes on past a violation, where it tells how near the run comes to harm.
 all_watchers! {
-    senders: message_rules::Senders,
-    monotone: term_and_index_regression::Monotone,
+    senders: message_rules::Senders where is_intact,
+    monotone: term_and_index_regression::Monotone where is_intact,
     one_vote_per_term: OneVotePerTerm,
-    membership: membership::Membership,
+    membership: membership::Membership where is_intact,
     election_safety: ElectionSafety,
     quorum: Quorum,
-    log_rules: log_rules::LogRules,
-    replies: message_rules::Replies,
-    persisted: Persisted,
-    recovery_check: RecoveryCheck,
-    log_matching: LogMatching,
+    log_rules: log_rules::LogRules where is_intact,
+    replies: message_rules::Replies where is_intact,
+    persisted: Persisted where is_intact,
+    recovery_check: RecoveryCheck where is_intact,
+    log_matching: LogMatching where is_intact,
     leader_completeness: leader_completeness::LeaderCompleteness,
-    match_index: match_index::MatchIndex,
-    committed: Committed,
+    match_index: match_index::MatchIndex where is_intact,
+    committed: Committed where is_intact,
     commit_safety: commit_durability::Electable,
-    refusals: unjustified_refusals::Refusals,
+    refusals: unjustified_refusals::Refusals where is_intact,
     role_transitions: needless_step_down::RoleTransitions where judges_time,
     heartbeats: heartbeats::Heartbeats where judges_time,
     step_down: StepDown where judges_time,
@@ -146,7 +147,7 @@ all_watchers! {
     election_timeout: ElectionTimeout where judges_time,
     timers: overdue_elections::Timers where judges_time,
     apply_progress: ApplyProgress where judges_time,
-    batch_limit: batch_limit::BatchLimit,
+    batch_limit: batch_limit::BatchLimit where is_intact,
 }
 
 impl AllWatchers {

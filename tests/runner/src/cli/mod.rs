@@ -6,6 +6,7 @@
 mod course_commands;
 mod diff;
 mod explain;
+mod harm;
 mod history;
 mod list;
 mod merge_results;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use clap::Args;
 use labsim::shrink::RunFile;
 
-use super::run_selector::is_json;
+use super::harm::{HarmOptions, NamedRuns, show_harm};
+use super::run_selector::{RunSelector, is_json};
 use super::saved_run_replay::{SavedResults, run_files, run_saved};
 use super::strict_flag::StrictFlag;
 use super::sweep::{Sweep, SweepOptions};
@@ -16,7 +17,7 @@ use super::test_selector::select_cases;
 use super::{print, processors, workspace};
 use crate::report::{Mistakes, Style};
 use crate::run::{
-    Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, note_signals, parse_seed, path_in, sources,
+    HarmSearch, Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, note_signals, parse_seed, path_in, sources,
 };
 use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
@@ -44,13 +45,16 @@ pub(super) struct RunCommand {
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
     /// Run on OS threads in real time, which no seed reproduces
-    #[arg(long, conflicts_with = "check_determinism")]
+    #[arg(long, conflicts_with_all = ["check_determinism", "harm"])]
     real: bool,
     /// Check that runs are deterministic: run each seed twice, in two processes, and fail it if the two runs differ
-    #[arg(long)]
+    #[arg(long, conflicts_with = "harm")]
     check_determinism: bool,
     #[command(flatten)]
     strict: StrictFlag,
+    /// With --harm: stop the search after this many simulator steps [default: 40 million, or about half a minute]
+    #[arg(long, value_name = "N", requires = "harm", allow_negative_numbers = true)]
+    steps: Option<u64>,
     /// Print the long report of each test that fails, and a report card with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
@@ -63,12 +67,12 @@ pub(super) struct RunCommand {
     /// Continue an interrupted `cargo lab run` with the runs that it has not made: the latest one, or the one whose
     /// results file has this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
-        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict"])]
+        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict", "harm"])]
     resume: Option<String>,
     /// Repeat only the runs that failed in an earlier `cargo lab run`: the latest one, or the one whose results file
     /// has this number
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
-        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism"])]
+        conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "harm"])]
     failed: Option<String>,
     /// Run the tests in this process, so that a debugger can stop in them. There are no worker processes and no limits
     /// of wall time, memory and output, and a run that kills the process ends all others;
@@ -96,6 +100,12 @@ impl RunCommand {
         }
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
         let style = Style::for_stdout(self.verbose);
+        if self.strict.harm {
+            let workers = if self.debug { 0 } else { self.jobs.map_or_else(processors, usize::from) };
+            let (setting, steps) = (Setting { workers, ..of_files }, self.steps.unwrap_or(HarmSearch::STEPS));
+            let options = HarmOptions { setting, steps, shrinks: !self.no_shrink, json: self.json, style };
+            return show_harm(&self.named_runs(registry)?, registry, &options);
+        }
         if self.has_files()? {
             let setting = Setting { shows_output: self.words.len() == 1, ..of_files };
             return run_files(&self.words, registry, &setting, self.strict, self.json, style);
@@ -162,6 +172,18 @@ impl RunCommand {
             ));
         }
         Ok(true)
+    }
+
+    /// Returns the runs in which `--harm` looks for a first violation.
+    fn named_runs(&self, registry: &Registry) -> Result<NamedRuns, String> {
+        if !self.has_files()? {
+            let seeds = self.seed.map(SeedRange::only).or(self.seeds);
+            return Ok(NamedRuns::Tests(select_cases(registry, &self.words, self.only)?, seeds));
+        }
+        let [what] = &self.words[..] else { return Err("--harm begins with one run: name only one file".to_owned()) };
+        RunSelector { what: what.clone(), seed: None, only: None, strict: self.strict }
+            .choose(registry)
+            .map(NamedRuns::File)
     }
 
     /// Begins a new batch of runs (a sweep) of `cases`, with the seeds and the mode that the arguments select.

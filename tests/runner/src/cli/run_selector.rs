@@ -77,7 +77,8 @@ impl RunSelector {
         let file = Some(text("run")).filter(|run| !run.is_empty()).map(str::parse).transpose();
         let file = file.map_err(|error| format!("{shown}, line 1: in its `run`, {error}"))?;
         let saved = file.map(|file| Saved { path: shown.clone(), file });
-        let recorded = strictness::parse(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
+        let recorded =
+            strictness::parse_recorded(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
         let strictness = self.strict.or_recorded(recorded)?;
         let case = match text("scenario") {
             "" => one(registry, text("test"), None)?,

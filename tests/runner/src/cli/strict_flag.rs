@@ -5,7 +5,7 @@ use grading::watch::Strictness;
 
 use crate::run::strictness;
 
-/// The `--strict` flag, which turns warnings into failures.
+/// The flags that say which findings end a run: `--strict` and `--harm`.
 #[derive(Args, Clone, Copy, Default)]
 pub(super) struct StrictFlag {
     /// Treat warnings as failures: a run fails at its first warning, or with =CODE at the first with this code
@@ -13,18 +13,25 @@ pub(super) struct StrictFlag {
     #[arg(long, value_name = "CODE", num_args = 0..=1, require_equals = true, default_missing_value = "1",
         value_parser = strictness::parse)]
     pub(super) strict: Option<Strictness>,
+    /// Go on past a broken safety rule, until it does harm: a committed command is lost, two servers lead one term, or
+    /// a client gets a wrong answer. `run` searches further runs for such harm
+    #[arg(long, conflicts_with = "strict")]
+    pub(super) harm: bool,
 }
 
 impl StrictFlag {
-    /// Returns the strictness that `--strict` sets, or else the one from `LAB_STRICT`.
+    /// Returns the strictness that `--strict` or `--harm` sets, or else the one from `LAB_STRICT`.
     pub(super) fn strictness(self) -> Result<Strictness, String> {
         self.or_recorded(Strictness::Lenient)
     }
 
-    /// Returns which warnings count as failures when an earlier run is repeated. The `--strict` flag has priority. Next
+    /// Returns which warnings count as failures when an earlier run is repeated. The flags have priority. Next
     /// comes `recorded`, the setting of the earlier run, unless that is lenient, and last the variable `LAB_STRICT`.
     pub(super) fn or_recorded(self, recorded: Strictness) -> Result<Strictness, String> {
         let recorded = Some(recorded).filter(|recorded| *recorded != Strictness::Lenient);
-        self.strict.or(recorded).map_or_else(strictness::from_environment, Ok)
+        self.strict
+            .or(self.harm.then_some(Strictness::UntilHarm))
+            .or(recorded)
+            .map_or_else(strictness::from_environment, Ok)
     }
 }

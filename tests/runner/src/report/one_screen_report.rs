@@ -10,7 +10,7 @@ use crate::run::{Report, Run};
 use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
-const SCREEN_LINES: usize = 40;
+pub(super) const SCREEN_LINES: usize = 40;
 /// The number of screen lines that a report leaves free for cargo's output, or for the typed command and the shell's
 /// prompt.
 const LINES_OF_OTHERS: usize = 8;

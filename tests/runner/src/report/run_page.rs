@@ -67,7 +67,8 @@ pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
     let is_own = |path: &&Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
     let own = report.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(is_own);
     let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
-    let (root, path) = (root()?, page_of(&name.unwrap_or_else(|| report.run.job.case.to_string())));
+    let name = name.unwrap_or_else(|| report.run.job.case.to_string()) + strictness::suffix(report.run.job.strictness);
+    let (root, path) = (root()?, page_of(&name));
     // Another process may write it too, or a browser read it.
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use grading::watch::Strictness;
 use labsim::decision::{Decision, Kind};
 
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
@@ -70,7 +71,9 @@ pub(super) fn sweep_command(run: &Run) -> String {
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
     let only = played.first().filter(|_| played.len() == 1 && case.is_whole());
     let case = only.and_then(|name| TestCase::new(case.test, Some(name.1)).ok()).unwrap_or(case);
-    format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
+    // A fix has to remove the violation, and not only its harm.
+    let flag = if strictness == Strictness::UntilHarm { String::new() } else { strictness::flag(strictness) };
+    format!("cargo lab run {case} --seeds 200{flag}")
 }
 
 /// Formats the line that is printed when the replay of a `.run` file does not fail. It says `passed`, or why the replay

@@ -8,6 +8,7 @@
 
 mod captured_output;
 mod determinism;
+mod harm_search;
 mod interrupt;
 mod job;
 mod machine_delay;
@@ -25,6 +26,8 @@ pub(crate) mod strictness;
 pub(crate) mod trace_diff;
 
 pub use self::captured_output::Output;
+pub(crate) use self::harm_search::first_violation;
+pub use self::harm_search::{HarmSearch, HarmSearcher};
 pub use self::interrupt::{interrupted, note_signals};
 pub use self::job::{Job, Jobs, Mode, TestCase};
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};

@@ -15,17 +15,23 @@ use super::rerun::{fails_disk_check, is_cause_of, symptom};
 use super::result::{Original, Outcome, Report, Run};
 use super::saved::Saved;
 use super::sources::root;
+use super::strictness;
 
 /// The fixed cost, in simulator steps, that each attempted run adds towards the limit on the work of shrinking. It
 /// covers the worker's messages and the cluster's setup.
 const RUN_STEPS: u64 = 1000;
 /// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking.
-const CALL_STEPS: u64 = 5;
+pub(super) const CALL_STEPS: u64 = 5;
 /// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking if disks are checked
 /// for unsaved state. It is high, because that check starts a server from a copy of the disk.
 const CHECKED_CALL_STEPS: u64 = 70;
 /// How many bytes of messages cost as much as one simulator step, towards the limit on the work of shrinking.
 const BYTES_PER_STEP: u64 = 50;
+
+/// Returns the work that a run costs besides its steps, converted to steps. `call_steps` is the cost of one RPC.
+pub(super) fn overhead(run: &Run, call_steps: u64) -> u64 {
+    RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps
+}
 
 /// How much shrinking may cost.
 #[derive(Clone, Copy, Debug)]
@@ -124,13 +130,12 @@ impl<'a> Search<'a> {
             _ => Verdict::Passed,
         };
         let call_steps = if fails_disk_check(&self.original) { CHECKED_CALL_STEPS } else { CALL_STEPS };
-        let overhead = RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps;
         TrialResult {
             verdict,
             taken: run.decisions.clone(),
             elapsed: run.stats.elapsed,
             steps: run.stats.steps,
-            overhead,
+            overhead: overhead(run, call_steps),
         }
     }
 }
@@ -164,7 +169,7 @@ impl Pool {
         if !repeats || search.original.decisions.names.is_empty() {
             return None;
         }
-        let path = run_file_of(run.job, "");
+        let path = run_file_of(run.job, strictness::suffix(run.job.strictness));
         let mut shrunk = search.finish(&path)?;
         shrunk.report.symptom = symptom(&shrunk.report.run, run);
         shrunk.report.saved.as_ref()?.file.write(&root.join(path)).ok()?;

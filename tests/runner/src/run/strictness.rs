@@ -3,6 +3,9 @@
 use grading::check::{Class, Code};
 use grading::watch::Strictness;
 
+/// The text by which a recorded run says that it goes on until harm.
+const UNTIL_HARM: &str = "harm";
+
 /// Parses a strictness: `1` makes all warnings fail a run, `0` none, and the code of a warning only that one.
 pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
     match (text, Code::from_name(text)) {
@@ -14,22 +17,35 @@ pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
     }
 }
 
-/// Returns the text that [`parse`] reads as this strictness. None if no warning ends a run.
+/// Parses the strictness in the header of a recorded run, which may be a run that goes on until harm. [`parse`] refuses
+/// that setting, since a graded run must end at a violation.
+pub(crate) fn parse_recorded(text: &str) -> Result<Strictness, String> {
+    if text == UNTIL_HARM { Ok(Strictness::UntilHarm) } else { parse(text) }
+}
+
+/// Returns the text that [`parse_recorded`] reads as this strictness. None if no warning ends a run.
 pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
     match strictness {
         Strictness::Lenient => None,
         Strictness::Only(code) => Some(code.name()),
+        Strictness::UntilHarm => Some(UNTIL_HARM),
         _ => Some("1"),
     }
 }
 
-/// Returns the `--strict` flag for this strictness, with a leading space. It is empty for the default.
+/// Returns the flag `--strict` or `--harm` for this strictness, with a leading space. It is empty for the default.
 pub(crate) fn flag(strictness: Strictness) -> String {
     match strictness {
         Strictness::Lenient => String::new(),
         Strictness::Only(code) => format!(" --strict={code}"),
+        Strictness::UntilHarm => " --harm".to_owned(),
         _ => " --strict".to_owned(),
     }
+}
+
+/// Returns the ending that keeps the `.run` file and the page of a harmful run apart from the files of an ordinary run.
+pub(crate) fn suffix(strictness: Strictness) -> &'static str {
+    if strictness == Strictness::UntilHarm { "-harm" } else { "" }
 }
 
 /// Reads the strictness in `LAB_STRICT`.
@@ -47,6 +63,8 @@ mod tests {
             assert_eq!(parse(value(strictness).unwrap_or_default()), Ok(strictness));
         }
         assert!(parse("two-leaders").unwrap_err().contains("is no warning"));
+        let until_harm = value(Strictness::UntilHarm).unwrap();
+        assert!(parse(until_harm).is_err() && parse_recorded(until_harm) == Ok(Strictness::UntilHarm));
         assert!(parse("late").unwrap_err().contains("neither 1, 0 nor the code"));
     }
 }

@@ -190,7 +190,7 @@ impl Pool {
     }
 
     /// Hands requests to idle workers, and passes their results to `each` in the order of the requests.
-    fn execute(
+    pub(super) fn execute(
         &mut self,
         requests: impl Iterator<Item = (Job, Task)>,
         fail_fast: &mut FailFast,

@@ -1,0 +1,92 @@
+//! Implements `lab run --harm`, which searches for the harm that a broken safety rule leads to.
+
+use std::process::ExitCode;
+
+use grading::suites::Registry;
+use grading::watch::Strictness;
+
+use super::run_selector::SelectedRun;
+use super::{exit_code, print, progress_bar};
+use crate::report::{Style, harm_line, harm_report};
+use crate::run::sources::quoted;
+use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, SeedRange, Setting, TestCase, interrupted};
+use crate::worker;
+
+/// The runs in which `lab run --harm` looks for a first violation.
+pub(super) enum NamedRuns {
+    /// Tests, with the seeds that the command line names, or else with the seeds of a graded run.
+    Tests(Vec<TestCase>, Option<SeedRange>),
+    /// The run of a file.
+    File(SelectedRun),
+}
+
+/// The options of `lab run --harm`.
+pub(super) struct HarmOptions {
+    pub(super) setting: Setting,
+    /// The budget of the search, in simulator steps.
+    pub(super) steps: u64,
+    pub(super) shrinks: bool,
+    pub(super) json: bool,
+    pub(super) style: Style,
+}
+
+/// Searches for harm, prints the result, and returns the exit code of the first violation.
+pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOptions) -> Result<ExitCode, String> {
+    let (mut pool, bar) = (worker::pool(&options.setting), progress_bar(100));
+    let on_progress = |search: &HarmSearch| {
+        bar.set_position((search.steps / (options.steps / 100).max(1)).min(100));
+        let goal = search.violation.as_ref().map_or("a violation".to_owned(), |it| format!("the harm of {}", it.code));
+        bar.set_message(format!("looking for {goal}; {} runs", search.runs.values().sum::<u64>()));
+    };
+    let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
+    match named {
+        NamedRuns::Tests(cases, seeds) => searcher.find_violation(seed_by_seed(cases, *seeds))?,
+        NamedRuns::File(SelectedRun { job, saved: Some(saved) }) => searcher.replay(*job, saved)?,
+        NamedRuns::File(SelectedRun { job, saved: None }) => searcher.find_violation(std::iter::once(*job))?,
+    }
+    let search = searcher.finish(options.shrinks)?;
+    let cause = (!options.json).then(|| cause(&search, named, &mut pool, options.shrinks)).flatten();
+    bar.finish_and_clear();
+    if let Some(code) = interrupted() {
+        eprintln!("stopped; the same command makes the same search again");
+        return Ok(ExitCode::from(code));
+    }
+    let arguments = match named {
+        NamedRuns::File(SelectedRun { saved: Some(saved), .. }) => quoted(&saved.path),
+        _ => search.violating.map(|job| job.to_string()).unwrap_or_default(),
+    };
+    let longer = format!(
+        "cargo lab run {arguments} --harm --steps {}",
+        options.steps.max(HarmSearch::STEPS / 10).saturating_mul(10)
+    );
+    print(&if options.json {
+        harm_line(&search)
+    } else {
+        harm_report(&search, cause.as_ref(), &longer, options.style)
+    });
+    let violation = search.violation.as_ref().map(|violation| violation.kind);
+    Ok(exit_code(violation.or_else(|| search.other_failure.as_ref()?.kind())))
+}
+
+/// Lists the runs of `cases` so that each test has its first seed before any test has its second.
+fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<Item = Job> {
+    let seeds_of = move |case: &TestCase| seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() });
+    (0..cases.iter().map(|case| seeds_of(case).len()).max().unwrap_or(0)).flat_map(move |nth| {
+        let left = cases.iter().filter(move |case| nth < seeds_of(case).len());
+        left.map(move |case| Job { case: *case, seed: seeds_of(case).first + nth, strictness: Strictness::UntilHarm })
+    })
+}
+
+/// Returns the report of the first violation: it repeats the harmful run, or else the first violating run, as a run
+/// that ends at its first violation.
+fn cause(search: &HarmSearch, named: &NamedRuns, pool: &mut Pool, shrinks: bool) -> Option<Report> {
+    let (job, saved) = match (&search.harmful, named) {
+        (Some(harmful), _) => (harmful.run.job, harmful.saved.as_ref()),
+        (None, NamedRuns::File(file)) => (search.violating?, file.saved.as_ref()),
+        (None, NamedRuns::Tests(..)) => (search.violating?, None),
+    };
+    let job = Job { strictness: Strictness::Lenient, ..job };
+    let report = if let Some(saved) = saved { pool.replay(job, saved) } else { pool.rerun(job) }?;
+    let shrunk = (shrinks && saved.is_none() && search.harmful.is_none()).then(|| pool.shrink(&report.run)).flatten();
+    Some(shrunk.map_or(report, |shrunk| shrunk.report))
+}

@@ -1,0 +1,120 @@
+//! Formats the result of a search for harm: the first broken rule and the harm that follows, or what was tried in vain.
+
+use grading::check::{Finding, Harm, Rule};
+use serde_json::{Value, json};
+
+use super::diagnostic::{COLUMNS, Style, wrapped};
+use super::one_screen_report::{SCREEN_LINES, full_report, screen};
+use super::run_json::FindingFields;
+use super::verbose;
+use crate::run::{HarmSearch, Report, first_violation};
+use crate::units::{micros, seconds};
+
+/// Formats the report of a search for harm. `cause` is the report of the harmful run, or else of the first violating
+/// run, when that run ends at its first violation. `longer` is the command for a longer search.
+pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &str, style: Style) -> String {
+    let Some(violation) = &search.violation else { return without_violation(search) };
+    // The details of the run are left to the report of the harm.
+    let cause = cause.and_then(|report| Some((report, report.run.finding()?))).filter(|(_, it)| Harm::of(it).is_none());
+    let text = cause.map_or(String::new(), |(report, finding)| {
+        let short = || screen(report, finding, false, Vec::new(), SCREEN_LINES, style);
+        (if style.is_verbose { full_report(report, style) } else { short() }) + "\n"
+    });
+    let Some((harmful, harm)) = search.harmful.as_ref().zip(search.harm()) else {
+        return text + &without_harm(search, violation, longer);
+    };
+    let (ended, clause) = (seconds(harmful.run.stats.elapsed), harm.clause());
+    let first = cause.map(|(_, finding)| finding).or(first_violation(&harmful.run)).unwrap_or(violation);
+    let mut summary = if Harm::of(first).is_some() {
+        format!("harm: the first violation of this run, of {}, is the harm itself: {clause}.", rule_of(first))
+    } else {
+        format!(
+            "harm: this run breaks {} at {}. It goes on, and at {ended} {clause}.",
+            rule_of(first),
+            seconds(first.at)
+        )
+    };
+    if first.rule != violation.rule
+        && let Some(job) = search.violating
+    {
+        let rule = rule_of(violation);
+        summary += &format!(
+            " The search began with a violation of {rule} in {job}, which may come from the same mistake or from another."
+        );
+    }
+    text + &full_report(harmful, style) + "\n" + &paragraph(&summary)
+}
+
+fn without_violation(search: &HarmSearch) -> String {
+    let text = paragraph(&format!("no safety rule is broken in {}, so there is no harm to show.", all_runs(search)));
+    let Some(run) = &search.other_failure else { return text };
+    let failure = paragraph(&format!("A run fails for another reason: {}", run.ending()));
+    format!("{text}{failure}  its report: cargo lab run {}\n", run.job)
+}
+
+fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> String {
+    let mut text = paragraph(&format!(
+        "no harm was found in {}, of which {} broke a safety rule. The violation of {} is a mistake all the same: its \
+         harm needs a rarer run.",
+        all_runs(search),
+        search.violating_runs,
+        rule_of(violation)
+    ));
+    let tried = Vec::from_iter(search.runs.iter().map(|(test, runs)| format!("{test} ({runs})")));
+    text += &paragraph(&format!("  tried: {}", tried.join(", ")));
+    if let Some(test) = search.unfinished {
+        let part = test.part.name.to_uppercase();
+        text += &paragraph(&format!("  not tried: the faults of {part} and later parts, since {} fails", test.name));
+    }
+    if let Some((run, count)) = &search.panics {
+        let place =
+            run.finding().and_then(|panic| panic.place.as_ref()).map_or(String::new(), |at| format!(" at {at}"));
+        text += &paragraph(&format!(
+            "  panics: {count} of the runs ended in a panic after the violation. A panic is no harm, but it may have \
+             prevented harm. The first is{place}: {}",
+            run.ending()
+        ));
+        text += &format!("  that panic: cargo lab replay {} --harm\n", run.job);
+    }
+    text + &format!("  a longer search: {longer}\n")
+}
+
+/// Formats the result of a search for harm as one line of JSON.
+pub(crate) fn harm_line(search: &HarmSearch) -> String {
+    let fields = |finding: &Finding| {
+        let mut fields = json!(FindingFields::of(finding));
+        (fields["rule"], fields["at_us"]) = (json!(finding.rule), json!(micros(finding.at)));
+        fields
+    };
+    let harmful = search.harmful.as_ref();
+    let first = harmful.and_then(|report| first_violation(&report.run)).or(search.violation.as_ref());
+    let line: Value = json!({
+        "violation": first.map(fields),
+        "harm": search.harm(),
+        "finding": harmful.and_then(|report| report.run.finding()).map(fields),
+        "again": harmful.map(verbose::command),
+        "page": harmful.and_then(|report| report.page.as_ref()),
+        "runs": search.runs,
+        "violating_runs": search.violating_runs,
+        "panics": search.panics.as_ref().map_or(0, |(_, count)| *count),
+        "steps": search.steps,
+        "cpu_us": micros(search.cpu),
+    });
+    format!("{line}\n")
+}
+
+fn rule_of(finding: &Finding) -> &'static str {
+    finding.rule.map_or(finding.code.name(), Rule::id)
+}
+
+fn all_runs(search: &HarmSearch) -> String {
+    match search.runs.values().sum() {
+        1_u64 => "1 run".to_owned(),
+        count => format!("{count} runs"),
+    }
+}
+
+fn paragraph(text: &str) -> String {
+    let indent = if text.starts_with(' ') { 4 } else { 0 };
+    wrapped(text, COLUMNS, indent).join("\n") + "\n"
+}
