@@ -6,13 +6,13 @@ use std::process::ExitCode;
 use clap::Args;
 use indicatif::ProgressBar;
 
-use tests::check::Kind;
+use tests::check::{Class, Kind};
 use tests::cli::{print, processors, progress_bar, workspace};
 use tests::run::{Job, parse_seed};
 use tests::suites::{LabTest, Registry};
 
 use course::bank::{
-    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, Shrunk, block_line, block_seeds, run_block,
+    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, block_line, block_seeds, run_block,
 };
 
 /// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
@@ -37,6 +37,10 @@ pub(crate) struct Bugs {
     /// 500 more adversary runs
     #[arg(long)]
     harm: bool,
+    /// Measure `cargo lab run PART --harm` instead: for each bug whose first finding is a safety violation, show which
+    /// harm the search finds, and what it costs
+    #[arg(long, conflicts_with_all = ["blocks", "from", "shrink", "harm"])]
+    search_harm: bool,
     /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -50,6 +54,9 @@ impl Bugs {
         let root = workspace()?;
         let bank = bank::load(&root)?;
         let bugs = self.choose(&bank)?;
+        if self.search_harm {
+            return self.search_all(registry, &root, &bugs);
+        }
         let rows = self.measure_all(registry, &root, &bugs)?;
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
         if !self.json {
@@ -80,6 +87,32 @@ impl Bugs {
         }
         let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.matches(word));
         Ok(bank.iter().filter(is_wanted).collect())
+    }
+
+    /// Searches for the harm of each bug that breaks a safety rule first, and prints a row for each such bug.
+    fn search_all(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
+        let (copy, workers) = (ScratchCopy::open(root)?, self.jobs.map_or_else(processors, usize::from));
+        if !self.json {
+            print(&format!("{}\n", ShownHarm::HEADING));
+        }
+        let (mut searched, mut shown) = (0, 0);
+        for bug in bugs {
+            let (tests, program) = (tests_of(registry, bug)?, copy.build(bug, self.assertions())?);
+            if run_block(&program, &tests, 0, workers)?.detection.is_none_or(|it| it.finding.class() != Class::Safety) {
+                continue;
+            }
+            let row = ShownHarm::of(&bug.name, &program, &tests, workers)?;
+            print(&format!("{}\n", if self.json { serde_json::json!(row).to_string() } else { row.to_string() }));
+            (searched, shown) = (searched + 1, shown + usize::from(row.harm.is_some()));
+        }
+        if !self.json {
+            print(&format!("the harm of {shown} of {searched} bugs with a safety violation is shown\n"));
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+
+    fn assertions(&self) -> Assertions {
+        if self.assertions { Assertions::Kept } else { Assertions::Removed }
     }
 
     /// Tests each bug and returns its table row. If a bug cannot be tested, prints the reason at once and omits its
@@ -117,10 +150,7 @@ impl Bugs {
         bug: &'a Bug,
         bar: &ProgressBar,
     ) -> Result<Row<'a>, String> {
-        let tests: Vec<&'static LabTest> = registry.all().filter(|test| test.part.name == bug.part).collect();
-        if tests.is_empty() {
-            return Err(format!("{}: there is no part {}", bug.name, bug.part));
-        }
+        let tests = tests_of(registry, bug)?;
         let width = block_seeds(&tests);
         let first_seed = |nth: u32| u64::from(nth).checked_mul(width).and_then(|seeds| self.from.checked_add(seeds));
         if first_seed(self.blocks).is_none() {
@@ -130,8 +160,7 @@ impl Bugs {
             ));
         }
         bar.set_message(format!("{}: builds", bug.name));
-        let assertions = if self.assertions { Assertions::Kept } else { Assertions::Removed };
-        let program = copy.build(bug, assertions)?;
+        let program = copy.build(bug, self.assertions())?;
         bar.set_message(bug.name.clone());
         let workers = self.jobs.map_or_else(processors, usize::from);
         let mut blocks = Vec::new();
@@ -150,4 +179,10 @@ impl Bugs {
         }
         Ok(Row { bug, blocks })
     }
+}
+
+/// Returns the tests of the part that has to find `bug`.
+fn tests_of(registry: &Registry, bug: &Bug) -> Result<Vec<&'static LabTest>, String> {
+    let tests = Vec::from_iter(registry.all().filter(|test| test.part.name == bug.part));
+    if tests.is_empty() { Err(format!("{}: there is no part {}", bug.name, bug.part)) } else { Ok(tests) }
 }

@@ -12,6 +12,7 @@
 mod bug;
 mod detection_trial;
 mod edit;
+mod harm_measurement;
 pub(crate) mod header_parser;
 mod lost_points;
 mod result_table;
@@ -21,6 +22,7 @@ mod shrink_measurement;
 pub use self::bug::{Bug, load};
 pub use self::detection_trial::{Block, Detection, block_seeds, run_block};
 pub use self::edit::Edit;
+pub use self::harm_measurement::ShownHarm;
 pub use self::lost_points::Harm;
 pub use self::result_table::{HEADING, Row, block_line};
 pub(crate) use self::scratch_copy::make_edits;

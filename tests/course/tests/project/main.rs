@@ -11,6 +11,7 @@ mod dependencies;
 mod former_names;
 mod habit_files;
 mod handout_picture_freshness;
+mod harm_search;
 mod history_command;
 mod html_pages;
 mod lab_command;

@@ -40,9 +40,11 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     };
     let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
     match named {
-        NamedRuns::Tests(cases, seeds) => searcher.find_violation(seed_by_seed(cases, *seeds))?,
+        NamedRuns::Tests(cases, seeds) => searcher.find_violation(cases, *seeds)?,
         NamedRuns::File(SelectedRun { job, saved: Some(saved) }) => searcher.replay(*job, saved)?,
-        NamedRuns::File(SelectedRun { job, saved: None }) => searcher.find_violation(std::iter::once(*job))?,
+        NamedRuns::File(SelectedRun { job, saved: None }) => {
+            searcher.find_violation(&[job.case], Some(SeedRange::only(job.seed)))?;
+        }
     }
     let search = searcher.finish(options.shrinks)?;
     let cause = (!options.json).then(|| cause(&search, named, &mut pool, options.shrinks)).flatten();
@@ -66,15 +68,6 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     });
     let violation = search.violation.as_ref().map(|violation| violation.kind);
     Ok(exit_code(violation.or_else(|| search.other_failure.as_ref()?.kind())))
-}
-
-/// Lists the runs of `cases` so that each test has its first seed before any test has its second.
-fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<Item = Job> {
-    let seeds_of = move |case: &TestCase| seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() });
-    (0..cases.iter().map(|case| seeds_of(case).len()).max().unwrap_or(0)).flat_map(move |nth| {
-        let left = cases.iter().filter(move |case| nth < seeds_of(case).len());
-        left.map(move |case| Job { case: *case, seed: seeds_of(case).first + nth, strictness: Strictness::UntilHarm })
-    })
 }
 
 /// Returns the report of the first violation: it repeats the harmful run, or else the first violating run, as a run

@@ -185,7 +185,10 @@ fn details(report: &Report, finding: &Finding) -> Vec<String> {
 /// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
-    for warning in run.warnings.iter().take(1).chain(run.warnings.iter().rev()) {
+    // Only a run that goes on until harm has violations among its warnings, and they explain more.
+    let worst = run.warnings.iter().map(Finding::class).min();
+    let warnings = run.warnings.iter().filter(|warning| Some(warning.class()) == worst);
+    for warning in warnings.clone().take(1).chain(warnings.rev()) {
         if causes.len() < CAUSES_SHOWN && causes.iter().all(|known| known.code != warning.code) {
             causes.push(warning);
         }
@@ -193,7 +196,8 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     causes.sort_by_key(|warning| warning.at);
     let line = |warning: &&Finding| {
         let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
-        format!("warning[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
+        let level = if warning.class() == Class::Warning { "warning" } else { "error" };
+        format!("{level}[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
     };
     causes.iter().map(line).collect()
 }

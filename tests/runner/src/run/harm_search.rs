@@ -22,6 +22,7 @@ use super::pool::protocol::Task;
 use super::pool::{FailFast, Pool};
 use super::result::{Report, Run};
 use super::saved::Saved;
+use super::seeds::SeedRange;
 use super::shrink::{CALL_STEPS, overhead};
 
 /// How many runs are chosen at a time, before their results change the shares of the sources.
@@ -61,7 +62,7 @@ pub struct HarmSearch {
 
 impl HarmSearch {
     /// The default budget in simulator steps. With shrinking it takes up to about 30 seconds of CPU time.
-    pub const STEPS: u64 = 40_000_000;
+    pub const STEPS: u64 = 24_000_000;
 
     /// Returns the kind of harm that was found.
     pub fn harm(&self) -> Option<Harm> {
@@ -80,6 +81,15 @@ fn harm_of(run: &Run) -> Option<Harm> {
 
 fn until_harm(job: Job) -> Job {
     Job { strictness: Strictness::UntilHarm, ..job }
+}
+
+/// Lists the runs of `cases` so that each test has its first seed before any test has its second.
+fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<Item = Job> {
+    let seeds_of = move |case: &TestCase| seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() });
+    (0..cases.iter().map(|case| seeds_of(case).len()).max().unwrap_or(0)).flat_map(move |nth| {
+        let left = cases.iter().filter(move |case| nth < seeds_of(case).len());
+        left.map(move |case| Job { case: *case, seed: seeds_of(case).first + nth, strictness: Strictness::UntilHarm })
+    })
 }
 
 fn cost_of(run: &Run) -> u64 {
@@ -124,15 +134,15 @@ impl<'a> HarmSearcher<'a> {
         Self { pool, registry, budget, on_progress, result: HarmSearch::default() }
     }
 
-    /// Makes the runs `jobs` up to the first that breaks a safety rule.
+    /// Runs `cases` under `seeds`, or else under the seeds of a graded run, up to the first run that breaks a safety rule.
     ///
     /// # Errors
     ///
     /// If no worker process starts.
-    pub fn find_violation(&mut self, jobs: impl Iterator<Item = Job>) -> Result<(), String> {
+    pub fn find_violation(&mut self, cases: &[TestCase], seeds: Option<SeedRange>) -> Result<(), String> {
         let stopped = std::cell::RefCell::new(BTreeMap::<&str, u32>::new());
         let is_given_up = |job: &Job| stopped.borrow().get(job.case.test.name) >= Some(&STOPPED_MAX);
-        self.execute(jobs.filter(|job| !is_given_up(job)), |result, run| {
+        self.execute(seed_by_seed(cases, seeds).filter(|job| !is_given_up(job)), |result, run| {
             if run.had_to_be_stopped() {
                 *stopped.borrow_mut().entry(run.job.case.test.name).or_default() += 1;
             }

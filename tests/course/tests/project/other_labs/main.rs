@@ -1,5 +1,6 @@
 //! The `lab` command of a sample course, whose tests are in this folder. The tests in `mod.rs` run it.
 
+mod erased_disk_example;
 mod failing_examples;
 mod ticket_server_example;
 mod two_groups_example;
@@ -12,6 +13,8 @@ fn main() -> std::process::ExitCode {
         &failing_examples::UNSYNCED_TICKETS,
         &two_groups_example::TEST,
         &failing_examples::LOST_DISK,
+        &erased_disk_example::ERASED_DISK,
+        &erased_disk_example::ERASED_AND_PANICS,
     ];
     tests::cli::main_with(&Registry {
         parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part],

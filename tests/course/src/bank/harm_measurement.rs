@@ -1,0 +1,60 @@
+//! Measures whether `cargo lab run PART --harm` shows the harm of a planted bug, and what that search costs.
+
+use std::fmt;
+use std::path::Path;
+
+use grading::check::{Code, Harm};
+use grading::suites::{LabTest, Registry};
+use runner::run::{HarmSearch, HarmSearcher, Pool, Setting, TestCase};
+use serde::Serialize;
+
+/// The result of the search for one planted bug's harm. It prints as a row of a Markdown table.
+#[derive(Clone, Debug, Serialize)]
+pub struct ShownHarm {
+    bug: String,
+    /// The code of the first violation that the tests of the bug's part find.
+    violation: Option<Code>,
+    /// The harm that the search has found.
+    pub harm: Option<Harm>,
+    /// The test of the harmful run.
+    test: Option<&'static str>,
+    runs: u64,
+    /// The number of runs that a panic has ended after their violation.
+    panics: u64,
+    /// The CPU time of all runs and of shrinking, in seconds.
+    cpu_s: f64,
+}
+
+impl ShownHarm {
+    /// The first two lines of the table.
+    pub const HEADING: &str =
+        "| mistake | violation | harm | shown by | runs | panics | CPU s |\n|---|---|---|---|---|---|---|";
+
+    /// Searches with the default budget for the harm of the bug named `bug`, which the `lab` binary `program` has. The
+    /// search begins with a graded run of `tests`.
+    pub fn of(bug: &str, program: &Path, tests: &[&'static LabTest], workers: usize) -> Result<Self, String> {
+        let mut pool = Pool::new(&Setting { program: Some(program.to_owned()), ..Setting::of(workers) });
+        let (registry, cases) = (Registry::labs(), Vec::from_iter(tests.iter().copied().map(TestCase::whole)));
+        let mut searcher = HarmSearcher::new(&mut pool, &registry, HarmSearch::STEPS, &|_| {});
+        searcher.find_violation(&cases, None)?;
+        let search = searcher.finish(true)?;
+        Ok(Self {
+            bug: bug.to_owned(),
+            violation: search.violation.as_ref().map(|violation| violation.code),
+            harm: search.harm(),
+            test: search.harmful.as_ref().map(|report| report.run.job.case.test.name),
+            runs: search.runs.values().sum(),
+            panics: search.panics.as_ref().map_or(0, |(_, count)| *count),
+            cpu_s: search.cpu.as_secs_f64(),
+        })
+    }
+}
+
+impl fmt::Display for ShownHarm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { bug, runs, panics, cpu_s, .. } = self;
+        let (violation, test) = (self.violation.map_or("none", Code::name), self.test.unwrap_or(""));
+        let harm = self.harm.map_or("NOT FOUND", Harm::clause);
+        write!(f, "| {bug} | {violation} | {harm} | {test} | {runs} | {panics} | {cpu_s:.1} |")
+    }
+}

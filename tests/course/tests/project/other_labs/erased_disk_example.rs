@@ -1,0 +1,53 @@
+//! Defines sample lab tests that erase a follower's disk, so that a correct Raft breaks a safety rule. The search for
+//! harm is tested with them.
+
+use labsim::disk::Image;
+use labsim::node::Node;
+use tests::harness::{ELECTION_TIME, Lab, Retry, command};
+use tests::suites::{LabTest, Setup};
+
+use super::two_groups_example;
+
+/// Under one seed in four, this test goes on to lose the only remaining copy of a committed command.
+pub(crate) const ERASED_DISK: LabTest = LabTest {
+    name: "erased_disk_2c",
+    setup: Setup::reliable(3),
+    body: |lab| {
+        let (leader, lagging) = erase_a_copy(lab);
+        if labsim::seed().is_some_and(|seed| seed % 4 == 3) {
+            lab.disconnect(leader);
+            lab.connect(lagging);
+            lab.one(command(2), 2, Retry::Yes);
+        }
+    },
+    ..two_groups_example::TEST
+};
+
+/// This test panics after the violation, as a student's assertion would.
+pub(crate) const ERASED_AND_PANICS: LabTest = LabTest {
+    name: "erased_and_panics_2c",
+    body: |lab| {
+        erase_a_copy(lab);
+        panic!("the log is too short");
+    },
+    ..ERASED_DISK
+};
+
+/// Commits a command on the leader and one follower, and restarts that follower with an empty disk. Returns the leader,
+/// and the other follower, which is cut off.
+fn erase_a_copy(lab: &Lab) -> (usize, usize) {
+    let leader = lab.check_one_leader();
+    let (erased, lagging) = ((leader + 1) % 3, (leader + 2) % 3);
+    lab.disconnect(lagging);
+    lab.one(command(1), 2, Retry::Yes);
+    lab.crash(erased);
+    if !lab.is_up(erased) {
+        let node = Node::named(&lab.name_of(erased)).expect("it is a server");
+        node.restart();
+        node.disk().restore(&Image::default());
+        node.crash();
+    }
+    lab.run_for(ELECTION_TIME / 100);
+    lab.restart(erased);
+    (leader, lagging)
+}
