@@ -26,6 +26,7 @@
 //!
 //! Boundary: plays on a `Lab`. Knows its part only by the recipe.
 
+mod aimed_faults;
 mod clients;
 mod director;
 mod fault_profile;
@@ -41,6 +42,7 @@ pub mod script;
 mod swarm;
 mod triggers;
 
+pub use self::aimed_faults::aimed_faults;
 pub use self::fault_profile::FaultProfile;
 pub use self::plan::{Client, Episode, Plan};
 pub use self::play::run;

@@ -60,27 +60,3 @@ impl Harm {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use raft_interface::{Bytes, ServerId};
-
-    use super::*;
-    use crate::watch::Applies;
-
-    #[test]
-    fn a_service_is_harmed_only_if_its_commands_differ() {
-        let (server, at, command) = (ServerId(0), Duration::ZERO, Bytes::from_static(b"x"));
-        let mut applies = Applies::new(1);
-        (1..=2).for_each(|index| applies.receive(at, server, index, &command).unwrap());
-        let snapshot = applies.write_snapshot(server);
-        let harm = |judged: Result<(), Finding>| Harm::of(&judged.unwrap_err());
-        assert_eq!(harm(applies.install(at, server, 2, &snapshot)), None);
-        assert_eq!(harm(applies.install(at, server, 1, &snapshot)), Some(Harm::LostCommand));
-        assert_eq!(harm(applies.receive(at, server, 4, &command)), None, "no client has offered entry 3");
-        applies.offer(3);
-        assert_eq!(harm(applies.receive(at, server, 4, &command)), Some(Harm::LostCommand));
-    }
-}

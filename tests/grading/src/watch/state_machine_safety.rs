@@ -206,7 +206,7 @@ pub fn show(command: &Bytes) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Violation;
+    use crate::check::{Harm, Violation};
 
     const A: ServerId = ServerId(0);
     const B: ServerId = ServerId(1);
@@ -268,6 +268,18 @@ mod tests {
         };
         assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, and 1 comes next");
         assert!(message(&[2]).contains("what is at index 1, so it is an entry that a leader has appended by itself"));
+    }
+
+    #[test]
+    fn a_service_is_harmed_only_if_it_loses_a_clients_command_2d() {
+        let (mut applies, at) = (applied(), Duration::ZERO);
+        let (snapshot, harm) =
+            (applies.write_snapshot(A), |judged: Result<(), Finding>| Harm::of(&judged.unwrap_err()));
+        assert_eq!(harm(applies.install(at, A, 2, &snapshot)), None);
+        assert_eq!(harm(applies.install(at, A, 1, &snapshot)), Some(Harm::LostCommand));
+        assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), None, "no client has offered entry 3");
+        applies.offer(3);
+        assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), Some(Harm::LostCommand));
     }
 
     #[test]

@@ -49,5 +49,6 @@ fn erase_a_copy(lab: &Lab) -> (usize, usize) {
     }
     lab.run_for(ELECTION_TIME / 100);
     lab.restart(erased);
+    lab.status(erased); // The call makes the server publish its state.
     (leader, lagging)
 }

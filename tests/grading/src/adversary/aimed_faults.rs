@@ -1,0 +1,75 @@
+//! Draws faults that are aimed at the moment of a known violation, so that the violation does harm.
+//!
+//! Raft is safe because any two majorities share a server, which remembers its vote and its entries. A violation mostly
+//! means that some server does not, or that a leader has counted a server wrongly. So the faults make the cluster rely on
+//! that server. Shortly before the violation, a partition leaves a bare majority around the server. Just after the
+//! violation the server may crash, and a second partition makes another majority, which shares a single server with the
+//! first. That majority elects a leader, which is given commands.
+
+use labsim::time::Duration;
+use scenario_file::{Action, Event, Link, Moment, Repeat, Script, Step, Target};
+
+use super::rng::Rng;
+use crate::check::Finding;
+use crate::harness::{Service, Setup, for_declared_timeouts};
+
+/// How long the second partition lasts, in milliseconds. It leaves time for two elections.
+const PARTITION_MS: u64 = 1120;
+/// How often the second partition is made again, in milliseconds. The test goes on, and may repair the links at any time.
+const RENEW_MS: u64 = 70;
+/// How often the servers are offered a command during the second partition, in milliseconds.
+const COMMAND_MS: u64 = 280;
+
+/// Returns steps to add to the run that has `violation`. `setup` is the setup of that run, and `attempt` selects one of
+/// many random choices. Returns `None` if the violation is not about a server of the test's main group.
+pub fn aimed_faults(violation: &Finding, setup: &Setup, attempt: u64) -> Option<Script> {
+    let server = |number: Option<u32>| number.map(|number| number as usize).filter(|number| *number < setup.servers);
+    let culprit = server(violation.node).filter(|_| violation.group.is_none())?;
+    let (mut rng, mut script) = (Rng::of_run(attempt), Script::default());
+    let mut add = |after: Duration, actions: Vec<Action>| {
+        let moment = Moment { subject: Target::All, event: Event::Any, after };
+        script.steps.push(Step::On(Repeat::Once, moment, actions));
+    };
+    let partition = |side: &[usize]| Action::Partition(side.iter().copied().map(Target::Server).collect());
+
+    // The first majority has the culprit, and mostly the other server that the violation is about.
+    let mut servers = Vec::from_iter(0..setup.servers);
+    rng.shuffle(&mut servers);
+    let peer = server(violation.peer).filter(|_| rng.chance(0.7));
+    servers.sort_by_key(|server| (*server != culprit, Some(*server) != peer));
+    let (first, others) = servers.split_at(setup.servers / 2 + 1);
+    let at = Duration::from_micros(violation.at.as_micros() as u64);
+    let before = at.saturating_sub(some_time(&mut rng, &[2, 10, 40, 150, 500]));
+    match rng.count(0, 4) {
+        0 | 1 => add(before, vec![partition(first)]),
+        // The culprit still gets the replies that it counts, and the other servers do not learn what it does.
+        2 => add(before, vec![Action::Cut(Link { from: Target::Server(culprit), to: Target::All, duration: None })]),
+        _ => {}
+    }
+
+    let shared = if rng.chance(0.5) { culprit } else { rng.one_of(first) };
+    let second =
+        partition(&[&[shared], others, &first[first.len() - usize::from(setup.servers.is_multiple_of(2))..]].concat());
+    let after = at + some_time(&mut rng, &[0, 0, 2, 10, 40, 150]);
+    let mut faults = vec![second.clone()];
+    if !setup.volatile && rng.chance(0.6) {
+        let victim = if rng.chance(0.7) { Target::Server(culprit) } else { Target::All };
+        faults.push(Action::Crash(victim, Some(Duration::from_millis(1))));
+    }
+    add(after, faults);
+    for ms in (1..=PARTITION_MS / RENEW_MS).map(|nth| nth * RENEW_MS) {
+        let calls = match setup.service {
+            Service::Recorder { .. } => Action::Give { to: Target::All, count: 1, bytes: None },
+            Service::KeyValue { .. } => Action::Read(Some(Target::Server(shared))),
+        };
+        let actions = [second.clone()].into_iter().chain(ms.is_multiple_of(COMMAND_MS).then_some(calls));
+        add(after + Duration::from_millis(for_declared_timeouts(ms)), actions.collect());
+    }
+    Some(script)
+}
+
+/// Draws one of the limits in `limits_ms`, and then a time of at least a microsecond up to that limit.
+fn some_time(rng: &mut Rng, limits_ms: &[u64]) -> Duration {
+    let limit_ms = rng.one_of(limits_ms);
+    Duration::from_micros(1 + rng.from(0, 1000 * limit_ms))
+}
