@@ -17,7 +17,7 @@ pub struct ShownHarm {
     /// The harm that the search has found.
     pub harm: Option<Harm>,
     /// The test of the harmful run.
-    test: Option<&'static str>,
+    test: Option<String>,
     runs: u64,
     /// The number of runs that a panic has ended after their violation.
     panics: u64,
@@ -42,18 +42,22 @@ impl ShownHarm {
             bug: bug.to_owned(),
             violation: search.violation.as_ref().map(|violation| violation.code),
             harm: search.harm(),
-            test: search.harmful.as_ref().map(|report| report.run.job.case.test.name),
-            runs: search.runs.values().sum(),
+            test: search.harmful.as_ref().map(|report| name_of(report.run.job.case)),
+            runs: search.all_runs(),
             panics: search.panics.as_ref().map_or(0, |(_, count)| *count),
             cpu_s: search.cpu.as_secs_f64(),
         })
     }
 }
 
+fn name_of(case: TestCase) -> String {
+    if case.file.is_some() { format!("{}, with aimed faults", case.test.name) } else { case.to_string() }
+}
+
 impl fmt::Display for ShownHarm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { bug, runs, panics, cpu_s, .. } = self;
-        let (violation, test) = (self.violation.map_or("none", Code::name), self.test.unwrap_or(""));
+        let (violation, test) = (self.violation.map_or("none", Code::name), self.test.as_deref().unwrap_or(""));
         let harm = self.harm.map_or("NOT FOUND", Harm::clause);
         write!(f, "| {bug} | {violation} | {harm} | {test} | {runs} | {panics} | {cpu_s:.1} |")
     }

@@ -19,7 +19,7 @@ fn the_report_has_the_broken_rule_and_its_harm_and_its_command_repeats_both() {
     let both = ["error[term-forgotten]", "error[commands-applied-differ]", "breaks PersistedBeforePromised at", harm];
     let found = cli.run("run erased_disk_2c --seed 0 --harm --jobs 1").exits(12);
     says(&found, &both);
-    says(&found, &["made smaller", "erased_disk_2c-harm.html"]);
+    says(&found, &["made smaller", "-harm.html"]);
     let again = found.stdout.lines().filter_map(|line| line.split_once("again: cargo lab ")).next_back().unwrap().1;
     let file = again.strip_prefix("run ").and_then(|rest| rest.strip_suffix(" --harm")).unwrap();
     says(&cli.run(again).exits(12), &both);
@@ -31,15 +31,18 @@ fn the_report_has_the_broken_rule_and_its_harm_and_its_command_repeats_both() {
 }
 
 #[test]
-fn the_search_is_the_same_with_any_number_of_workers() {
-    let cli = cli();
+fn faults_are_aimed_at_the_violation_and_the_search_is_the_same_with_any_number_of_workers() {
+    let (cli, search) = (cli(), "run erased_and_idle_2c --seed 0 --harm --json --no-shrink --steps 2000000");
     let [one, three] = [1, 3].map(|jobs| {
-        let mut line = cli.run(&format!("run erased_disk_2c --seed 0 --harm --json --no-shrink --jobs {jobs}")).json();
+        let mut line = cli.run(&format!("{search} --jobs {jobs}")).json();
         line[0]["cpu_us"].take();
         line.remove(0)
     });
     assert_eq!(one, three);
     assert_eq!((&one["violation"]["code"], &one["harm"]), (&"term-forgotten".into(), &"replaced_command".into()));
+    let again = one["again"].as_str().and_then(|again| again.strip_prefix("cargo lab ")).unwrap();
+    assert!(again.contains("-aimed.scenario"), "{again}");
+    says(&cli.run(&format!("{again} --steps 0 --no-shrink")).exits(12), &["error[commands-applied-differ]"]);
 }
 
 #[test]

@@ -20,9 +20,11 @@ const RENEW_MS: u64 = 70;
 /// How often the servers are offered a command during the second partition, in milliseconds.
 const COMMAND_MS: u64 = 280;
 
-/// Returns steps to add to the run that has `violation`. `setup` is the setup of that run, and `attempt` selects one of
-/// many random choices. Returns `None` if the violation is not about a server of the test's main group.
-pub fn aimed_faults(violation: &Finding, setup: &Setup, attempt: u64) -> Option<Script> {
+/// Returns steps to add to the run that has `violation`. `setup` is the setup of that run, `offers_commands` is false
+/// for a Raft that takes no commands yet, and `attempt` selects one of many random choices.
+///
+/// Returns `None` if the violation is not about a server of the test's main group.
+pub fn aimed_faults(violation: &Finding, setup: &Setup, offers_commands: bool, attempt: u64) -> Option<Script> {
     let server = |number: Option<u32>| number.map(|number| number as usize).filter(|number| *number < setup.servers);
     let culprit = server(violation.node).filter(|_| violation.group.is_none())?;
     let (mut rng, mut script) = (Rng::of_run(attempt), Script::default());
@@ -62,7 +64,8 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, attempt: u64) -> Option<
             Service::Recorder { .. } => Action::Give { to: Target::All, count: 1, bytes: None },
             Service::KeyValue { .. } => Action::Read(Some(Target::Server(shared))),
         };
-        let actions = [second.clone()].into_iter().chain(ms.is_multiple_of(COMMAND_MS).then_some(calls));
+        let calls = (offers_commands && ms.is_multiple_of(COMMAND_MS)).then_some(calls);
+        let actions = [second.clone()].into_iter().chain(calls);
         add(after + Duration::from_millis(for_declared_timeouts(ms)), actions.collect());
     }
     Some(script)

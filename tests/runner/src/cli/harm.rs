@@ -36,7 +36,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     let on_progress = |search: &HarmSearch| {
         bar.set_position((search.steps / (options.steps / 100).max(1)).min(100));
         let goal = search.violation.as_ref().map_or("a violation".to_owned(), |it| format!("the harm of {}", it.code));
-        bar.set_message(format!("looking for {goal}; {} runs", search.runs.values().sum::<u64>()));
+        bar.set_message(format!("looking for {goal}; {} runs", search.all_runs()));
     };
     let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
     match named {

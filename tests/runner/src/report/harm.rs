@@ -61,7 +61,8 @@ fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> Strin
         rule_of(violation)
     ));
     let tried = Vec::from_iter(search.runs.iter().map(|(test, runs)| format!("{test} ({runs})")));
-    text += &paragraph(&format!("  tried: {}", tried.join(", ")));
+    let (tried, aimed) = (tried.join(", "), search.aimed_runs);
+    text += &paragraph(&format!("  tried: {tried}, and faults that are aimed at a violation ({aimed})"));
     if let Some(test) = search.unfinished {
         let part = test.part.name.to_uppercase();
         text += &paragraph(&format!("  not tried: the faults of {part} and later parts, since {} fails", test.name));
@@ -95,6 +96,7 @@ pub(crate) fn harm_line(search: &HarmSearch) -> String {
         "again": harmful.map(verbose::command),
         "page": harmful.and_then(|report| report.page.as_ref()),
         "runs": search.runs,
+        "aimed_runs": search.aimed_runs,
         "violating_runs": search.violating_runs,
         "panics": search.panics.as_ref().map_or(0, |(_, count)| *count),
         "steps": search.steps,
@@ -108,8 +110,8 @@ fn rule_of(finding: &Finding) -> &'static str {
 }
 
 fn all_runs(search: &HarmSearch) -> String {
-    match search.runs.values().sum() {
-        1_u64 => "1 run".to_owned(),
+    match search.all_runs() {
+        1 => "1 run".to_owned(),
         count => format!("{count} runs"),
     }
 }

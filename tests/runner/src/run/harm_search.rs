@@ -1,9 +1,7 @@
 //! Searches for a run in which a broken safety rule leads to harm, such as a committed command that is replaced.
 //!
 //! Each run of the search goes on past its violations ([`Strictness::UntilHarm`]). The search first makes the runs that
-//! the user has named, up to the first violation. Then it divides its budget among *sources* of further runs: the test
-//! that has failed, the tests that draw their faults from the seed, and each scenario of an adversary by itself. A source
-//! gets a larger share the more often its runs break a rule, and the nearer they come to harm.
+//! the user has named, up to the first violation. Then it spends its budget on the runs that `harm_planner.rs` chooses.
 //!
 //! The budget is counted in simulator steps, and runs are chosen in batches of a fixed size. So the result depends neither
 //! on the machine nor on the number of workers.
@@ -12,23 +10,21 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use grading::check::{Class, Finding, Harm, Kind};
+use grading::check::{Finding, Harm, Kind};
 use grading::suites::{LabTest, Part, Registry};
 use grading::watch::Strictness;
 
+use super::harm_planner::{HarmPlanner, aimed_file, violations};
 use super::interrupt::interrupted;
 use super::job::{Job, TestCase};
 use super::pool::protocol::Task;
 use super::pool::{FailFast, Pool};
 use super::result::{Report, Run};
 use super::saved::Saved;
+use super::scenario;
 use super::seeds::SeedRange;
 use super::shrink::{CALL_STEPS, overhead};
 
-/// How many runs are chosen at a time, before their results change the shares of the sources.
-const BATCH_RUNS: usize = 16;
-/// The cost in steps that is assumed for a run of a source that has not been tried yet.
-const UNTRIED_STEPS: u64 = 100_000;
 /// The cost in steps of a run that had to be ended by force, which takes seconds.
 const STOPPED_STEPS: u64 = 8_000_000;
 /// After this many runs of a test had to be ended by force, the search for a first violation leaves the test out.
@@ -50,8 +46,10 @@ pub struct HarmSearch {
     pub panics: Option<(Run, u64)>,
     /// The test that has shown a later part to be unfinished, so that the search has not used that part.
     pub unfinished: Option<&'static LabTest>,
-    /// The number of runs of each test.
+    /// The number of runs of each test, without the runs with aimed faults.
     pub runs: BTreeMap<&'static str, u64>,
+    /// The number of runs to which faults were added that are aimed at a violation.
+    pub aimed_runs: u64,
     /// The number of runs that have broken a safety rule.
     pub violating_runs: u64,
     /// The cost in simulator steps of the runs after the first violation.
@@ -64,6 +62,11 @@ impl HarmSearch {
     /// The default budget in simulator steps. With shrinking it takes up to about 30 seconds of CPU time.
     pub const STEPS: u64 = 24_000_000;
 
+    /// Returns the number of all runs of the search, without the trials of shrinking.
+    pub fn all_runs(&self) -> u64 {
+        self.runs.values().sum::<u64>() + self.aimed_runs
+    }
+
     /// Returns the kind of harm that was found.
     pub fn harm(&self) -> Option<Harm> {
         self.harmful.as_ref().and_then(|report| harm_of(&report.run))
@@ -72,7 +75,7 @@ impl HarmSearch {
 
 /// Returns the first safety violation of a run that goes on past its violations.
 pub(crate) fn first_violation(run: &Run) -> Option<&Finding> {
-    run.warnings.iter().chain(run.finding()).find(|finding| finding.class() == Class::Safety)
+    violations(run).next()
 }
 
 fn harm_of(run: &Run) -> Option<Harm> {
@@ -85,7 +88,7 @@ fn until_harm(job: Job) -> Job {
 
 /// Lists the runs of `cases` so that each test has its first seed before any test has its second.
 fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<Item = Job> {
-    let seeds_of = move |case: &TestCase| seeds.unwrap_or(SeedRange { first: 0, end: case.test.seeds() });
+    let seeds_of = move |case: &TestCase| seeds.unwrap_or(case.seeds());
     (0..cases.iter().map(|case| seeds_of(case).len()).max().unwrap_or(0)).flat_map(move |nth| {
         let left = cases.iter().filter(move |case| nth < seeds_of(case).len());
         left.map(move |case| Job { case: *case, seed: seeds_of(case).first + nth, strictness: Strictness::UntilHarm })
@@ -94,27 +97,6 @@ fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<I
 
 fn cost_of(run: &Run) -> u64 {
     if run.has_ended_cleanly() { run.stats.steps + overhead(run, CALL_STEPS) } else { STOPPED_STEPS }
-}
-
-/// A test or a scenario that supplies the search with runs, one for each seed.
-struct Source {
-    case: TestCase,
-    /// The number of runs that were chosen, including the runs of the current batch.
-    chosen: u64,
-    runs: u64,
-    steps: u64,
-    /// The sum of the runs' scores. A run scores if it breaks a rule, and scores more if it comes near to harm.
-    score: u64,
-}
-
-impl Source {
-    /// Returns the steps that the source has used, divided by its share. The source with the least is next.
-    fn load(&self) -> u64 {
-        let mean_steps = self.steps.checked_div(self.runs).unwrap_or(UNTRIED_STEPS);
-        // A source whose runs never score keeps a share, which shrinks as its runs grow in number.
-        let share = 10 + 100 * (self.score + 1) / (self.runs + 1);
-        (self.chosen + 1) * mean_steps / share
-    }
 }
 
 /// The state of a search for harm.
@@ -179,8 +161,8 @@ impl<'a> HarmSearcher<'a> {
     ///
     /// If no worker process starts.
     pub fn finish(mut self, shrinks: bool) -> Result<HarmSearch, String> {
-        if let (Some(job), None) = (self.result.violating, &self.result.harmful) {
-            self.search(job)?;
+        if let HarmSearch { violating: Some(job), violation: Some(violation), harmful: None, .. } = &self.result {
+            self.search(*job, &violation.clone())?;
         }
         if let Some(Report { run, .. }) = self.result.harmful.take_if(|report| report.saved.is_none()) {
             let shrunk = shrinks.then(|| self.pool.shrink(&run)).flatten();
@@ -191,29 +173,17 @@ impl<'a> HarmSearcher<'a> {
     }
 
     /// Spends the budget on further runs, up to the first run that ends in harm.
-    fn search(&mut self, violating: Job) -> Result<(), String> {
-        let mut sources = self.sources(violating.case)?;
-        let rule = self.result.violation.as_ref().and_then(|violation| violation.rule);
-        let mut limit = self.budget;
+    fn search(&mut self, violating: Job, violation: &Finding) -> Result<(), String> {
+        let parts = self.finished_parts(violating.case.test.part)?;
+        let mut planner = HarmPlanner::new(self.registry, &parts, violating, violation);
+        let (budget, mut limit) = (self.budget, self.budget);
         while self.result.steps < limit && interrupted().is_none() {
-            let choose = |_| {
-                let source =
-                    sources.iter_mut().min_by_key(|source| source.load()).expect("the failed test is a source");
-                source.chosen += 1;
-                Job { case: source.case, seed: violating.seed.wrapping_add(source.chosen), ..violating }
-            };
-            let batch = Vec::from_iter((0..BATCH_RUNS).map(choose));
-            let budget = self.budget;
-            self.execute(batch.into_iter(), |result, run| {
-                let is_its = |source: &&mut Source| source.case.to_string() == run.job.case.to_string();
-                let source = sources.iter_mut().find(is_its).expect("each run has a source");
-                let is_near = run.warnings.iter().any(Harm::is_near);
-                source.score += u64::from(first_violation(&run).is_some()) + 3 * u64::from(is_near);
-                (source.runs, source.steps) = (source.runs + 1, source.steps + cost_of(&run));
+            self.execute(planner.next_batch().into_iter(), |result, run| {
+                planner.learn(&run, cost_of(&run));
                 result.steps += cost_of(&run);
                 if harm_of(&run).is_some() {
                     // Harm after another rule may come from another mistake. It is kept if no better run comes soon.
-                    let is_of_rule = first_violation(&run).is_some_and(|first| first.rule == rule);
+                    let is_of_rule = first_violation(&run).is_some_and(|first| first.rule == violation.rule);
                     limit = limit.min(result.steps + if is_of_rule { 0 } else { budget / 10 });
                     if is_of_rule || result.harmful.is_none() {
                         result.harmful = Some(run.into());
@@ -222,23 +192,13 @@ impl<'a> HarmSearcher<'a> {
                 result.steps >= limit
             })?;
         }
-        Ok(())
-    }
-
-    /// Lists the sources of runs for a violation that the test case `failed` has found.
-    fn sources(&mut self, failed: TestCase) -> Result<Vec<Source>, String> {
-        let parts = self.finished_parts(failed.test.part)?;
-        let is_drawn = |test: &&LabTest| test.setup.drawn.is_some() && test.is_expected() && parts.contains(&test.part);
-        let mut cases = vec![failed];
-        for test in self.registry.all().filter(is_drawn) {
-            let mut scenarios = Vec::from_iter((0..).zip(test.scenarios()));
-            // A scenario that the adversary plays twice is one source.
-            scenarios.dedup_by_key(|(_, name)| *name);
-            let of_scenarios = scenarios.into_iter().map(|(number, _)| TestCase { test, scenario: Some(number) });
-            let all = of_scenarios.chain([TestCase::whole(test)]);
-            cases.extend(all.filter(|case| case.to_string() != failed.to_string()));
+        // The commands in the report name the scenario files of these runs.
+        let HarmSearch { harmful, panics, .. } = &self.result;
+        let reported = harmful.as_ref().map(|report| &report.run).or(panics.as_ref().map(|(run, _)| run));
+        if let Some(file) = reported.and_then(|run| aimed_file(run.job)) {
+            scenario::write(&file.path, &format!("{}\n", file.text));
         }
-        Ok(cases.into_iter().map(|case| Source { case, chosen: 0, runs: 0, steps: 0, score: 0 }).collect())
+        Ok(())
     }
 
     /// Returns the parts up to `own`, and the later parts of its lab whose first test the program passes. In a part that
@@ -280,7 +240,10 @@ impl<'a> HarmSearcher<'a> {
 
 impl HarmSearch {
     fn count(&mut self, run: &Run) {
-        *self.runs.entry(run.job.case.test.name).or_default() += 1;
+        match aimed_file(run.job) {
+            Some(_) => self.aimed_runs += 1,
+            None => *self.runs.entry(run.job.case.test.name).or_default() += 1,
+        }
         self.cpu += run.stats.cpu;
         if first_violation(run).is_some() {
             self.violating_runs += 1;

@@ -8,6 +8,7 @@
 
 mod captured_output;
 mod determinism;
+mod harm_planner;
 mod harm_search;
 mod interrupt;
 mod job;

@@ -23,6 +23,16 @@ pub(crate) const ERASED_DISK: LabTest = LabTest {
     ..two_groups_example::TEST
 };
 
+/// This test never cuts the leader off, so only added faults lead to harm.
+pub(crate) const ERASED_AND_IDLE: LabTest = LabTest {
+    name: "erased_and_idle_2c",
+    body: |lab| {
+        erase_a_copy(lab);
+        lab.run_for(2 * ELECTION_TIME);
+    },
+    ..ERASED_DISK
+};
+
 /// This test panics after the violation, as a student's assertion would.
 pub(crate) const ERASED_AND_PANICS: LabTest = LabTest {
     name: "erased_and_panics_2c",

@@ -14,6 +14,7 @@ fn main() -> std::process::ExitCode {
         &two_groups_example::TEST,
         &failing_examples::LOST_DISK,
         &erased_disk_example::ERASED_DISK,
+        &erased_disk_example::ERASED_AND_IDLE,
         &erased_disk_example::ERASED_AND_PANICS,
     ];
     tests::cli::main_with(&Registry {

@@ -1,0 +1,169 @@
+//! Chooses the runs of a search for harm, and learns from their results which runs are worth their cost.
+//!
+//! Half of the budget goes to new seeds. Their *sources* are the test that has failed, the tests that draw their faults
+//! from the seed, and each scenario of an adversary by itself. A source gets a larger share the more often its runs break
+//! a rule, and the nearer they come to harm.
+//!
+//! The other half repeats runs that have broken a rule, with added faults that are aimed at the violation. Each violation
+//! is a *target*. Cheap runs are repeated more often, and so are violations that are near to harm.
+
+use grading::adversary::aimed_faults;
+use grading::check::{Class, Finding, Harm};
+use grading::suites::{LabTest, PART_2A, Part, Registry};
+
+use super::job::{Job, TestCase};
+use super::paths::scenario_of;
+use super::result::Run;
+use super::scenario::ScenarioFile;
+
+/// How many runs are chosen at a time, before their results change the choice.
+const BATCH_RUNS: usize = 16;
+/// The cost in steps that is assumed for a run whose cost is not known yet.
+const UNTRIED_STEPS: u64 = 30_000;
+/// How many times as valuable as another violation a violation is that comes near to harm.
+const NEAR_WEIGHT: u64 = 4;
+/// The ending of the name of a scenario file with aimed faults.
+const AIMED: &str = "-aimed.scenario";
+
+/// Iterates over the safety violations of a run that goes on past its violations, from the first to the last.
+pub(super) fn violations(run: &Run) -> impl Iterator<Item = &Finding> {
+    run.warnings.iter().chain(run.finding()).filter(|finding| finding.class() == Class::Safety)
+}
+
+/// Returns the scenario file of a job that adds aimed faults to a run, or `None` for any other job.
+pub(super) fn aimed_file(job: Job) -> Option<&'static ScenarioFile> {
+    job.case.file.filter(|file| file.path.ends_with(AIMED))
+}
+
+/// The cost of a series of runs.
+#[derive(Default)]
+struct Cost {
+    /// The number of runs that were chosen, including the runs of the current batch.
+    chosen: u64,
+    finished: u64,
+    steps: u64,
+}
+
+impl Cost {
+    /// Estimates the steps of all chosen runs and of `more` further runs.
+    fn estimate(&self, more: u64) -> u64 {
+        (self.chosen + more) * self.steps.checked_div(self.finished).unwrap_or(UNTRIED_STEPS)
+    }
+
+    fn add(&mut self, steps: u64) {
+        (self.finished, self.steps) = (self.finished + 1, self.steps + steps);
+    }
+}
+
+/// A test or a scenario that supplies the search with a run for each seed.
+struct Source {
+    case: TestCase,
+    cost: Cost,
+    /// The sum of the runs' scores. A run scores if it breaks a rule, and scores more if it comes near to harm.
+    score: u64,
+}
+
+impl Source {
+    /// Returns the source's steps divided by its share. The source with the lowest load supplies the next run.
+    fn load(&self) -> u64 {
+        // A source whose runs never score keeps a small share.
+        self.cost.estimate(1) / (10 + 100 * (self.score + 1) / (self.cost.finished + 1))
+    }
+}
+
+/// A violation in a run, at which faults can be aimed.
+struct Target {
+    job: Job,
+    violation: Finding,
+    /// The steps that the run takes.
+    steps: u64,
+    attempts: u64,
+}
+
+impl Target {
+    /// Returns the target's steps divided by its share. The target with the lowest load is attacked next.
+    fn load(&self) -> u64 {
+        (self.attempts + 1) * self.steps / weight(&self.violation)
+    }
+}
+
+fn weight(violation: &Finding) -> u64 {
+    if Harm::is_near(violation) { NEAR_WEIGHT } else { 1 }
+}
+
+/// The sources and the targets of one search for harm.
+pub(super) struct HarmPlanner<'a> {
+    registry: &'a Registry,
+    /// The run with the violation whose harm is searched for.
+    violating: Job,
+    sources: Vec<Source>,
+    targets: Vec<Target>,
+    aimed: Cost,
+}
+
+impl<'a> HarmPlanner<'a> {
+    /// Plans a search for the harm of `violation`, which the run `violating` has. It uses only the tests of `parts`.
+    pub(super) fn new(registry: &'a Registry, parts: &[Part], violating: Job, violation: &Finding) -> Self {
+        let is_drawn = |test: &&LabTest| test.setup.drawn.is_some() && test.is_expected() && parts.contains(&test.part);
+        let mut cases = vec![violating.case];
+        for test in registry.all().filter(is_drawn) {
+            let mut scenarios = Vec::from_iter((0..).zip(test.scenarios()));
+            // A scenario that the adversary plays twice is one source.
+            scenarios.dedup_by_key(|(_, name)| *name);
+            let numbers = scenarios.into_iter().map(|(number, _)| Some(number)).chain([None]);
+            let all = numbers.map(|scenario| TestCase { scenario, ..TestCase::whole(test) });
+            cases.extend(all.filter(|case| !is_same(*case, violating.case)));
+        }
+        let sources = cases.into_iter().map(|case| Source { case, cost: Cost::default(), score: 0 }).collect();
+        let targets = vec![Target { job: violating, violation: violation.clone(), steps: UNTRIED_STEPS, attempts: 0 }];
+        Self { registry, violating, sources, targets, aimed: Cost::default() }
+    }
+
+    /// Chooses the next runs.
+    pub(super) fn next_batch(&mut self) -> Vec<Job> {
+        let next = |_| {
+            let is_due = self.aimed.estimate(1) < self.sources.iter().map(|source| source.cost.estimate(0)).sum();
+            is_due.then(|| self.next_aimed()).flatten().unwrap_or_else(|| self.next_seed())
+        };
+        (0..BATCH_RUNS).map(next).collect()
+    }
+
+    fn next_seed(&mut self) -> Job {
+        let source = self.sources.iter_mut().min_by_key(|source| source.load()).expect("the failed test is a source");
+        source.cost.chosen += 1;
+        Job { case: source.case, seed: self.violating.seed.wrapping_add(source.cost.chosen), ..self.violating }
+    }
+
+    /// Returns a run with faults that are aimed at the next target, or `None` if no faults can be aimed at that target.
+    fn next_aimed(&mut self) -> Option<Job> {
+        // Steps can be added to a test, but not to a scenario file.
+        let targets = self.targets.iter_mut().filter(|target| target.job.case.file.is_none());
+        let target = targets.min_by_key(|target| target.load())?;
+        target.attempts += 1;
+        let Job { case, seed, .. } = target.job;
+        let offers_commands = case.test.part.name != PART_2A.name;
+        let mut script =
+            aimed_faults(&target.violation, &case.setup().under(seed), offers_commands, self.aimed.chosen)?;
+        (script.test, script.seed) = (Some(case.to_string()), Some(seed));
+        let path = scenario_of(&format!("{case}-{seed}")).replace(".scenario", AIMED);
+        let file = ScenarioFile::new(self.registry, &path, &script.to_string()).ok()?;
+        self.aimed.chosen += 1;
+        Some(Job { case: TestCase::of_file(file), ..target.job })
+    }
+
+    /// Notes the result of a chosen run, which has cost `steps`.
+    pub(super) fn learn(&mut self, run: &Run, steps: u64) {
+        let Some(source) = self.sources.iter_mut().find(|source| is_same(source.case, run.job.case)) else {
+            return self.aimed.add(steps);
+        };
+        source.cost.add(steps);
+        source.score += violations(run).map(weight).max().unwrap_or(0);
+        let target = |violation: &Finding| Target { job: run.job, violation: violation.clone(), steps, attempts: 0 };
+        self.targets.extend(violations(run).map(target));
+    }
+}
+
+fn is_same(one: TestCase, other: TestCase) -> bool {
+    let identity = |case: TestCase| (case.test.name, case.scenario, case.file.map(std::ptr::from_ref));
+    identity(one) == identity(other)
+}
