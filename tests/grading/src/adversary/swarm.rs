@@ -17,6 +17,8 @@ use super::rng::Rng;
 
 /// The names that a block gives to its leaders, in the order in which they are elected.
 const LEADERS: [&str; 5] = ["A", "B", "C", "D", "E"];
+/// The number of blocks in a script.
+const BLOCKS: usize = 10;
 /// The size of a command that exceeds the default `raft_config::Limits::batch_bytes`.
 const HUGE_BYTES: u64 = 300_000;
 
@@ -52,7 +54,8 @@ pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
     let mut generator =
         Generator::new(script, has_service, Rng::of_swarm(seed, 2 * part as u64 + u64::from(has_service)));
     generator.draw_settings();
-    let blocks = if has_service { 10 } else { 12 };
+    // A snapshot in pieces of one byte takes a round trip for each byte, so it has to stay small.
+    let blocks = if generator.script.get(Setting::PieceBytes) == Some(1) { 3 } else { BLOCKS };
     (1..=blocks).for_each(|block| generator.block(block == blocks));
     generator.script
 }
@@ -78,6 +81,8 @@ impl Generator {
     fn new(script: Script, has_service: bool, mut rng: Rng) -> Self {
         let part = script.part();
         let mut faults = vec![Fault::Pause, Fault::Isolate, Fault::Partition, Fault::Cut, Fault::Hold, Fault::Depose];
+        // These faults have the most variants: any subset of the servers, and any message at any later time.
+        faults.extend([Fault::Partition, Fault::Hold, Fault::Hold]);
         let mut cues = vec![Cue::Message, Cue::Role];
         for (needed, fault, cue) in [
             (Part::Logs, None, Cue::Commit),
@@ -91,7 +96,11 @@ impl Generator {
             }
         }
         rng.shuffle(&mut faults);
-        faults.truncate(rng.count(2, 4));
+        faults.truncate(rng.count(2, 3));
+        // A change of membership is about which servers are a majority, and a partition is what tests that.
+        if part == Part::Membership && rng.chance(0.7) {
+            faults[0] = Fault::Partition;
+        }
         rng.shuffle(&mut cues);
         cues.truncate(rng.count(1, 3));
         let [diverts, is_rough, is_slow] = [0.5, 0.4, 0.4].map(|p| rng.chance(p));
@@ -108,9 +117,9 @@ impl Generator {
     fn draw_settings(&mut self) {
         let changes_members = self.part == Part::Membership;
         // No handout before 2E asks for a cluster of one server.
-        self.set(Setting::Servers, 1.0, if changes_members { &[4, 5, 5, 6] } else { &[2, 3, 3, 3, 4, 4, 5, 5, 5, 6] });
-        self.set(Setting::Members, if changes_members { 1.0 } else { 0.0 }, &[1, 2, 3, 3, 3, 3]);
-        self.set(Setting::PreVote, 0.2, &[1]);
+        self.set(Setting::Servers, 1.0, if changes_members { &[4, 5, 6, 6, 7] } else { &[2, 3, 3, 3, 4, 4, 5, 5, 5, 6] });
+        self.set(Setting::Members, if changes_members { 1.0 } else { 0.0 }, &[1, 2, 3, 3, 3, 3, 3, 3]);
+        self.set(Setting::PreVote, 0.15, &[1]);
         if self.part.includes(Part::Logs) {
             self.set(Setting::BatchEntries, 0.8, &[1, 1, 2, 3, 10]);
             self.set(Setting::BatchBytes, 0.4, &[1, 20, 500]);
@@ -118,7 +127,7 @@ impl Generator {
         }
         if self.has_service {
             self.set(Setting::Clients, 1.0, &[0, 1, 2, 3]);
-            self.set(Setting::ReadIndex, 0.75, &[1]);
+            self.set(Setting::ReadIndex, 0.8, &[1]);
             self.set(Setting::Sessions, 0.3, &[1, 1, 2]);
             self.set(Setting::CommandBytes, 0.2, &[32]);
             self.set(Setting::UncommittedBytes, 0.2, &[1, 100]);
@@ -132,7 +141,7 @@ impl Generator {
             }
             _ => return,
         }
-        self.set(Setting::PieceBytes, 0.5, &[1, 30, 200]);
+        self.set(Setting::PieceBytes, 0.5, &[1, 50, 50, 500]);
         self.set(Setting::SnapshotsSkipped, 0.25, &[1, 3]);
     }
 
@@ -167,7 +176,8 @@ impl Generator {
 
     /// Draws a leader of this block other than the last, if it has had several.
     fn earlier_leader(&mut self) -> Target {
-        Target::Named(LEADERS[self.rng.count(0, self.leaders.saturating_sub(2))].to_owned())
+        let previous = self.leaders.saturating_sub(2);
+        Target::Named(LEADERS[if self.rng.chance(0.6) { previous } else { self.rng.count(0, previous) }].to_owned())
     }
 
     fn any_server(&mut self) -> Target {
@@ -192,10 +202,12 @@ impl Generator {
             self.ambush();
         }
         // A Raft may write its whole log at each save, so a huge command comes only near the end.
-        if is_last && !self.has_service && self.part.includes(Part::Logs) && self.rng.chance(0.15) {
+        if is_last && self.allows_large_commands() && self.rng.chance(0.15) {
             self.act(Action::Give { to: self.last_leader(), count: 1, bytes: Some(HUGE_BYTES) });
         }
-        for _ in 0..self.rng.count(1, 4) {
+        let mut leaders_before = 0;
+        for _ in 0..self.rng.count(1, 3) {
+            leaders_before = self.leaders;
             self.fault();
             if self.rng.chance(0.6) {
                 self.calls();
@@ -203,6 +215,11 @@ impl Generator {
             if self.rng.chance(0.25) {
                 self.repair();
             }
+        }
+        // Most mistakes show only across a change of leader, so most blocks end with such a change.
+        if self.leaders == leaders_before && self.rng.chance(0.8) {
+            self.act(Action::Isolate(self.last_leader(), None));
+            self.wait_for_leader();
         }
         self.calls();
         if self.faults.contains(&Fault::Hold) {
@@ -276,7 +293,10 @@ impl Generator {
             None => Step::Do(actions),
         });
         if !ends_term {
-            return self.wait();
+            // Most faults are noticed only with the next heartbeat.
+            let (least, most) = self.rng.one_of(&[(1, 40), (110, 250), (110, 250), (110, 250), (400, 1000)]);
+            let time = Duration::from_millis(self.rng.from(least, most));
+            return self.push(Step::Wait(time));
         }
         // A leader that is cut off still accepts commands.
         if self.rng.chance(0.4) && !self.has_service {
@@ -287,7 +307,7 @@ impl Generator {
 
     fn fault_of(&mut self, target: Target) -> Vec<Action> {
         let time = self.time();
-        let duration = self.rng.chance(0.35).then_some(time);
+        let duration = self.rng.chance(0.25).then_some(time);
         let [inbound, outbound] = [(Target::All, target.clone()), (target.clone(), Target::All)]
             .map(|(from, to)| Link { from, to, duration });
         match self.rng.one_of(&self.faults) {
@@ -380,32 +400,39 @@ impl Generator {
     }
 
     fn change_members(&mut self) {
-        let count = self.rng.count(1, self.script.servers());
+        let count = self.rng.one_of(&[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]);
         let members = self.some_servers(count);
-        let leader = if self.rng.chance(0.6) { self.last_leader() } else { self.earlier_leader() };
+        // Asking all servers also reaches each former leader that still believes that it leads.
+        let leader = if self.rng.chance(0.8) { Target::All } else { self.last_leader() };
         self.act(Action::Members(leader, members));
+    }
+
+    /// Returns true if the test itself offers commands, and no snapshot of a large command travels in tiny pieces.
+    fn allows_large_commands(&self) -> bool {
+        !self.has_service && self.part.includes(Part::Logs) && self.script.get(Setting::PieceBytes).is_none()
     }
 
     fn give(&mut self, to: Target) {
         if self.part.includes(Part::Logs) {
             let most = self.rng.one_of(&[1, 3, 3, 12]);
-            let (count, bytes) = (self.rng.from(1, most), self.rng.chance(0.05).then_some(2000));
+            let (count, bytes) = (self.rng.from(1, most), (self.allows_large_commands() && self.rng.chance(0.05)).then_some(2000));
             self.act(Action::Give { to, count, bytes });
         }
     }
 
     /// Adds what clients do between two faults: they call the last leader, and may call an earlier leader too.
     fn calls(&mut self) {
-        if self.part == Part::Membership && self.rng.chance(0.4) {
+        if self.part == Part::Membership && self.rng.chance(0.6) {
             self.change_members();
         }
         let earlier = self.earlier_leader();
         if self.has_service {
-            if self.rng.chance(0.8) {
+            // A write cannot end while the only leader is the one that the faults have hit.
+            if self.rng.chance(if self.leaders > 1 { 0.9 } else { 0.3 }) {
                 self.act(Action::Write(None));
             }
-            let at = if self.rng.chance(0.8) { earlier } else { self.any_server() };
-            let is_read = self.rng.chance(0.8);
+            let at = if self.rng.chance(0.9) { earlier } else { self.any_server() };
+            let is_read = self.rng.chance(0.85);
             self.act(if is_read { Action::Read(Some(at)) } else { Action::Write(Some(at)) });
             let time = Duration::from_millis(self.rng.from(1, 40));
             return self.push(Step::Wait(time));
