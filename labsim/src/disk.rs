@@ -99,7 +99,7 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 ///
 /// Panics outside of `simulate` and `run_real`.
 #[track_caller]
-pub fn observe_sync_start(observer: impl Fn(crate::node::NodeId) + Send + Sync + 'static) {
+pub fn observe_sync_start(observer: impl Fn(crate::base::ids::NodeId) + Send + Sync + 'static) {
     let observer = Arc::new(observer);
     dispatch::on_world(|world| world.watchers.lock().sync_starts.push(observer));
 }

@@ -21,6 +21,9 @@ pub(crate) struct Habits {
     /// failure has not appeared [default: as many as grading uses]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
+    /// Run only the swarm tests, of all lab parts, to look for false alarms
+    #[arg(long)]
+    swarm: bool,
     /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -35,7 +38,8 @@ impl Habits {
         if let Some(word) = self.words.iter().find(|word| !names.iter().any(|name| name.contains(*word))) {
             return Err(format!("no habit is called `{word}`; there are {}", names.join(", ")));
         }
-        for (_, cases) in &mut programs {
+        for (program, cases) in &mut programs {
+            cases.iter_mut().filter(|_| self.swarm).for_each(|case| case.restrict_to_swarm(*program));
             cases.retain(|case| self.words.is_empty() || self.words.iter().any(|word| case.name.contains(word)));
         }
 

@@ -38,6 +38,11 @@ fn reelection_2a() {
 }
 
 #[test]
+fn swarm_2a() {
+    cargo_test("swarm_2a");
+}
+
+#[test]
 fn adversary_2b() {
     cargo_test("adversary_2b");
 }
@@ -93,6 +98,11 @@ fn rpc_bytes_2b() {
 }
 
 #[test]
+fn swarm_2b() {
+    cargo_test("swarm_2b");
+}
+
+#[test]
 fn adversary_2c() {
     cargo_test("adversary_2c");
 }
@@ -125,6 +135,11 @@ fn persist3_2c() {
 #[test]
 fn reliable_churn_2c() {
     cargo_test("reliable_churn_2c");
+}
+
+#[test]
+fn swarm_2c() {
+    cargo_test("swarm_2c");
 }
 
 #[test]
@@ -178,6 +193,11 @@ fn snapshot_install_unreliable_2d() {
 }
 
 #[test]
+fn swarm_2d() {
+    cargo_test("swarm_2d");
+}
+
+#[test]
 fn add_servers_2e() {
     cargo_test("add_servers_2e");
 }
@@ -210,6 +230,16 @@ fn removed_server_2e() {
 #[test]
 fn replace_all_2e() {
     cargo_test("replace_all_2e");
+}
+
+#[test]
+fn swarm_2e() {
+    cargo_test("swarm_2e");
+}
+
+#[test]
+fn swarm_service_2e() {
+    cargo_test("swarm_service_2e");
 }
 
 #[test]
@@ -278,6 +308,11 @@ fn speed_3a() {
 }
 
 #[test]
+fn swarm_3a() {
+    cargo_test("swarm_3a");
+}
+
+#[test]
 fn unreliable_3a() {
     cargo_test("unreliable_3a");
 }
@@ -335,4 +370,9 @@ fn snapshot_unreliable_recover_concurrent_partition_linearizable_3b() {
 #[test]
 fn speed_3b() {
     cargo_test("speed_3b");
+}
+
+#[test]
+fn swarm_3b() {
+    cargo_test("swarm_3b");
 }

@@ -17,10 +17,11 @@ const COMMAND_BYTES_MAX: u64 = 4 << 20;
 
 const HEADERS: [&str; 4] = ["version", "test", "part", "seed"];
 const STEPS: [&str; 4] = ["wait", "when", "whenever", "at"];
-const ACTIONS: [&str; 21] = [
+const ACTIONS: [&str; 22] = [
     "crash",
     "restart",
     "pause",
+    "stall",
     "isolate",
     "connect",
     "partition",
@@ -229,10 +230,10 @@ fn action(words: &mut Words<'_>) -> Result<Action, String> {
     Ok(match verb {
         "crash" => Action::Crash(words.target()?, words.clause("for", Words::duration)?),
         "restart" => Action::Restart(words.target()?),
-        "pause" => {
+        "pause" | "stall" => {
             let target = words.target()?;
-            words.expect("for", "pause S0 for 500ms")?;
-            Action::Pause(target, words.duration()?)
+            words.expect("for", &format!("{verb} S0 for 500ms"))?;
+            (if verb == "pause" { Action::Pause } else { Action::Stall })(target, words.duration()?)
         }
         "isolate" => Action::Isolate(words.target()?, words.clause("for", Words::duration)?),
         "connect" => Action::Connect(words.target()?),

@@ -106,6 +106,7 @@ impl Display for Action {
             Self::Crash(target, duration) => write!(f, "crash {target}{}", lasting(duration)),
             Self::Restart(target) => write!(f, "restart {target}"),
             Self::Pause(target, duration) => write!(f, "pause {target} for {}", Time(*duration)),
+            Self::Stall(target, duration) => write!(f, "stall {target} for {}", Time(*duration)),
             Self::Isolate(target, duration) => write!(f, "isolate {target}{}", lasting(duration)),
             Self::Connect(target) => write!(f, "connect {target}"),
             Self::Partition(side) => write!(f, "partition {}", List(side, " ")),

@@ -204,6 +204,8 @@ pub enum Action {
     Restart(Target),
     /// Freezes all threads of a server for the duration.
     Pause(Target, Duration),
+    /// Makes the test's own service on a server take no message from Raft for the duration.
+    Stall(Target, Duration),
     /// Cuts all links between a server and the other servers.
     Isolate(Target, Option<Duration>),
     /// Connects a server with all servers that are not isolated.
@@ -253,7 +255,7 @@ impl Action {
     /// Returns the first lab part that has this action.
     pub fn part(&self) -> Part {
         match self {
-            Self::Give { .. } => Part::Logs,
+            Self::Give { .. } | Self::Stall(..) => Part::Logs,
             Self::Crash(..) | Self::Restart(_) => Part::Persistence,
             Self::Members(..) => Part::Membership,
             Self::Read(_) | Self::Write(_) => Part::Service,
@@ -280,6 +282,7 @@ impl Action {
             Self::Crash(target, _)
             | Self::Restart(target)
             | Self::Pause(target, _)
+            | Self::Stall(target, _)
             | Self::Isolate(target, _)
             | Self::Connect(target)
             | Self::Give { to: target, .. }

@@ -28,7 +28,7 @@ when a server changes its configuration: crash it for 1ms, hold to A, name it Th
 at 2s: crash all, restart Third
 give A 3 commands of 5000 bytes, give the leader a command
 partition A B, isolate S5 for 1s, connect S5, release, depose the leader, hold from all
-ask the leader for members A S3 S4, drift B -20%
+ask the leader for members A S3 S4, drift B -20%, stall A for 1s
 heal
 
 wait for a new leader

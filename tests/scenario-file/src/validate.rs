@@ -123,6 +123,9 @@ impl Script {
             Action::Give { .. } if self.has_service() => {
                 Err("the key-value service gets its commands from clients; write `write` or `read`".to_owned())
             }
+            Action::Stall(..) if self.has_service() => {
+                Err("only the test's own service can stall, not the key-value service; write `pause`".to_owned())
+            }
             Action::Name(Target::All, _) => Err("a name is for one server, as in `name a follower B`".to_owned()),
             Action::Heal | Action::Network(_) if self.test.is_some() => {
                 Err("the test has its own network, and repairs its own faults; give each fault a time with `for`"

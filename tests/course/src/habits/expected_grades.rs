@@ -33,6 +33,8 @@ pub struct Case<'a> {
     parts: Vec<&'a str>,
     claim: Claim,
     findings: &'a [Expectation],
+    /// True if only the swarm tests of the lab parts are run. They need not show the warnings that a habit gets.
+    is_swarm: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,7 +54,7 @@ impl<'a> Case<'a> {
         let compatible: Vec<&str> = compatible.map(|habit| habit.name.as_str()).collect();
         let whole = |name, claim, habits| {
             let name = format!("{}-{name}", program.name);
-            Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[] }
+            Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[], is_swarm: false }
         };
         let single = |habit: &'a Habit| {
             let others = compatible.iter().copied().filter(|_| habit.is_mistake && habit.is_compatible);
@@ -62,6 +64,7 @@ impl<'a> Case<'a> {
                 parts: habit.parts.iter().map(String::as_str).collect(),
                 claim: if habit.is_mistake { Claim::Mistake } else { Claim::Alone },
                 findings: &habit.findings,
+                is_swarm: false,
             }
         };
         let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
@@ -71,10 +74,20 @@ impl<'a> Case<'a> {
         cases
     }
 
+    /// Restricts this case to the swarm tests, of all lab parts of `program`.
+    pub fn restrict_to_swarm(&mut self, program: Program) {
+        (self.parts, self.is_swarm) = (program.parts.to_vec(), true);
+    }
+
     /// Grades the program with this case's habits switched on, using `seeds` seeds or by default as many as grading
     /// does. If `seeds` is given and an expected warning or failure has not appeared, the adversary tests try more
     /// seeds to find it. Those runs do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
+        if self.is_swarm {
+            let tests = Vec::from_iter(self.parts.iter().map(|part| format!("swarm_{part}")));
+            let tests = Vec::from_iter(tests.iter().map(String::as_str));
+            return grader.grade(&self.habits, &tests, seeds.map(|seeds| 0..seeds));
+        }
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
         let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();
         let adversaries: Vec<&str> = adversaries.iter().map(String::as_str).collect();
@@ -117,7 +130,8 @@ impl<'a> Case<'a> {
 
     fn missing(&self, grade: &Grade) -> impl Iterator<Item = &Expectation> {
         let is_reported = |expected: &Expectation| grade.reports.keys().any(|report| expected.allows(report));
-        self.findings.iter().filter(move |expected| expected.is_required && !is_reported(expected))
+        let is_due = !self.is_swarm || self.claim == Claim::Mistake;
+        self.findings.iter().filter(move |expected| is_due && expected.is_required && !is_reported(expected))
     }
 }
 

@@ -17,8 +17,6 @@ use super::rng::Rng;
 
 /// The names that a block gives to its leaders, in the order in which they are elected.
 const LEADERS: [&str; 5] = ["A", "B", "C", "D", "E"];
-/// The number of blocks in a script.
-const BLOCKS: usize = 10;
 /// The size of a command that exceeds the default `raft_config::Limits::batch_bytes`.
 const HUGE_BYTES: u64 = 300_000;
 
@@ -27,6 +25,7 @@ const HUGE_BYTES: u64 = 300_000;
 enum Fault {
     Crash,
     Pause,
+    Stall,
     Isolate,
     Partition,
     Cut,
@@ -54,8 +53,15 @@ pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
     let mut generator =
         Generator::new(script, has_service, Rng::of_swarm(seed, 2 * part as u64 + u64::from(has_service)));
     generator.draw_settings();
-    // A snapshot in pieces of one byte takes a round trip for each byte, so it has to stay small.
-    let blocks = if generator.script.get(Setting::PieceBytes) == Some(1) { 3 } else { BLOCKS };
+    // A snapshot in pieces of one byte takes a round trip for each byte, and a long log takes long to save.
+    let is_costly = generator.script.get(Setting::PieceBytes) == Some(1) || generator.has_long_tails;
+    let blocks = if is_costly {
+        4
+    } else if has_service {
+        13
+    } else {
+        9
+    };
     (1..=blocks).for_each(|block| generator.block(block == blocks));
     generator.script
 }
@@ -73,6 +79,8 @@ struct Generator {
     is_rough: bool,
     /// True if disks and new threads may be slow.
     is_slow: bool,
+    /// True if leaders that are cut off accept a hundred commands or more, so that logs diverge far.
+    has_long_tails: bool,
     /// The number of leaders that the present block has named.
     leaders: usize,
 }
@@ -95,6 +103,9 @@ impl Generator {
                 cues.push(cue);
             }
         }
+        if part.includes(Part::Logs) && !has_service {
+            faults.push(Fault::Stall);
+        }
         rng.shuffle(&mut faults);
         faults.truncate(rng.count(2, 3));
         // A change of membership is about which servers are a majority, and a partition is what tests that.
@@ -104,7 +115,19 @@ impl Generator {
         rng.shuffle(&mut cues);
         cues.truncate(rng.count(1, 3));
         let [diverts, is_rough, is_slow] = [0.5, 0.4, 0.4].map(|p| rng.chance(p));
-        Self { rng, script, part, has_service, faults, cues, diverts, is_rough, is_slow, leaders: 0 }
+        Self {
+            rng,
+            script,
+            part,
+            has_service,
+            faults,
+            cues,
+            diverts,
+            is_rough,
+            is_slow,
+            has_long_tails: false,
+            leaders: 0,
+        }
     }
 
     /// Gives the setting one of these values with probability `p`. Otherwise the setting keeps its default.
@@ -117,10 +140,17 @@ impl Generator {
     fn draw_settings(&mut self) {
         let changes_members = self.part == Part::Membership;
         // No handout before 2E asks for a cluster of one server.
-        self.set(Setting::Servers, 1.0, if changes_members { &[4, 5, 6, 6, 7] } else { &[2, 3, 3, 3, 4, 4, 5, 5, 5, 6] });
+        self.set(
+            Setting::Servers,
+            1.0,
+            if changes_members { &[4, 5, 6, 6, 7] } else { &[2, 3, 3, 3, 4, 4, 5, 5, 5, 6] },
+        );
         self.set(Setting::Members, if changes_members { 1.0 } else { 0.0 }, &[1, 2, 3, 3, 3, 3, 3, 3]);
         self.set(Setting::PreVote, 0.15, &[1]);
-        if self.part.includes(Part::Logs) {
+        // Only from 2C on does a handout ask a leader to go back by more than one entry. Small limits would make a
+        // follower's catching up take minutes.
+        self.has_long_tails = self.part.includes(Part::Persistence) && !self.has_service && self.rng.chance(0.2);
+        if self.part.includes(Part::Logs) && !self.has_long_tails {
             self.set(Setting::BatchEntries, 0.8, &[1, 1, 2, 3, 10]);
             self.set(Setting::BatchBytes, 0.4, &[1, 20, 500]);
             self.set(Setting::Window, 0.4, &[1, 2]);
@@ -141,7 +171,7 @@ impl Generator {
             }
             _ => return,
         }
-        self.set(Setting::PieceBytes, 0.5, &[1, 50, 50, 500]);
+        self.set(Setting::PieceBytes, if self.has_long_tails { 0.0 } else { 0.5 }, &[1, 50, 50, 500]);
         self.set(Setting::SnapshotsSkipped, 0.25, &[1, 3]);
     }
 
@@ -219,7 +249,7 @@ impl Generator {
         // Most mistakes show only across a change of leader, so most blocks end with such a change.
         if self.leaders == leaders_before && self.rng.chance(0.8) {
             self.act(Action::Isolate(self.last_leader(), None));
-            self.wait_for_leader();
+            self.succeed_leader();
         }
         self.calls();
         if self.faults.contains(&Fault::Hold) {
@@ -282,6 +312,7 @@ impl Generator {
         let actions = self.fault_of(target.clone());
         let ends_term = actions.iter().any(|action| match action {
             Action::Depose => true,
+            Action::Stall(..) => false,
             Action::Cut(link) | Action::Hold(link) => link.from == self.last_leader() && link.duration.is_none(),
             Action::Crash(_, Some(time)) | Action::Isolate(_, Some(time)) | Action::Pause(_, time) => {
                 target == self.last_leader() && time.as_millis() >= 400
@@ -298,8 +329,15 @@ impl Generator {
             let time = Duration::from_millis(self.rng.from(least, most));
             return self.push(Step::Wait(time));
         }
-        // A leader that is cut off still accepts commands.
-        if self.rng.chance(0.4) && !self.has_service {
+        self.succeed_leader();
+    }
+
+    /// Adds the wait for the next leader. Until then the last leader may still accept commands.
+    fn succeed_leader(&mut self) {
+        if self.has_long_tails {
+            let count = self.rng.one_of(&[80, 150]);
+            self.act(Action::Give { to: self.last_leader(), count, bytes: None });
+        } else if self.rng.chance(0.4) && !self.has_service {
             self.give(self.last_leader());
         }
         self.wait_for_leader();
@@ -314,6 +352,7 @@ impl Generator {
             Fault::Crash if self.rng.chance(0.1) => vec![Action::Crash(Target::All, Some(time))],
             Fault::Crash => vec![Action::Crash(target, self.rng.chance(0.6).then_some(time))],
             Fault::Pause => vec![Action::Pause(target, self.rng.one_of(&[time, time + Duration::from_millis(600)]))],
+            Fault::Stall => vec![Action::Stall(target, Duration::from_millis(self.rng.from(300, 1500)))],
             Fault::Isolate => vec![Action::Isolate(target, duration)],
             Fault::Partition => {
                 let others = self.rng.count(1, (self.script.servers() - 1).div_ceil(2));
@@ -415,7 +454,8 @@ impl Generator {
     fn give(&mut self, to: Target) {
         if self.part.includes(Part::Logs) {
             let most = self.rng.one_of(&[1, 3, 3, 12]);
-            let (count, bytes) = (self.rng.from(1, most), (self.allows_large_commands() && self.rng.chance(0.05)).then_some(2000));
+            let (count, bytes) =
+                (self.rng.from(1, most), (self.allows_large_commands() && self.rng.chance(0.05)).then_some(2000));
             self.act(Action::Give { to, count, bytes });
         }
     }

@@ -97,6 +97,8 @@ struct Shared {
     limits_log_size: bool,
     /// For each server, whether it is paused.
     paused: Vec<AtomicBool>,
+    /// For each server, the time until which the test's own service takes no message.
+    stalled_until: Vec<Mutex<Duration>>,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
@@ -199,6 +201,7 @@ impl RaftGroup {
                 sessions_max,
                 limits_log_size,
                 paused: (0..setup.servers).map(|_| AtomicBool::new(false)).collect(),
+                stalled_until: (0..setup.servers).map(|_| Mutex::default()).collect(),
                 clients: Clients::default(),
                 snapshot_receivers: Arc::default(),
                 watchers: Arc::new(Mutex::new(watchers)),

@@ -90,6 +90,7 @@ impl RaftGroup {
             let (lab, served) = (self.clone(), Arc::clone(&raft));
             node.spawn(threads::SERVICE, move || {
                 for message in applied {
+                    lab.wait_while_stalled(server);
                     lab.serve(me, &*served, &message);
                 }
             });

@@ -1,4 +1,5 @@
-//! Pauses servers and makes their clocks drift. The rule checks do not judge the timing of such a server.
+//! Pauses servers, stalls their services and makes their clocks drift. The rule checks do not judge the timing of such a
+//! server.
 
 use std::sync::atomic::Ordering;
 
@@ -29,8 +30,24 @@ impl RaftGroup {
         self.node(server).set_clock_rate(rate_ppm);
     }
 
-    /// Resumes a server, and gives its clock the true rate.
+    /// Makes the test's own service on a server put off its next message until `duration` has passed.
+    pub(crate) fn stall(&self, server: usize, duration: Duration) {
+        let until = labsim::elapsed() + duration;
+        *self.shared.stalled_until[server].lock() = until;
+        if !self.shared.paused[server].load(Ordering::Relaxed) {
+            self.shared.watchers.lock().skip_timing(server_id(server), until);
+        }
+    }
+
+    pub(super) fn wait_while_stalled(&self, server: usize) {
+        while labsim::elapsed() < *self.shared.stalled_until[server].lock() {
+            self.run_for(Duration::from_millis(10));
+        }
+    }
+
+    /// Resumes a server and its service, and gives its clock the true rate.
     pub(crate) fn thaw(&self, server: usize) {
+        *self.shared.stalled_until[server].lock() = Duration::ZERO;
         self.resume(server);
         self.node(server).set_clock_rate(0);
     }
@@ -40,7 +57,8 @@ impl super::Shared {
     /// Notes that a server is no longer paused, because it is resumed or crashes.
     pub(super) fn end_pause(&self, server: usize) {
         if self.paused[server].swap(false, Ordering::Relaxed) {
-            self.watchers.lock().skip_timing(server_id(server), labsim::elapsed());
+            let until = labsim::elapsed().max(*self.stalled_until[server].lock());
+            self.watchers.lock().skip_timing(server_id(server), until);
         }
     }
 }

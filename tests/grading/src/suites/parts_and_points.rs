@@ -164,6 +164,7 @@ mod tests {
     fn the_swarm_has_half_of_the_adversarys_points_from_handout_3_on() {
         let points = |handout, listed: Option<u16>| {
             let mut part = Course::default().parts.swap_remove(0);
+            part.tests = [("adversary_2a".to_owned(), 7)].into();
             part.tests.extend(listed.map(|points| ("swarm_2a".to_owned(), points)));
             let test = |name| compiled_tests().find(|test| test.name == name).expect("it is compiled");
             ["adversary_2a", "swarm_2a"].map(|name| points_of(test(name), &part, handout))

@@ -74,6 +74,9 @@ impl Registry {
                 Action::Crash(..) if setup.volatile => {
                     Some("crashes no server, so a Raft need not save; write `isolate`")
                 }
+                Action::Stall(..) if has_service => {
+                    Some("runs the key-value service, which cannot stall; write `pause`")
+                }
                 Action::Give { .. } if has_service => Some("gets its commands from clients; write `write` or `read`"),
                 Action::Read(_) | Action::Write(_) if !has_service => Some("has no key-value service; write `give`"),
                 Action::Members(..) if part != Some(ScriptPart::Membership) => {
@@ -134,12 +137,14 @@ mod tests {
         smallest.split(", ").for_each(|line| assert!(lines.contains(line), "{line}"));
         let moments = "sends, receives, replies to, syncs, becomes leader, commits, changes its configuration";
         for moment in moments.split(", ") {
-            for action in ["crash", "pause", "isolate", "hold", "depose"] {
+            for action in ["crash", "pause", "isolate", "hold", "stall", "depose"] {
                 let has_both = |line: &String| line.contains(moment) && line.contains(&format!(": {action}"));
                 assert!(lines.iter().any(has_both), "{moment}: {action}");
             }
         }
-        for text in ["release", ": duplicate", ": drop", "12 commands", "300000 bytes", "read at", "sync 10ms"] {
+        for text in
+            ["release", ": duplicate", ": drop", "12 commands", "150 commands", "300000 bytes", "read at", "sync 10ms"]
+        {
             assert!(lines.iter().any(|line| line.contains(text)), "{text}");
         }
     }

@@ -39,7 +39,13 @@ pub const PARTS: &[Part] = &[
 
 /// Generates `labs.rs`, with a `#[test]` for each test of the lab `parts`, and `parts.rs`, which lists these parts.
 pub fn rust_files(parts: &[&Part]) -> Files {
-    let tests = parts.iter().flat_map(|part| part.tests.keys());
+    // A test that a course does not list runs all the same, such as a test that is newer than the course's file.
+    let usual = course_config::Course::default();
+    let of_part = |part: &&Part| {
+        let usual = usual.part(&part.name).into_iter().flat_map(|usual| usual.tests.keys());
+        std::collections::BTreeSet::from_iter(part.tests.keys().chain(usual).cloned())
+    };
+    let tests = parts.iter().flat_map(of_part);
     let tests: String =
         tests.map(|name| format!("\n#[test]\nfn {name}() {{\n    cargo_test({name:?});\n}}\n")).collect();
     let entry = |part: &&Part| format!("    Part {{ name: {:?}, title: {:?} }},\n", part.name, part.title);

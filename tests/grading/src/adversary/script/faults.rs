@@ -79,6 +79,7 @@ impl Injector {
         match action {
             Action::Crash(target, down) => return servers(target).map(|server| (server, Stop::Crash(*down))).collect(),
             Action::Pause(target, time) => return servers(target).map(|server| (server, Stop::Pause(*time))).collect(),
+            Action::Stall(target, duration) => servers(target).for_each(|server| lab.stall(server, *duration)),
             Action::Isolate(target, duration) => servers(target).for_each(|server| {
                 duration.iter().for_each(|duration| self.schedule(*duration, server, Later::Rejoin));
                 self.isolate(lab, server);
