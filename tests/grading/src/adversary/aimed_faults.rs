@@ -7,7 +7,7 @@
 //! first. That majority elects a leader, which is given commands.
 
 use labsim::time::Duration;
-use scenario_file::{Action, Event, Link, Moment, Repeat, Script, Step, Target};
+use scenario_file::{Action, Event, Link, Moment, Part, Repeat, Script, Step, Target};
 
 use super::rng::Rng;
 use crate::check::Finding;
@@ -20,11 +20,11 @@ const RENEW_MS: u64 = 70;
 /// How often the servers are offered a command during the second partition, in milliseconds.
 const COMMAND_MS: u64 = 280;
 
-/// Returns steps to add to the run that has `violation`. `setup` is the setup of that run, `offers_commands` is false
-/// for a Raft that takes no commands yet, and `attempt` selects one of many random choices.
+/// Returns steps to add to the run that has `violation`. `setup` and `part` are the setup and the lab part of that run, and
+/// `attempt` selects one of many random choices.
 ///
 /// Returns `None` if the violation is not about a server of the test's main group.
-pub fn aimed_faults(violation: &Finding, setup: &Setup, offers_commands: bool, attempt: u64) -> Option<Script> {
+pub fn aimed_faults(violation: &Finding, setup: &Setup, part: Part, attempt: u64) -> Option<Script> {
     let server = |number: Option<u32>| number.map(|number| number as usize).filter(|number| *number < setup.servers);
     let culprit = server(violation.node).filter(|_| violation.group.is_none())?;
     let (mut rng, mut script) = (Rng::of_run(attempt), Script::default());
@@ -39,9 +39,11 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, offers_commands: bool, a
     rng.shuffle(&mut servers);
     let peer = server(violation.peer).filter(|_| rng.chance(0.7));
     servers.sort_by_key(|server| (*server != culprit, Some(*server) != peer));
-    let (first, others) = servers.split_at(setup.servers / 2 + 1);
+    // While the members change, any number of the servers may be a majority.
+    let (majority, is_any_size) = (setup.servers / 2 + 1, rng.chance(if part == Part::Membership { 0.8 } else { 0.1 }));
+    let (first, others) = servers.split_at(if is_any_size { rng.count(1, majority) } else { majority });
     let at = Duration::from_micros(violation.at.as_micros() as u64);
-    let before = at.saturating_sub(some_time(&mut rng, &[2, 10, 40, 150, 500]));
+    let before = at.saturating_sub(some_time(&mut rng, &[2, 10, 40, 150, 500, 1500]));
     match rng.count(0, 4) {
         0 | 1 => add(before, vec![partition(first)]),
         // The culprit still gets the replies that it counts, and the other servers do not learn what it does.
@@ -50,8 +52,11 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, offers_commands: bool, a
     }
 
     let shared = if rng.chance(0.5) { culprit } else { rng.one_of(first) };
-    let second =
-        partition(&[&[shared], others, &first[first.len() - usize::from(setup.servers.is_multiple_of(2))..]].concat());
+    let mut second = [others, &[shared]].concat();
+    // Of an even number of servers, two majorities share two servers.
+    let spare = first.iter().filter(|server| **server != shared);
+    second.extend(spare.take(if is_any_size { 0 } else { majority.saturating_sub(second.len()) }));
+    let second = partition(if is_any_size && rng.chance(0.5) { first } else { &second });
     let after = at + some_time(&mut rng, &[0, 0, 2, 10, 40, 150]);
     let mut faults = vec![second.clone()];
     if !setup.volatile && rng.chance(0.6) {
@@ -64,7 +69,7 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, offers_commands: bool, a
             Service::Recorder { .. } => Action::Give { to: Target::All, count: 1, bytes: None },
             Service::KeyValue { .. } => Action::Read(Some(Target::Server(shared))),
         };
-        let calls = (offers_commands && ms.is_multiple_of(COMMAND_MS)).then_some(calls);
+        let calls = (part != Part::Elections && ms.is_multiple_of(COMMAND_MS)).then_some(calls);
         let actions = [second.clone()].into_iter().chain(calls);
         add(after + Duration::from_millis(for_declared_timeouts(ms)), actions.collect());
     }

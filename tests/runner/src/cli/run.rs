@@ -52,7 +52,7 @@ pub(super) struct RunCommand {
     check_determinism: bool,
     #[command(flatten)]
     strict: StrictFlag,
-    /// With --harm: stop the search after this many simulator steps [default: 24 million, or up to half a minute]
+    /// With --harm: stop the search after this many simulator steps [default: 20 million, or up to half a minute]
     #[arg(long, value_name = "N", requires = "harm", allow_negative_numbers = true)]
     steps: Option<u64>,
     /// Print the long report of each test that fails, and a report card with times, network traffic and resource use

@@ -1,6 +1,6 @@
 //! Formats the result of a search for harm: the first broken rule and the harm that follows, or what was tried in vain.
 
-use grading::check::{Finding, Harm, Rule};
+use grading::check::{Class, Finding, Harm, Rule};
 use serde_json::{Value, json};
 
 use super::diagnostic::{COLUMNS, Style, wrapped};
@@ -42,7 +42,20 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
             " The search began with a violation of {rule} in {job}, which may come from the same mistake or from another."
         );
     }
-    text + &full_report(harmful, style) + "\n" + &paragraph(&summary)
+    let of_harm =
+        if cause.is_none() || style.is_verbose { full_report(harmful, style) } else { after_cause(harmful, style) };
+    text + &of_harm + "\n" + &paragraph(&summary)
+}
+
+/// Formats the report of a harmful run whose first violation was just reported. It leaves out that violation, and
+/// the source line at which the harm is noticed, because that line is seldom at fault.
+fn after_cause(harmful: &Report, style: Style) -> String {
+    let mut report = harmful.clone();
+    let first = first_violation(&harmful.run);
+    report.run.warnings.retain(|later| later.class() == Class::Safety && Some(later) != first);
+    let Some(mut finding) = harmful.run.finding().cloned() else { return String::new() };
+    finding.place = None;
+    screen(&report, &finding, false, Vec::new(), 0, style)
 }
 
 fn without_violation(search: &HarmSearch) -> String {

@@ -71,9 +71,12 @@ pub(super) fn sweep_command(run: &Run) -> String {
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
     let only = played.first().filter(|_| played.len() == 1 && case.is_whole());
     let case = only.and_then(|name| TestCase::new(case.test, Some(name.1)).ok()).unwrap_or(case);
-    // A fix has to remove the violation, and not only its harm.
-    let flag = if strictness == Strictness::UntilHarm { String::new() } else { strictness::flag(strictness) };
-    format!("cargo lab run {case} --seeds 200{flag}")
+    if strictness == Strictness::UntilHarm {
+        // A fix has to remove the violation, which needs no added faults, and not only its harm.
+        let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
+        return format!("cargo lab run {test} --seeds 200");
+    }
+    format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
 }
 
 /// Formats the line that is printed when the replay of a `.run` file does not fail. It says `passed`, or why the replay

@@ -9,7 +9,7 @@
 
 use grading::adversary::aimed_faults;
 use grading::check::{Class, Finding, Harm};
-use grading::suites::{LabTest, PART_2A, Part, Registry};
+use grading::suites::{LabTest, Part, Registry};
 
 use super::job::{Job, TestCase};
 use super::paths::scenario_of;
@@ -141,9 +141,8 @@ impl<'a> HarmPlanner<'a> {
         let target = targets.min_by_key(|target| target.load())?;
         target.attempts += 1;
         let Job { case, seed, .. } = target.job;
-        let offers_commands = case.test.part.name != PART_2A.name;
-        let mut script =
-            aimed_faults(&target.violation, &case.setup().under(seed), offers_commands, self.aimed.chosen)?;
+        let part = scenario_file::Part::named(case.test.part.name)?;
+        let mut script = aimed_faults(&target.violation, &case.setup().under(seed), part, self.aimed.chosen)?;
         (script.test, script.seed) = (Some(case.to_string()), Some(seed));
         let path = scenario_of(&format!("{case}-{seed}")).replace(".scenario", AIMED);
         let file = ScenarioFile::new(self.registry, &path, &script.to_string()).ok()?;

@@ -60,7 +60,7 @@ pub struct HarmSearch {
 
 impl HarmSearch {
     /// The default budget in simulator steps. With shrinking it takes up to about 30 seconds of CPU time.
-    pub const STEPS: u64 = 24_000_000;
+    pub const STEPS: u64 = 20_000_000;
 
     /// Returns the number of all runs of the search, without the trials of shrinking.
     pub fn all_runs(&self) -> u64 {
