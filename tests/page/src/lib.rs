@@ -12,6 +12,7 @@
 //! | `scripts/about.js` | what is said of a message or a mark |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
 //! | `scripts/source.js` | the student's source lines |
+//! | `scripts/what_if.js` | the scenario file that drops or delays a message |
 //! | `scripts/address.js` | the view in the address |
 //! | `scripts/main.js` | joins them: keys and clicks |
 //!
@@ -29,7 +30,7 @@ use self::event_packing::pack;
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 /// The page's JavaScript sources, in dependency order.
-const SCRIPTS: [&str; 14] = [
+const SCRIPTS: [&str; 15] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
@@ -42,6 +43,7 @@ const SCRIPTS: [&str; 14] = [
     include_str!("scripts/source.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),
+    include_str!("scripts/what_if.js"),
     include_str!("scripts/address.js"),
     include_str!("scripts/main.js"),
 ];

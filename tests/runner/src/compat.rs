@@ -185,7 +185,7 @@ impl DerefMut for Run {
 }
 
 impl From<Report> for Run {
-    fn from(Report { run, saved, original, story, page, repairs, symptom, isolated_ending }: Report) -> Self {
+    fn from(Report { run, saved, original, story, page, repairs, symptom, isolated_ending, .. }: Report) -> Self {
         let Stats { is_real: real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage } =
             run.stats;
         let (mut failure, mut excused, mut unknown) = (None, None, None);
@@ -271,6 +271,7 @@ impl From<Run> for Report {
             repairs,
             symptom: result.symptom.and_then(|(id, at)| Some((Rule::from_id(id)?, at))),
             isolated_ending: result.alone,
+            scenario: None,
         }
     }
 }

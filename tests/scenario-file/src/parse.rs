@@ -139,7 +139,7 @@ impl Script {
             let part = words.one_of(&Part::NAMES).ok_or_else(|| words.unexpected("a part from `2a` to `3b`", []))?;
             self.named_part.replace(part).is_some()
         } else if words.take("seed") {
-            self.seed.replace(words.number(0, u64::MAX)?).is_some()
+            self.seed.replace(words.number(0, u64::MAX - 1)?).is_some()
         } else {
             self.steps.push(step(words)?);
             self.lines.push(line);
@@ -213,7 +213,12 @@ fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
         None if words.peek().is_some_and(|word| [":", ",", "to", "from"].contains(&word)) => {
             Err(words.unexpected(wanted, []))
         }
-        None => Ok(Rpc::Named(printable(words.next(wanted)?, 200))),
+        None => {
+            // Quotation marks set a method apart from a word of the language, as in `"Heartbeat"`.
+            let word = words.next(wanted)?;
+            let name = word.strip_prefix('"').and_then(|word| word.strip_suffix('"')).unwrap_or(word);
+            Ok(Rpc::Named(printable(name, 200)))
+        }
     }
 }
 

@@ -78,9 +78,16 @@ impl Display for Rpc {
             Self::Entries => "entries",
             Self::Heartbeat => "a heartbeat",
             Self::Other => "another request",
+            Self::Named(name) if needs_quotes(name) => return write!(f, "\"{name}\""),
             Self::Named(name) => name,
         })
     }
+}
+
+/// Returns true if the parser would take the bare name of this method for something else.
+fn needs_quotes(method: &str) -> bool {
+    let is_word = |word: &str| word.eq_ignore_ascii_case(method);
+    !method.starts_with(char::is_uppercase) || ["request", "entries", "heartbeat", "another"].into_iter().any(is_word)
 }
 
 impl Display for Target {

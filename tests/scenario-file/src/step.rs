@@ -39,6 +39,15 @@ impl Step {
         }
     }
 
+    /// Returns true if the step only drops, delays or duplicates one message that it names by its number. Such a step
+    /// waits for its message until the run ends, whereas `heal` ends every other step.
+    pub fn diverts_one_message(&self) -> bool {
+        let Self::On(Repeat::Once, Moment { event: Event::Message { number: Some(_), .. }, .. }, actions) = self else {
+            return false;
+        };
+        actions.iter().all(|action| matches!(action, Action::Drop | Action::Delay(_) | Action::Duplicate(_)))
+    }
+
     /// Returns the highest number by which the step names a server, such as 3 for `S3`.
     pub fn highest_server(&self) -> Option<usize> {
         let of_moment = self.moment().into_iter().flat_map(Moment::targets).cloned();

@@ -24,6 +24,7 @@ when S1 replies to AppendEntries number 3 from the leader after 1.234567s: delay
 wait until a follower receives the reply to another request from a server: pause it for 1s
 wait until S2 receives a request from a client
 when C1 sends Get: duplicate
+when S0 sends \"Heartbeat\" number 2: drop
 when a server changes its configuration: crash it for 1ms, hold to A, name it Third
 at 2s: crash all, restart Third
 give A 3 commands of 5000 bytes, give the leader a command

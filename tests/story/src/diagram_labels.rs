@@ -18,7 +18,7 @@ use raft_interface::{Index, RoleName, ServerId};
 
 use super::failed_run::Event;
 use crate::events::RaftEvent::{
-    Append, Commit, Crash, Link, Members, Restart, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
+    Append, Commit, Crash, Link, Members, Pause, Restart, Resume, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
 };
 use crate::events::derived_fields::add_fields;
 use crate::events::{Body, ClusterState, GroupRecord, Trace};
@@ -66,6 +66,8 @@ fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
             event.what,
             Crash
                 | Restart
+                | Pause
+                | Resume
                 | Term { .. }
                 | Role { .. }
                 | Vote { .. }
@@ -184,6 +186,8 @@ impl Mark<'_> {
         let (mut appended_to, owned) = (self.changes.iter().filter_map(end).max(), str::to_owned);
         let forms = |event: &Event<'_>| match &event.what {
             Crash => Some(vec![owned("crashes")]),
+            Pause => Some(vec![owned("is paused"), owned("paused")]),
+            Resume => Some(vec![owned("goes on")]),
             Restart => Some(vec![owned("is up again"), owned("is up")]),
             Truncate(gone) => Some(vec![format!("drops {}", span(gone))]),
             Append { from, .. } => {

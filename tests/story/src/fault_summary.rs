@@ -46,12 +46,14 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
         let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
         leaders.filter_map(|event| Some((event.at, sentence(record, event)?))).collect()
     });
-    let steps =
-        story.steps.iter().filter(|step| !trace.event(step.event).is_some_and(is!(Crash | Restart | Link { .. })));
+    let steps = story
+        .steps
+        .iter()
+        .filter(|step| !trace.event(step.event).is_some_and(is!(Crash | Restart | Pause | Resume | Link { .. })));
     repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
 }
 
-/// Returns a timed line for each repair of a fault: a restart, or links that carry messages again.
+/// Returns a timed line for each repair of a fault: a restart, the end of a pause, or links that carry messages again.
 pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
     of_all_groups(record, servers, repairs_in_group)
 }
@@ -78,7 +80,7 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
         Link { from, to, is_held: false, .. } if event.raw.kind == "link" => held
             .take(&(from, to))
             .map(|_| (event.at, format!("what was held back of {} is released", machine(record, from)))),
-        Restart => Some((event.at, sentence(record, event)?)),
+        Restart | Resume => Some((event.at, sentence(record, event)?)),
         _ => None,
     };
     let of_links = |LinkChange { event, before, after }| {

@@ -37,6 +37,7 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
                 format!("{server} appends {text}")
             }
             RaftEvent::Crash => format!("{server} crashes"),
+            RaftEvent::Pause => format!("{server} is paused"),
             RaftEvent::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
             _ => {
                 // A candidate that reaches no majority takes no votes from another candidate.

@@ -14,6 +14,8 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
     let server = event.node?;
     Some(match &event.what {
         RaftEvent::Crash => format!("{server} crashes"),
+        RaftEvent::Pause => format!("{server} is paused"),
+        RaftEvent::Resume => format!("{server} goes on after its pause"),
         RaftEvent::Kill => format!("The test calls `kill` on {server}"),
         RaftEvent::Restart => format!("{server} starts again"),
         RaftEvent::Role { role, term, .. } => match role {

@@ -161,8 +161,8 @@ fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Opti
 /// Describes which other servers `server` reaches, or returns `None` if it reaches all of them.
 fn links(cluster: &ClusterState, server: ServerId) -> Option<String> {
     let joined = cluster.joined_to(server);
-    if joined.is_empty() {
-        return Some("cut off".to_owned());
-    }
-    (joined.len() + 1 < cluster.ids().count()).then(|| format!("reaches {}", names(&joined, " ")))
+    let reach = if joined.is_empty() { "cut off".to_owned() } else { format!("reaches {}", names(&joined, " ")) };
+    let reach = (joined.is_empty() || joined.len() + 1 < cluster.ids().count()).then_some(reach);
+    let paused = cluster.paused.contains(&server).then(|| "paused".to_owned());
+    paused.into_iter().chain(reach).reduce(|paused, reach| format!("{paused}, {reach}"))
 }

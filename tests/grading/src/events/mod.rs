@@ -4,7 +4,8 @@
 //! the changes of each server's state since its last view. The crate `story` reads these events.
 //!
 //! For one of Raft's messages, an event has its fields; for any other, it has `says`, the message
-//! as `Debug` prints it. Further kinds, besides those of [`labsim::record`] and of labrpc's
+//! as `Debug` prints it. A `send` also has `nth`, the number by which a scenario file names its call.
+//! Further kinds, besides those of [`labsim::record`] and of labrpc's
 //! messages:
 //!
 //! | kind | fields | when |

@@ -19,6 +19,7 @@ impl LabTest {
         };
         own.into_iter().for_each(labsim::environment::set);
         let lab = self.lab(setup, artifacts);
+        script::record_call_numbers(&lab);
         match added {
             Some(added) => script::add_to_test(&lab, &added, self.body),
             None => (self.body)(&lab),

@@ -91,11 +91,12 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   const drawBar = (add, x, bar) => {
-    const width = { leader: 18, candidate: 14, follower: 4, down: 8, call: 14 }[bar.look];
+    const width = { leader: 18, candidate: 14, follower: 4, down: 8, paused: 8, call: 14 }[bar.look];
     const from = axis.heightOf(bar.from);
     const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from) };
     if (bar.look === "call") return add("rect", { ...shape, class: "call" });
     const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
+    if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "paused" });
     if (bar.look === "candidate") return add("rect", { ...shape, fill: hatched(fill, 1.8), stroke: fill });
     return add("rect", { ...shape, fill: bar.look === "down" ? hatched(fill, 1) : fill });
   };

@@ -38,6 +38,7 @@ class Fold {
   constructor(servers) {
     this.lives = Array(servers).fill(null);
     this.down = Array(servers).fill(false);
+    this.paused = Array(servers).fill(false);
     this.cut = new Set();
     // For a state that is not Raft's: pairs of a name and a value.
     this.values = Array(servers).fill([]);
@@ -47,6 +48,7 @@ class Fold {
     const copy = new Fold(0);
     copy.lives = this.lives.slice();
     copy.down = this.down.slice();
+    copy.paused = this.paused.slice();
     copy.values = this.values.slice();
     copy.cut = new Set(this.cut);
     return copy;
@@ -61,6 +63,7 @@ class Fold {
     const server = serverOf(event, this.lives.length);
     if (server === undefined) return;
     const life = this.lives[server];
+    if (["pause", "resume", "crash"].includes(event.kind)) this.paused[server] = event.kind === "pause";
     if (event.kind === "crash") {
       this.down[server] = true;
       this.lives[server] = null;

@@ -71,6 +71,7 @@ const start = () => {
   const showStory = storyOf(run, choose);
   showSource(run.header);
   const showEvents = eventsOf(run, choose);
+  const showWhatIf = whatIfOf(run);
 
   // The chosen event stays in view if it was; if not, the event in the middle of the window does.
   const change = (settings) => {
@@ -89,7 +90,7 @@ const start = () => {
     ArrowRight: () => choose.among(messages(), 1), ArrowLeft: () => choose.among(messages(), -1),
     PageDown: () => scroll.scrollBy(0, scroll.clientHeight * 0.9), PageUp: () => scroll.scrollBy(0, scroll.clientHeight * -0.9),
     Home: () => choose.event(run.events[0]?.number), End: () => choose.event(run.events.at(-1)?.number),
-    "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event),
+    "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(drawn, run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
   };
@@ -139,7 +140,7 @@ const start = () => {
   addEventListener("afterprint", () => choose.event(chosen.event, chosen.step));
   addEventListener("hashchange", fromAddress);
   addEventListener("keydown", (event) => {
-    if (!keys[event.key] || document.getElementById("events").open || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (!keys[event.key] || document.querySelector("dialog[open]") || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     keys[event.key]();
   });

@@ -1,7 +1,7 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
 // are only counted. `tests/story/src/diagram_labels.rs` writes the words of the marks, and says who is isolated.
 
-const CHANGES = new Set(["crash", "restart", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
+const CHANGES = new Set(["crash", "restart", "pause", "resume", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
 
 const span = (from, count) => (count === 1 ? `${from}` : `${from}\u2013${from + count - 1}`);
 
@@ -120,7 +120,7 @@ const drawnOf = (run, view = {}) => {
 
   const bar = (server, event) => {
     const life = fold.lives[server];
-    const look = fold.down[server] ? "down" : (life?.role ?? "follower");
+    const look = fold.down[server] ? "down" : fold.paused[server] ? "paused" : (life?.role ?? "follower");
     const last = open[server];
     const term = life?.term ?? 0;
     if (last && last.look === look && last.term === term) return;

@@ -40,7 +40,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
     let [from, to] = [place, place];
     while (isSame(run.events[from - 1])) from -= 1;
     while (isSame(run.events[to + 1])) to += 1;
-    const { lives, down, values: published } = stateAt(to);
+    const { lives, down, paused, values: published } = stateAt(to);
     const before = from > 0 ? stateAt(from - 1).lives : [];
     const time = html("div", "time", "at");
     time.append(html("br"), html("b", "", momentOf(run, event?.at ?? 0)));
@@ -91,6 +91,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
       }
       // The entries that are shown may not be its last ones.
       if (lastIndex(life) >= first + count || (lastIndex(life) < first && first > 1)) unsaved.append(html("span", "values", ` last entry ${lastIndex(life)}`));
+      if (paused[server]) values.prepend("paused \u00b7 ");
       cell.append(pill, values);
       if (end > 0) cell.append(logOf(life, first, count, leader, server));
       cell.append(unsaved, ...pairs);

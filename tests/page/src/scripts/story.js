@@ -1,5 +1,13 @@
 // The left side: what happened, in steps.
 
+// Selects an element, copies its text, and says so on the button.
+const copyText = async (element, text, button) => {
+  getSelection().selectAllChildren(element);
+  // A page that was opened from a file may not be allowed to copy.
+  const done = await navigator.clipboard?.writeText(text).then(() => true, () => false);
+  button.textContent = done ? "Copied" : "Selected";
+};
+
 const storyOf = (run, choose) => {
   const { header } = run;
   const { story } = header;
@@ -61,13 +69,8 @@ const storyOf = (run, choose) => {
   document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order"));
   document.getElementById("back").addEventListener("click", () => choose.next(-1));
   document.getElementById("next").addEventListener("click", () => choose.next(1));
-  document.getElementById("copy").addEventListener("click", async (event) => {
-    const code = document.getElementById("again");
-    getSelection().selectAllChildren(code);
-    // A page that was opened from a file may not be allowed to.
-    const done = await navigator.clipboard?.writeText(header.rerun).then(() => true, () => false);
-    event.target.textContent = done ? "Copied" : "Selected";
-  });
+  document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));
+  document.getElementById("legend-paused").hidden = !run.events.some((event) => event.kind === "pause");
   return (chosen) => buttons.forEach((button, at) => {
     button.classList.toggle("now", at === chosen.step);
     // A run that passed may have more chapters than there is room for.

@@ -19,7 +19,8 @@ use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
 use crate::run::sources::{self, Difference};
 use crate::run::{
-    Job, Mode, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, once, parse_seed, strictness, variable,
+    Job, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, once, parse_seed, strictness,
+    variable,
 };
 use crate::worker;
 
@@ -167,8 +168,11 @@ fn investigate(run: Run) -> Report {
     let thread = std::thread::current();
     let is_wanted = variable("LAB_SHRINK").is_none_or(|value| value != "0");
     let name = thread.name().filter(|name| is_wanted && name.ends_with(run.job.case.test.name));
-    let shrunk = name.and_then(|name| Pool::of_test(&Setting::of(1), name).shrink(&run));
-    shrunk.map_or_else(|| worker::pool(&Setting::of(0)).explain(run), |shrunk| shrunk.report)
+    let (mut trials, mut here) = (name.map(|name| Pool::of_test(&Setting::of(1), name)), worker::pool(&Setting::of(0)));
+    let shrunk = trials.as_mut().and_then(|pool| pool.shrink(&run));
+    let mut report = shrunk.map_or_else(|| here.explain(run.clone()), |shrunk| shrunk.report);
+    trials.unwrap_or(here).add_scenario(&mut report, &run, ShrinkBudget::REPORT);
+    report
 }
 
 /// Returns the name of another test in this process that has already failed in the same way, so that this run's report

@@ -1,5 +1,5 @@
 //! Parses and dispatches the `cargo lab` commands: `list`, `run`, `report`, `replay`, `why`, `shrink`, `diff`,
-//! `explain`, `history`.
+//! `scenario`, `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
@@ -15,6 +15,7 @@ mod replay;
 mod run;
 mod run_selector;
 mod saved_run_replay;
+mod scenario;
 mod shrink;
 mod strict_flag;
 mod sweep;
@@ -54,6 +55,7 @@ enum Verb {
     Why(replay::Why),
     Shrink(shrink::Shrink),
     Diff(diff::Diff),
+    Scenario(scenario::ScenarioCommand),
     Explain(explain::Explain),
     History(history::History),
     /// Act as a worker process: execute the runs that the parent `lab` process sends (internal)
@@ -95,6 +97,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Why(why) => with_own_code().and_then(|()| why.execute(registry)),
         Verb::Shrink(shrink) => with_own_code().and_then(|()| shrink.execute(registry)),
         Verb::Diff(diff) => with_own_code().and_then(|()| diff.execute(registry)),
+        Verb::Scenario(scenario) => with_own_code().and_then(|()| scenario.execute(registry)),
         Verb::Explain(explain) => explain.execute(),
         Verb::History(history) => history.execute(),
         Verb::Worker => return worker::serve(registry),

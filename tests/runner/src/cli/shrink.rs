@@ -88,7 +88,12 @@ impl Shrink {
             bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
         };
         search.on_progress = Some(&show_progress);
-        let shrunk = search.finish(&name);
+        let mut shrunk = search.finish(&name);
+        if let Some(shrunk) =
+            shrunk.as_mut().filter(|shrunk| shrunk.signal.is_none() && job.generated_script().is_some())
+        {
+            pool.add_scenario_of_seed(&mut shrunk.report, budget);
+        }
         bar.finish_and_clear();
         let Some((shrunk, saved)) = shrunk.as_ref().and_then(|shrunk| Some((shrunk, shrunk.report.saved.as_ref()?)))
         else {
@@ -118,8 +123,10 @@ impl Shrink {
             ),
         };
         let (run, original) = (&report.run, report.original.as_ref().expect("the run was shrunk"));
+        let scenario =
+            report::scenario_command(report).map_or(String::new(), |command| format!("as a scenario: {command}\n"));
         format!(
-            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {again}\n",
+            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {again}\n{scenario}",
             if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
             original.decisions,
             seconds(original.elapsed),
@@ -178,6 +185,7 @@ fn line(ShrinkResult { report, trials, cpu, is_minimal, .. }: &ShrinkResult, nam
         "test": run.job.case.to_string(),
         "seed": run.job.seed.to_string(),
         "file": name,
+        "scenario": report.scenario.as_ref().map(|scenario| &scenario.path),
         "kind": run.kind().map(|kind| kind.name()),
         "rule": run.violation().and_then(|violation| violation.rule),
         "code": run.finding().map(|finding| finding.code),

@@ -11,7 +11,7 @@ use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use super::{print, progress_bar};
 use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
-use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
+use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, ShrinkBudget, interrupted};
 use crate::units::micros;
 use crate::worker;
 use grading::check::Kind;
@@ -63,7 +63,9 @@ impl SweepOptions {
         }
         let mut pool = self.rerun_pool();
         let shrunk = self.shrinks.then(|| pool.shrink(&failed.run)).flatten();
-        shrunk.map_or_else(|| pool.explain(failed.run), |shrunk| shrunk.report)
+        let mut report = shrunk.map_or_else(|| pool.explain(failed.run.clone()), |shrunk| shrunk.report);
+        pool.add_scenario(&mut report, &failed.run, ShrinkBudget::REPORT);
+        report
     }
 
     /// Returns the detailed report of the run with the worst failure or warning, which `lab run` prints at its end. The

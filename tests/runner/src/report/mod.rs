@@ -10,6 +10,7 @@
 //! | `verbose.rs`, `duplicate_reports.rs` | the long reports of `--verbose` |
 //! | `harm.rs` | the result of a search for harm |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
+//! | `scenario.rs` | what reports and pages say about scenario files |
 //! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
 //!
 //! Boundary: makes no run, and changes no verdict.
@@ -25,6 +26,7 @@ mod one_screen_report;
 mod points;
 mod run_json;
 mod run_page;
+mod scenario;
 mod shrink;
 mod source_excerpt;
 mod verbose;
@@ -45,6 +47,7 @@ pub use self::points::PartPoints;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
+pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::shrink::file_verdict;
 pub(crate) use self::verbose::long_report;
 

@@ -5,7 +5,7 @@ use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
-use super::{shrink, verbose};
+use super::{scenario, shrink, verbose};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
 
@@ -66,6 +66,9 @@ pub(super) fn screen(
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
     notes.push(Note::of("note", verbose::caveats(report), 0));
+    notes.push(Note::of("steps", scenario::steps(report), 2));
+    let scenario = if report.scenario.is_some() { "scenario" } else { "all steps" };
+    notes.push(Note::verbatim(scenario, scenario::command(report)));
     notes.push(Note::verbatim("page", verbose::page(report)));
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };

@@ -12,6 +12,7 @@ use story::events::{Header, Recorded, VERSION, topology, write_events};
 use story::{Story, labelled};
 
 use super::run_json::{FindingFields, WarningLine};
+use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
 use crate::run::sources::{digest, root};
@@ -34,6 +35,8 @@ struct RunHeader {
     /// The path and the lines of the run's scenario file, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     scenario: Option<String>,
+    /// The lines of a scenario file that repeats the run, to which the page adds a step for one message.
+    what_if: WhatIf,
     /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     excerpts: Vec<Excerpt>,
@@ -142,6 +145,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
         strict: strictness::value(run.job.strictness),
         scenario: case.file.map(ScenarioFile::stored),
+        what_if: WhatIf::of(report),
         excerpts: Vec::new(),
     }
 }

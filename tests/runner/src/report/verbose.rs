@@ -3,7 +3,7 @@
 
 use labsim::ThreadStack;
 
-use super::shrink;
+use super::{scenario, shrink};
 use crate::run::{Output, ProcessState, Report, Run, strictness};
 use crate::units::{seconds, timestamp};
 use grading::check::{Class, Code, Finding, Kind, says};
@@ -47,6 +47,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     end.extend(rerun_commands(report));
     end.extend(page_line(report));
     let fault_summary = if report.saved.is_none() { fault_summary(&report.run.faults) } else { Vec::new() };
+    add_below(&mut end, LINES_MAX, "the steps of the scenario:", &scenario::steps(report));
     add_below(&mut end, LINES_MAX, "the test's plan and its last actions:", &fault_summary);
     let most = LINES_MAX - end.len();
     let mut page = title(&report.run, finding);
@@ -298,6 +299,7 @@ fn rerun_commands(report: &Report) -> Vec<String> {
         }
         end.push(format!("  the whole run: cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness)));
     }
+    end.extend(scenario::command(report).map(|command| format!("  as a scenario: {command}")));
     if job.case.setup().only.is_some() || report.saved.is_some() {
         end.push(format!("  after your fix: {}", shrink::sweep_command(&report.run)));
     }

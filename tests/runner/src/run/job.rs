@@ -4,6 +4,7 @@ use std::fmt;
 
 use grading::suites::{LabTest, Registry, Setup};
 use grading::watch::Strictness;
+use scenario_file::Script;
 use serde::{Deserialize, Serialize};
 
 use super::scenario::{ScenarioFile, path_in};
@@ -147,6 +148,11 @@ impl Job {
     /// Creates a job for a whole test, in which no warning fails the run.
     pub fn new(test: &'static LabTest, seed: u64) -> Self {
         Self { case: TestCase::whole(test), seed, strictness: Strictness::Lenient }
+    }
+
+    /// Returns the script that this job plays, if it is a run of a swarm test without added steps.
+    pub(crate) fn generated_script(self) -> Option<Script> {
+        self.case.test.generated_script(self.seed).filter(|_| self.case.file.is_none())
     }
 }
 

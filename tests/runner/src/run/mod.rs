@@ -24,6 +24,7 @@ mod seeds;
 mod shrink;
 pub mod sources;
 pub(crate) mod strictness;
+mod swarm_scenario;
 pub(crate) mod trace_diff;
 
 pub use self::captured_output::Output;
@@ -40,6 +41,7 @@ pub(crate) use self::scenario::path_in;
 pub use self::seeds::{SeedRange, parse_seed};
 pub(crate) use self::shrink::Search;
 pub use self::shrink::{ShrinkBudget, ShrinkResult};
+pub use self::swarm_scenario::SwarmScenario;
 
 /// Returns the value of an environment variable, unless it is unset or empty.
 pub(crate) fn variable(name: &str) -> Option<String> {

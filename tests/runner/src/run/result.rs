@@ -17,6 +17,7 @@ use super::job::Job;
 use super::saved::Saved;
 use super::sources::quoted;
 use super::strictness;
+use super::swarm_scenario::SwarmScenario;
 
 /// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -298,6 +299,9 @@ pub struct Report<J = Job> {
     pub symptom: Option<(Rule, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub isolated_ending: Option<String>,
+    /// The scenario file that fails in the same way, if the run is of a swarm test.
+    #[serde(skip)]
+    pub scenario: Option<SwarmScenario>,
 }
 
 /// The size of a run before it was shrunk.
@@ -324,6 +328,7 @@ impl From<Run> for Report {
             repairs: Vec::new(),
             symptom: None,
             isolated_ending: None,
+            scenario: None,
         }
     }
 }
@@ -332,8 +337,8 @@ impl<J> Report<J> {
     /// Returns this report with `job` in place of its job. A worker uses it to strip the job before it sends the
     /// report, and the pool to put the job back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
-        let Self { run, saved, original, story, page, repairs, symptom, isolated_ending } = self;
-        Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending }
+        let Self { run, saved, original, story, page, repairs, symptom, isolated_ending, scenario } = self;
+        Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending, scenario }
     }
 }
 

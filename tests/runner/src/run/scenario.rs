@@ -45,10 +45,13 @@ impl ScenarioFile {
             0 => format!("{path}: {error}"),
             _ => format!("{path}, {error}"),
         })?;
-        let test = registry.test_of_script(&script).map_err(|error| format!("{path}, {error}"))?;
         let text = text.replace("\r\n", "\n");
         let lines = text.split(['\n', '\r']).map(|line| line.split('#').next().unwrap_or_default().trim());
         let text = Vec::from_iter(lines).join("\n").trim_end().to_owned();
+        let test = registry.test_of_script(&script).map_err(|error| {
+            let unknown = script.test.as_ref().filter(|name| registry.find(name).is_none());
+            format!("{path}, {}", unknown.map_or(error, |name| unknown_test(registry, name, &text)))
+        })?;
         Ok(Box::leak(Box::new(Self { path: path.to_owned(), text, script, test })))
     }
 
@@ -96,6 +99,20 @@ impl ScenarioFile {
         let copy = write(&path, &format!("{}\n", self.text)).and_then(|()| Self::new(registry, &path, &self.text).ok());
         copy.unwrap_or(self)
     }
+}
+
+/// Returns the error for a file whose line `test` names no test of the registry.
+fn unknown_test(registry: &Registry, name: &str, text: &str) -> String {
+    let is_its_line = |line: &str| line.to_lowercase().split_whitespace().any(|word| word.ends_with("test"));
+    let line = 1 + text.lines().position(is_its_line).unwrap_or(0);
+    let (whole, only) = name.split_once(" --only ").map_or((name, None), |(whole, only)| (whole, only.parse().ok()));
+    if let Some(Err(error)) = registry.find(whole).zip(only).map(|(test, number)| test.only(number)) {
+        return format!("line {line}: {error}");
+    }
+    let likeness = |test: &&LabTest| strsim::jaro_winkler(&whole.to_lowercase(), test.name);
+    let nearest = registry.all().max_by(|one, other| likeness(one).total_cmp(&likeness(other)));
+    let hint = nearest.map_or(String::new(), |test| format!("did you mean `{}`? ", test.name));
+    format!("line {line}: there is no test `{whole}`; {hint}`cargo lab list` shows all tests")
 }
 
 /// Returns the path in `name`, if that is the name of a scenario file as a command quotes it.

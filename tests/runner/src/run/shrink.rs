@@ -19,7 +19,7 @@ use super::strictness;
 
 /// The fixed cost, in simulator steps, that each attempted run adds towards the limit on the work of shrinking. It
 /// covers the worker's messages and the cluster's setup.
-const RUN_STEPS: u64 = 1000;
+pub(super) const RUN_STEPS: u64 = 1000;
 /// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking.
 pub(super) const CALL_STEPS: u64 = 5;
 /// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking if disks are checked

@@ -15,6 +15,8 @@ pub(crate) struct ClusterState {
     /// The state of each server, or `None` if it is down or has published nothing since it started.
     pub(crate) servers: Vec<Option<ServerState>>,
     pub(crate) down: Vec<bool>,
+    /// The servers whose threads are frozen.
+    pub(crate) paused: Vec<ServerId>,
     /// The directed links that are cut, those of clients included.
     pub(crate) cut: Vec<(ServerId, ServerId)>,
     /// The number of servers in the initial configuration, or `None` if all servers are members.
@@ -137,6 +139,10 @@ impl ClusterState {
             self.cut.extend(is_cut.then_some((from, to)));
         }
         let Some(server) = event.node.filter(|node| self.is_server(*node)) else { return };
+        if matches!(event.what, RaftEvent::Pause | RaftEvent::Resume | RaftEvent::Crash) {
+            self.paused.retain(|paused| *paused != server);
+            self.paused.extend(matches!(event.what, RaftEvent::Pause).then_some(server));
+        }
         let (state, is_down) = (&mut self.servers[server.0 as usize], &mut self.down[server.0 as usize]);
         match &event.what {
             RaftEvent::Crash => (*state, *is_down) = (None, true),

@@ -11,7 +11,9 @@
 //! | `moments.rs` | recognises the moments that steps wait for |
 //! | `faults.rs` | injects the faults that take no time |
 //! | `decisions.rs` | lets shrinking leave out steps, and lists the steps that remain |
+//! | `call_numbers.rs` | records the number by which a step can name each message |
 
+mod call_numbers;
 mod cluster;
 mod decisions;
 mod faults;
@@ -22,6 +24,7 @@ use std::sync::Arc;
 
 use scenario_file::{Part, Script, Setting};
 
+pub(crate) use self::call_numbers::record_call_numbers;
 pub(crate) use self::cluster::{launch, setup_of};
 pub use self::decisions::kept_steps;
 pub(super) use self::moments::ScriptState;
@@ -40,7 +43,6 @@ pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
     let clients = script.get(Setting::Clients).unwrap_or(0) as usize;
     let callers = script.has_service().then(|| Calls { clients, doubled: 0.0, late: (0.0, 0) }.begin(lab));
     let mut director = player.play_steps(script).into_director();
-    injector.report_missed_moments(lab);
 
     lab.begin_round(HEAL_ROUND);
     lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
@@ -51,6 +53,7 @@ pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
             heal_test(&mut director, allowed);
         }
     }
+    injector.report_missed_moments(lab);
 }
 
 /// Runs the body of a test with the script's steps added. The run is unchanged until the first step meets its moment.

@@ -188,6 +188,13 @@ impl Injector {
         }
     }
 
+    /// Ends the steps that wait for their moments, except for those that divert one numbered message.
+    pub(super) fn disarm_steps(&self) {
+        self.with_script(|ScriptState { armed, script, .. }| {
+            armed.retain(|step| script.steps[*step].diverts_one_message())
+        });
+    }
+
     /// Tells the author of a scenario file about each line whose moment has never come.
     pub(super) fn report_missed_moments(&self, lab: &Lab) {
         self.with_script(|state| {

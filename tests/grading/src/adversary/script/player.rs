@@ -66,7 +66,7 @@ impl<'a> Player<'a> {
             }
         }
         // A thread that has just triggered a step may not have injected all its faults yet.
-        self.injector.with_script(|state| state.armed.clear());
+        self.injector.disarm_steps();
         self.director.sleep(1);
         self.heal();
         self
@@ -225,10 +225,8 @@ impl<'a> Player<'a> {
     }
 
     fn heal(&mut self) {
-        self.injector.with_script(|state| {
-            state.armed.clear();
-            state.pending.clear();
-        });
+        self.injector.disarm_steps();
+        self.injector.with_script(|state| state.pending.clear());
         (0..self.lab.count()).for_each(|server| self.lab.thaw(server));
         self.director.repair();
         self.lab.connect_clients();

@@ -1,0 +1,34 @@
+//! Records the number by which a step of a scenario file names a message, as in `when S0 sends AppendEntries number 17`.
+
+use std::collections::BTreeMap;
+
+use labrpc::CallPhase;
+use labsim::record;
+use parking_lot::Mutex;
+
+use crate::harness::Lab;
+
+/// Adds the field `nth` to the `send` events of a recorded run. It is the position of the message's call among the calls
+/// of its method between its two ends, counted from 1. The page of the run offers it in a line for a scenario file.
+///
+/// Counting begins now, so this has to be called at the point of the run at which a script begins to count.
+pub(crate) fn record_call_numbers(lab: &Lab) {
+    if !record::is_on() {
+        return;
+    }
+    let (counts, unanswered) = (Mutex::new(BTreeMap::new()), Mutex::new(BTreeMap::new()));
+    lab.network().observe(move |message| {
+        let nth = match message.moment {
+            CallPhase::RequestLeaves => {
+                let ends = (message.caller.id(), message.server.id(), message.method);
+                let nth = *counts.lock().entry(ends).and_modify(|count| *count += 1).or_insert(1_u64);
+                unanswered.lock().insert(message.call, nth);
+                Some(nth)
+            }
+            // A duplicated request has two replies, and a step meets only the first.
+            CallPhase::ReplyLeaves => unanswered.lock().remove(&message.call),
+            CallPhase::RequestArrives | CallPhase::ReplyArrives => None,
+        };
+        nth.into_iter().for_each(|nth| record::amend(message.event, || vec![("nth", nth.into())]));
+    });
+}

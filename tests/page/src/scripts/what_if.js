@@ -1,0 +1,52 @@
+// "What if?": the scenario file that repeats the run, and drops, delays or duplicates one of its messages.
+
+// The moment at which a message leaves, in the words of a scenario file. Undefined if no file can name the message.
+const momentOfMessage = (run, { from, to, method, leg, nth }) => {
+  const [sender, receiver] = [from, to].map((node) => nameOf(run, node));
+  if (nth === undefined || ![sender, receiver].every((name) => /^[SC]\d+$/.test(name)) || /[\s:,#]/.test(method)) return undefined;
+  const isPlain = /^[A-Z]/.test(method) && !/^(request|entries|heartbeat|another)$/i.test(method);
+  const call = `${isPlain ? method : `"${method}"`} number ${nth}`;
+  return leg === "request" ? `${sender} sends ${call} to ${receiver}` : `${sender} replies to ${call} from ${receiver}`;
+};
+
+// What the dialog says about a message: a text, and the lines to copy if there are any.
+const offerOf = (run, message, fate) => {
+  const { before, after, whole } = run.header.what_if ?? {};
+  if (whole) return { help: "This run is shrunk, so its seed alone gives other messages. Choose a message on the page of the whole run:", lines: whole };
+  if (before === undefined) return { help: "This record does not number its messages. Make the run again with `cargo lab replay`." };
+  if (!message) return { help: "First choose a message: click on its arrow, or press the right arrow key." };
+  if (message.arrived.length === 0 && message.losses.length > 0) return { help: "This message is lost already. Choose a message that arrives." };
+  const moment = momentOfMessage(run, message.sent);
+  if (!moment) return { help: "A scenario file cannot name this message. Choose another message." };
+  const flag = / --(strict|harm)\S*$/.exec(run.header.rerun)?.[0] ?? "";
+  return {
+    help: `Save these lines as what-if.scenario, and run \`cargo lab replay what-if.scenario${flag} --open\`. While your code stays the same, that run equals this run up to the message.`,
+    lines: `${before}when ${moment}: ${fate}\n${after}`,
+    hasFate: true,
+  };
+};
+
+// Returns the function that opens the dialog for the message of an event.
+const whatIfOf = (run) => {
+  const [dialog, fate, help, lines, copy] = ["what-if", "fate", "what-if-help", "what-if-lines", "copy-lines"].map((id) => document.getElementById(id));
+  let message;
+  const show = () => {
+    // Only a request can be duplicated.
+    fate.lastChild.disabled = message?.sent.leg !== "request";
+    if (fate.selectedOptions[0].disabled) fate.selectedIndex = 0;
+    const offer = offerOf(run, message, fate.value);
+    help.replaceChildren(...offer.help.split("`").map((part, at) => html(at % 2 ? "code" : "span", "", part)));
+    lines.textContent = offer.lines ?? "";
+    lines.hidden = copy.hidden = !offer.lines;
+    fate.hidden = !offer.hasFate;
+    fate.previousSibling.textContent = offer.hasFate ? "What if this message is" : "What if?";
+    copy.textContent = "Copy";
+  };
+  fate.addEventListener("input", show);
+  copy.addEventListener("click", () => copyText(lines, lines.textContent, copy));
+  return (drawn, event) => {
+    message = event && messageAt(run, drawn, event);
+    show();
+    dialog.showModal();
+  };
+};

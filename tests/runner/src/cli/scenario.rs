@@ -1,0 +1,32 @@
+//! Implements `lab scenario`, which prints the scenario file that a run plays.
+
+use std::process::ExitCode;
+
+use clap::Args;
+use grading::suites::Registry;
+
+use super::print;
+use super::run_selector::RunSelector;
+
+/// Print the steps of a run as a scenario file: those that a swarm test draws from a seed, or those in a saved run.
+#[derive(Args)]
+pub(super) struct ScenarioCommand {
+    #[command(flatten)]
+    run: RunSelector,
+}
+
+impl ScenarioCommand {
+    pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        let job = self.run.choose(registry)?.job;
+        let mut script = job.case.file.map(|file| file.script.clone()).or(job.generated_script()).ok_or_else(|| {
+            format!(
+                "{} is written in Rust, and has no scenario file; name a swarm test, as in `cargo lab scenario swarm_{} \
+                 --seed {}`",
+                job.case, job.case.test.part.name, job.seed
+            )
+        })?;
+        script.seed = Some(job.seed);
+        print(&script.to_string());
+        Ok(ExitCode::SUCCESS)
+    }
+}

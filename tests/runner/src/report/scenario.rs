@@ -1,0 +1,58 @@
+//! Formats what reports and pages say about scenario files: the steps of a failed swarm run, and the lines to which a
+//! page adds a step for one message.
+
+use scenario_file::{Script, Setting};
+use serde::Serialize;
+
+use crate::run::sources::quoted;
+use crate::run::{Job, Report, strictness};
+
+/// The most steps of a swarm run's scenario file that a report prints.
+const STEPS_MAX: usize = 12;
+
+/// Returns the command that plays the scenario file of a failed swarm run. If no file was written, returns the command
+/// that prints all steps of the run's seed.
+pub(crate) fn command(report: &Report) -> Option<String> {
+    let job = report.run.job;
+    match &report.scenario {
+        Some(scenario) => Some(format!("cargo lab run {}{}", quoted(&scenario.path), strictness::flag(job.strictness))),
+        None => job.generated_script().map(|_| format!("cargo lab scenario {job}")),
+    }
+}
+
+/// Lists the settings and the steps of a swarm run's scenario file. Returns nothing if there are too many steps.
+pub(super) fn steps(report: &Report) -> Vec<String> {
+    let script = report.scenario.as_ref().map(|scenario| &scenario.script);
+    let Some(script) = script.filter(|script| script.steps.len() <= STEPS_MAX) else { return Vec::new() };
+    let mut only_settings = Script::default();
+    only_settings.settings = script.settings.clone();
+    only_settings.settings.entry(Setting::Servers).or_insert(script.servers() as u64);
+    let settings = Vec::from_iter(only_settings.to_string().lines().skip(1)).join("; ");
+    [settings].into_iter().chain(script.steps.iter().map(ToString::to_string)).collect()
+}
+
+/// What a page needs to offer a scenario file in which one message of its run is dropped or delayed.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(super) enum WhatIf {
+    /// The lines that repeat the run. The page puts its step between the two texts.
+    Lines { before: String, after: String },
+    /// The command that shows the whole run. A shrunk run has other messages than its seed, so no file can name them.
+    Shrunk { whole: String },
+}
+
+impl WhatIf {
+    pub(super) fn of(report: &Report) -> Self {
+        let job @ Job { case, seed, strictness } = report.run.job;
+        if report.saved.is_some() {
+            return Self::Shrunk { whole: format!("cargo lab replay {job}{} --open", strictness::flag(strictness)) };
+        }
+        let Some(file) = case.file else {
+            return Self::Lines { before: format!("test {case}\nseed {seed}\n"), after: String::new() };
+        };
+        let mut head = file.script.clone();
+        head.seed = Some(seed);
+        let after = head.steps.drain(..).map(|step| format!("{step}\n")).collect();
+        Self::Lines { before: head.to_string(), after }
+    }
+}

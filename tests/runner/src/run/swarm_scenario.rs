@@ -1,0 +1,149 @@
+//! Writes a failed run of a swarm test as a short scenario file that fails in the same way.
+//!
+//! A shrunk run also leaves out delays and preemptions, which a scenario file cannot do. So its steps alone may pass, and
+//! each shorter script is tried under a few seeds before it is accepted. The search begins with the whole generated
+//! script, which is the very run of the swarm test. Its budget is counted in simulator steps, so its result does not
+//! depend on the machine.
+
+use std::ops::Range;
+
+use grading::adversary::script::kept_steps;
+use grading::suites::Registry;
+use labsim::decision::{Kept, Kind};
+use scenario_file::{Action, Script, Step};
+
+use super::job::{Job, TestCase};
+use super::paths::scenario_of;
+use super::pool::Pool;
+use super::pool::protocol::Task;
+use super::result::{FailureSignature, Report, Run};
+use super::scenario::{ScenarioFile, write};
+use super::shrink::{RUN_STEPS, ShrinkBudget};
+
+/// How many further seeds are tried for the steps that the shrunk run keeps.
+const SEEDS_OF_KEPT: u64 = 16;
+/// How many further seeds are tried after a step is removed, in each round of removals.
+const SEEDS_OF_ROUNDS: [u64; 3] = [0, 3, 8];
+
+/// A scenario file that fails in the same way as a run of a swarm test.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SwarmScenario {
+    /// The path of the file, relative to the root of the workspace.
+    pub path: String,
+    /// The contents of the file.
+    pub script: Script,
+}
+
+impl Pool {
+    /// Writes the scenario file of a failed swarm run, and adds it to the report. `failed` is the run under its seed
+    /// alone. If the report is of a shrunk run, the file is shortened within `budget`. Does nothing for another test.
+    pub(crate) fn add_scenario(&mut self, report: &mut Report, failed: &Run, budget: ShrinkBudget) {
+        let (job, Some(whole)) = (failed.job, failed.job.generated_script()) else { return };
+        let wanted = [failed, &report.run].into_iter().filter_map(Run::failure_signature).collect();
+        let mut search = Reduction { pool: self, job, wanted, steps_left: budget.steps, best: whole };
+        report.saved.iter().for_each(|saved| search.shorten(&saved.file.kept));
+        let (path, script) = (scenario_of(&format!("{}-{}", job.case, job.seed)), search.best);
+        let text = format!("# This fails in the same way as {job}. Copy the file to keep it.\n{script}");
+        report.scenario = write(&path, &text).map(|()| SwarmScenario { path, script });
+    }
+
+    /// Runs the seed of a shrunk swarm run, and writes its scenario file if it fails. A saved run may fail although its
+    /// seed alone no longer does.
+    pub(crate) fn add_scenario_of_seed(&mut self, report: &mut Report, budget: ShrinkBudget) {
+        if let Some(whole) = self.run_isolated(report.run.job, Task::Seed).filter(|whole| whole.run.failure().is_some())
+        {
+            self.add_scenario(report, &whole.run, budget);
+        }
+    }
+}
+
+/// The search for a short script that fails like a run of a swarm test.
+struct Reduction<'a> {
+    pool: &'a mut Pool,
+    job: Job,
+    /// The failures of the whole run and of the shrunk run. They differ if a check of the disk has found the cause.
+    wanted: Vec<FailureSignature>,
+    steps_left: u64,
+    /// The shortest script so far, with the seed under which it fails.
+    best: Script,
+}
+
+impl Reduction<'_> {
+    fn shorten(&mut self, kept: &Kept) {
+        let kinds = Kind::all().filter(|kind| *kind != Kind::Scenario).chain(kept.kinds.iter().copied()).collect();
+        let [few, whole_blocks] = [kept, &Kept { kinds, ..kept.clone() }].map(|kept| kept_steps(&self.best, kept));
+        if !self.accepts(few, SEEDS_OF_KEPT) && !self.accepts(whole_blocks, SEEDS_OF_KEPT) {
+            for block in blocks(&self.best).into_iter().rev() {
+                self.change(0, |script| _ = script.steps.drain(block));
+            }
+        }
+        for seeds in SEEDS_OF_ROUNDS {
+            // Going backwards removes the uses of a name before the step that gives it.
+            for at in (0..self.best.steps.len()).rev() {
+                if !self.change(seeds, |script| _ = script.steps.remove(at)) {
+                    self.simplify(at, seeds);
+                }
+            }
+            for setting in Vec::from_iter(self.best.settings.keys().copied()) {
+                self.change(seeds, |script| _ = script.settings.remove(&setting));
+            }
+        }
+    }
+
+    /// Tries to remove single actions from the step at position `at`, and to offer one command in place of several.
+    fn simplify(&mut self, at: usize, seeds: u64) {
+        for position in (0..self.best.steps[at].actions().len()).rev() {
+            let mut change = |edit: &dyn Fn(&mut Vec<Action>)| {
+                self.change(seeds, |script| {
+                    if let Step::Do(actions) | Step::On(_, _, actions) = &mut script.steps[at] {
+                        edit(actions);
+                    }
+                })
+            };
+            _ = change(&|actions| _ = (actions.len() > 1).then(|| actions.remove(position)))
+                || change(&|actions| {
+                    if let Action::Give { count, .. } = &mut actions[position] {
+                        *count = 1;
+                    }
+                });
+        }
+    }
+
+    /// Edits a copy of the best script. Keeps the copy, and returns true, if it is a valid script and still fails.
+    fn change(&mut self, seeds: u64, edit: impl FnOnce(&mut Script)) -> bool {
+        let mut script = self.best.clone();
+        edit(&mut script);
+        script != self.best && self.accepts(script, seeds)
+    }
+
+    /// Plays a script under the best seed so far, and then under the seeds below `seeds`. If it fails as wanted, it
+    /// becomes the best script and the result is true.
+    fn accepts(&mut self, mut script: Script, seeds: u64) -> bool {
+        let (own, text) = (self.best.seed, script.to_string());
+        let Ok(file) = ScenarioFile::new(&Registry::labs(), "trial.scenario", &text) else { return false };
+        for seed in own.into_iter().chain((0..seeds).filter(|seed| Some(*seed) != own)) {
+            let job = Job { case: TestCase::of_file(file), seed, ..self.job };
+            let reports = (self.steps_left > 0).then(|| self.pool.run_batch(job, vec![Task::Seed])).flatten();
+            // A run that had to be ended by force has taken seconds.
+            let Some(Report { run, .. }) = reports.into_iter().flatten().find(|report| report.run.has_ended_cleanly())
+            else {
+                self.steps_left = 0;
+                return false;
+            };
+            self.steps_left = self.steps_left.saturating_sub(run.stats.steps + RUN_STEPS);
+            if run.failure_signature().is_some_and(|signature| self.wanted.contains(&signature)) {
+                script.seed = Some(seed);
+                self.best = script;
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Returns the positions of the steps of each block. A block ends with a `heal`.
+fn blocks(script: &Script) -> Vec<Range<usize>> {
+    let blocks = script.steps.split_inclusive(|step| step.actions().contains(&Action::Heal));
+    blocks.scan(0, |next, block| Some(std::mem::replace(next, *next + block.len())..*next)).collect()
+}
