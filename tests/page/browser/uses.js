@@ -1,6 +1,7 @@
 // What a reader does with a page, each with a run that has something to show for it.
 "use strict";
 const assert = require("node:assert/strict");
+const fs = require("node:fs");
 
 const drawn = (page) => page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
 const text = (page, selector) => page.locator(selector).textContent();
@@ -154,7 +155,47 @@ const aStateThatIsNotRaftsHasNamesAndValues = async (page) => {
   assert.match(await text(page, "#states"), /desk\/S\d down(desk|C0)/, "a crash takes the values away");
 };
 
+// `what_if_lines.rs` has played these lines, and has found that each hits its message.
+const aMessageOffersItsLines = async (page, file, address) => {
+  const offers = JSON.parse(fs.readFileSync(new URL(address.replace(/html$/, "json"))));
+  assert.ok(offers.length > 0);
+  for (const { event, fate, lines } of offers) {
+    await page.goto("about:blank");
+    await page.goto(`${address}#event=${event}&heartbeats`);
+    await page.locator("#ask").click();
+    await page.locator("#fate").selectOption(fate);
+    assert.equal(await text(page, "#what-if-lines"), lines, file);
+  }
+  await page.locator("#copy-lines").click();
+  assert.equal(await page.evaluate(() => getSelection().toString().trim()), offers.at(-1).lines.trim());
+};
+
+const theLinesOfAFileStayText = async (page) => {
+  for (const key of ["Home", "i"]) await press(page, key);
+  assert.match(await text(page, "#what-if-help"), /^First choose a message/);
+  for (const key of ["Escape", "ArrowRight", "i"]) await press(page, key);
+  assert.match(await text(page, "#what-if-lines"), /RequestVote number 1 .*<b\/id=markup>x/s);
+  assert.equal(await count(page, "#markup"), 0);
+};
+
+const aShrunkRunOffersTheWholeRun = async (page) => {
+  for (const key of ["Home", "ArrowRight", "i"]) await press(page, key);
+  assert.match(await text(page, "#what-if-lines"), /^cargo lab replay \S+\.scenario --seed 0 --open$/);
+  assert.equal(await page.locator("#fate").isVisible(), false);
+};
+
+const aPauseIsDrawn = async (page) => {
+  await page.locator("#steps button", { hasText: "is paused" }).click();
+  assert.equal(await count(page, "#picture rect.paused"), 1);
+  assert.match(await text(page, "#states"), /paused/);
+  assert.match(await text(page, "#picture"), /is paused.*goes on/s);
+};
+
 const uses = [
+  ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
+  ["red/what-if-markup.html", theLinesOfAFileStayText],
+  ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],
+  ["red/what-if-own.html", aPauseIsDrawn],
   ["red/lost_disk_2c.html", groupsStandSideBySide],
   ["red/two_groups_2c.html", eachGroupHasItsOwnIsolatedServers],
   ["red/unsynced_tickets_1a.html", aStateThatIsNotRaftsHasNamesAndValues],

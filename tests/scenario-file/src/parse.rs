@@ -102,7 +102,8 @@ impl FromStr for Script {
             let setting = script.read_line(words, line).map_err(|message| in_line(line, message))?;
             setting_lines.extend(setting.map(|setting| (setting, line)));
         }
-        if script.steps.is_empty() && script.test.is_none() && script.settings.is_empty() {
+        if script.steps.is_empty() && script.test.is_none() && script.named_part.is_none() && script.settings.is_empty()
+        {
             return Err(of_file("it has no step; begin with a line such as `wait for a leader`".to_owned()));
         }
         for (setting, line) in setting_lines {

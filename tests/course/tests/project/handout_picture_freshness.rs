@@ -1,18 +1,20 @@
-//! Tests that the handouts' pictures of simulated runs are up to date. `make pictures` redraws them.
+//! Tests that the pictures of simulated runs in the handouts and in labrpc's manual are up to date. `make pictures` redraws them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use labsim::record::{Event, Record, Value};
 use raft::{Entry, Shown};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use tests::events::Fold;
 use tests::run::run_recorded;
 use tests::story::Story;
 use tests::suites::LabTest;
 use tests::{report, suites};
 
+use super::lab_command::solution;
 use super::root;
+use super::scenario_steps::{Played, ms};
 
 /// The folder with the handouts' pictures, and with the digests of the HTML pages that they were drawn from.
 const PICTURES: &str = "raft/docs/pictures";
@@ -137,22 +139,69 @@ fn found(scene: &Scene) -> (String, String, u64) {
 
 #[test]
 fn pictures_show_what_would_be_drawn_today() {
-    let (pages, pictures) = (root().join("target/pictures"), root().join(PICTURES));
+    let pictures = SCENES.iter().map(|scene| {
+        let (command, page, event) = found(scene);
+        Picture { name: scene.name, command, page, view: event.to_string() }
+    });
+    check(pictures, PICTURES, "raft/docs/study.md");
+}
+
+/// Also checks that the calls go as labrpc's manual says.
+#[test]
+fn the_pictures_of_three_calls_show_what_would_be_drawn_today() {
+    let lab = solution();
+    let pictures = ["lost-reply", "overtaking", "duplicate"].into_iter().map(|name| {
+        let arguments = format!("raft/scenarios/{name}.scenario --seed 0");
+        let run = Played::of(&lab, &arguments);
+        let arrivals =
+            run.all(&json!({"kind": "deliver", "leg": "request", "from": 2, "to": 0, "terms": [1], "prev": 0}));
+        let shown = if name == "lost-reply" {
+            assert_eq!(arrivals.len(), 2, "the entry is sent again");
+            run.first(&json!({"kind": "loss", "leg": "reply", "why": "lost", "call": arrivals[0]["call"]}));
+            arrivals[1]
+        } else {
+            let late = arrivals[arrivals.len() - 1];
+            assert_eq!(
+                run.all(&json!({"kind": "deliver", "leg": "request", "call": late["call"]})).len(),
+                1 + usize::from(name == "duplicate")
+            );
+            let has_second = json!({"kind": "saved", "server": 0, "index": 2});
+            assert!(ms(run.first(&has_second)) < ms(late), "{name}: entry 2 comes first");
+            late
+        };
+        lab.run(&format!("replay {arguments} --html page.html")).exits(0);
+        let view = format!("{}&heartbeats&wide&zoom=2", shown["number"]);
+        Picture { name, command: format!("cargo lab replay {arguments} --open"), page: lab.read("page.html"), view }
+    });
+    check(pictures, "labrpc/docs/pictures", "labrpc/docs/three-calls.md");
+}
+
+/// The HTML page from which a picture is drawn, and the command that shows it to a reader.
+struct Picture {
+    name: &'static str,
+    command: String,
+    page: String,
+    /// The number of the chosen event, and further settings as the address of the page has them.
+    view: String,
+}
+
+/// Checks that the pictures in `folder` were drawn from today's pages, and that the Markdown page `manual` shows them.
+fn check(all: impl Iterator<Item = Picture>, folder: &str, manual: &str) {
+    let (pages, pictures) = (root().join("target/pictures"), root().join(folder));
     fs::create_dir_all(&pages).expect("the folder can be made");
-    let text = fs::read_to_string(root().join("raft/docs/study.md")).expect("the page is there");
+    let text = fs::read_to_string(root().join(manual)).expect("the page is there");
     let is_drawing = std::env::var_os("LAB_DRAW").is_some();
     let mut digests = String::new();
-    for scene in &SCENES {
-        let (command, page, event) = found(scene);
-        digests += &format!("{} {event} {:016x} {command}\n", scene.name, digest(&page));
-        fs::write(pages.join(format!("{}.html", scene.name)), page).expect("the folder takes files");
+    for Picture { name, command, page, view } in all {
+        digests += &format!("{name} {view} {:016x} {command}\n", digest(&page));
+        fs::write(pages.join(format!("{name}.html")), page).expect("the folder takes files");
         if is_drawing {
             continue;
         }
-        assert!(text.contains(&format!("pictures/{}.png", scene.name)), "raft/docs/study.md lacks {}", scene.name);
-        assert!(text.contains(&command), "raft/docs/study.md has another command for {}: {command}", scene.name);
-        let picture = fs::metadata(pictures.join(format!("{}.png", scene.name))).expect("there is a picture");
-        assert!(picture.len() < BYTES_MAX, "{} has {} bytes", scene.name, picture.len());
+        assert!(text.contains(&format!("pictures/{name}.png")), "{manual} lacks {name}");
+        assert!(text.contains(&command), "{manual} has another command for {name}: {command}");
+        let picture = fs::metadata(pictures.join(format!("{name}.png"))).expect("there is a picture");
+        assert!(picture.len() < BYTES_MAX, "{name} has {} bytes", picture.len());
     }
     if is_drawing {
         fs::write(pictures.join("digests"), digests).expect("the folder takes files");

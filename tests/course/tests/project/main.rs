@@ -23,12 +23,16 @@ mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;
 mod runner_api;
+mod scenario_command;
+mod scenario_manual;
+mod scenario_steps;
 mod shrunk_runs;
 mod stale_read_example;
 mod starter;
 mod testbed;
 mod tests_readme;
 mod warnings_and_strictness;
+mod what_if_lines;
 mod workspace_update;
 
 use std::path::Path;

@@ -227,6 +227,7 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
             let is_there = |word: &&&str| {
                 PLACEHOLDERS.contains(word)
                     || TO_BE_WRITTEN.contains(word)
+                    || word.ends_with(".scenario") && (!word.starts_with("raft/") || root().join(word).is_file())
                     || PARTS.iter().any(|part| part.name == **word)
                     || all().any(|test| test.name.contains(**word))
             };

@@ -45,15 +45,15 @@ const aboutMark = (run, { event, changes, labels }) => {
   ].filter(Boolean).join("; ");
 };
 
-// The drawn message that an event sends, delivers, loses or duplicates.
-const messageAt = (run, drawn, event) => {
+// The message that an event sends, delivers, loses or duplicates.
+const messageAt = (run, messages, event) => {
   const original = event.kind === "duplicate" ? run.eventOf(event.causes[0]) : event;
-  return drawn.messages.find(({ sent, arrived, losses }) => sent === original || arrived.includes(event) || losses.includes(event));
+  return messages.find(({ sent, arrived, losses }) => sent === original || arrived.includes(event) || losses.includes(event));
 };
 
 // One line about an event: its message or mark, and the partition at that time.
 const aboutEvent = (run, drawn, event) => {
-  const message = messageAt(run, drawn, event);
+  const message = messageAt(run, drawn.messages, event);
   const mark = [...drawn.marks, ...drawn.notes].find(({ changes }) => changes.includes(event));
   // The sides of the last partition in each group of servers.
   const last = new Map(run.events.filter((other) => other.groups && other.number <= event.number).map(({ groups }) => [groupOf(run, groups[0]?.[0])?.first, groups]));

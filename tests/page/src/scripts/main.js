@@ -90,7 +90,7 @@ const start = () => {
     ArrowRight: () => choose.among(messages(), 1), ArrowLeft: () => choose.among(messages(), -1),
     PageDown: () => scroll.scrollBy(0, scroll.clientHeight * 0.9), PageUp: () => scroll.scrollBy(0, scroll.clientHeight * -0.9),
     Home: () => choose.event(run.events[0]?.number), End: () => choose.event(run.events.at(-1)?.number),
-    "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(drawn, run.eventOf(chosen.event)),
+    "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
   };

@@ -44,8 +44,9 @@ const whatIfOf = (run) => {
   };
   fate.addEventListener("input", show);
   copy.addEventListener("click", () => copyText(lines, lines.textContent, copy));
-  return (drawn, event) => {
-    message = event && messageAt(run, drawn, event);
+  return (event) => {
+    // The list of events also has the messages that the picture leaves out, such as those of most clients.
+    message = event && messageAt(run, messagesOf(run, { has: () => true }), event);
     show();
     dialog.showModal();
   };

@@ -5,7 +5,7 @@ use scenario_file::{Script, Setting};
 use serde::Serialize;
 
 use crate::run::sources::quoted;
-use crate::run::{Job, Report, strictness};
+use crate::run::{Job, Report, SwarmScenario, strictness};
 
 /// The most steps of a swarm run's scenario file that a report prints.
 const STEPS_MAX: usize = 12;
@@ -22,13 +22,21 @@ pub(crate) fn command(report: &Report) -> Option<String> {
 
 /// Lists the settings and the steps of a swarm run's scenario file. Returns nothing if there are too many steps.
 pub(super) fn steps(report: &Report) -> Vec<String> {
-    let script = report.scenario.as_ref().map(|scenario| &scenario.script);
-    let Some(script) = script.filter(|script| script.steps.len() <= STEPS_MAX) else { return Vec::new() };
-    let mut only_settings = Script::default();
-    only_settings.settings = script.settings.clone();
-    only_settings.settings.entry(Setting::Servers).or_insert(script.servers() as u64);
-    let settings = Vec::from_iter(only_settings.to_string().lines().skip(1)).join("; ");
-    [settings].into_iter().chain(script.steps.iter().map(ToString::to_string)).collect()
+    let short = report.scenario.as_ref().filter(|scenario| scenario.script.steps.len() <= STEPS_MAX);
+    let Some(SwarmScenario { script, fails_in_recovery, .. }) = short else { return Vec::new() };
+    let mut settings = Script::default();
+    settings.settings = script.settings.clone();
+    settings.settings.insert(Setting::Servers, script.servers() as u64);
+    let settings = Vec::from_iter(settings.to_string().lines().skip(1)).join(", ");
+    // The story above is of the shrunk run, whose times and servers may differ.
+    let mut lines = vec![format!("another run fails in the same way, with {settings}:")];
+    lines.extend(script.steps.iter().map(ToString::to_string));
+    if script.steps.is_empty() {
+        lines.push("(it needs no step)".to_owned());
+    } else if *fails_in_recovery {
+        lines.push("(then all faults end, and the cluster has to recover)".to_owned());
+    }
+    lines
 }
 
 /// What a page needs to offer a scenario file in which one message of its run is dropped or delayed.

@@ -275,11 +275,18 @@ pub(super) fn command(report: &Report) -> String {
     format!("cargo lab run {}{twice}", report.command_arguments())
 }
 
-/// Says why the command in the report may not repeat the run.
+/// Says why the command in the report may not repeat the run, or why the failure may not be the program's fault.
 pub(super) fn caveats(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();
     if report.run.stats.is_real {
         lines.push("on OS threads no seed runs it again; try it simulated".to_owned());
+    }
+    let has_added_steps =
+        report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
+    if has_added_steps
+        && report.run.finding().is_some_and(|finding| finding.kind == Kind::Liveness || finding.code == Code::TestFails)
+    {
+        lines.push("the test does not expect the added steps, so a correct Raft may fail it too".to_owned());
     }
     if let Some(ending) = &report.isolated_ending {
         lines.push(format!("it does not fail so by its seed alone: in a process that made no other run, {ending}"));

@@ -33,6 +33,8 @@ pub struct SwarmScenario {
     pub path: String,
     /// The contents of the file.
     pub script: Script,
+    /// True if the failure comes after the last step, when all faults have ended and the cluster has to recover.
+    pub fails_in_recovery: bool,
 }
 
 impl Pool {
@@ -41,11 +43,13 @@ impl Pool {
     pub(crate) fn add_scenario(&mut self, report: &mut Report, failed: &Run, budget: ShrinkBudget) {
         let (job, Some(whole)) = (failed.job, failed.job.generated_script()) else { return };
         let wanted = [failed, &report.run].into_iter().filter_map(Run::failure_signature).collect();
-        let mut search = Reduction { pool: self, job, wanted, steps_left: budget.steps, best: whole };
+        let mut search =
+            Reduction { pool: self, job, wanted, steps_left: budget.steps, best: whole, fails_in_recovery: false };
         report.saved.iter().for_each(|saved| search.shorten(&saved.file.kept));
         let (path, script) = (scenario_of(&format!("{}-{}", job.case, job.seed)), search.best);
         let text = format!("# This fails in the same way as {job}. Copy the file to keep it.\n{script}");
-        report.scenario = write(&path, &text).map(|()| SwarmScenario { path, script });
+        report.scenario =
+            write(&path, &text).map(|()| SwarmScenario { path, script, fails_in_recovery: search.fails_in_recovery });
     }
 
     /// Runs the seed of a shrunk swarm run, and writes its scenario file if it fails. A saved run may fail although its
@@ -67,6 +71,7 @@ struct Reduction<'a> {
     steps_left: u64,
     /// The shortest script so far, with the seed under which it fails.
     best: Script,
+    fails_in_recovery: bool,
 }
 
 impl Reduction<'_> {
@@ -135,6 +140,7 @@ impl Reduction<'_> {
             if run.failure_signature().is_some_and(|signature| self.wanted.contains(&signature)) {
                 script.seed = Some(seed);
                 self.best = script;
+                self.fails_in_recovery = run.faults.iter().any(|fault| fault.ends_with("heal test"));
                 return true;
             }
         }
@@ -146,4 +152,48 @@ impl Reduction<'_> {
 fn blocks(script: &Script) -> Vec<Range<usize>> {
     let blocks = script.steps.split_inclusive(|step| step.actions().contains(&Action::Heal));
     blocks.scan(0, |next, block| Some(std::mem::replace(next, *next + block.len())..*next)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::check::{Code, Finding};
+
+    use super::*;
+    use crate::run::{Mode, Outcome, Setting};
+
+    const SCRIPT: &str = "part 2b\nseed 9\nservers 5\nwindow 2\nwait for a leader as A\nisolate A\nheal\n\
+                          wait for a leader as B\nwait 5ms\ncut from B, pause B for 1s, give B 3 commands\nheal";
+
+    /// Stands in for a program that fails if a script of five servers pauses a server and offers a command. Without the
+    /// script's wait it fails only under seed 2, and without a command it fails in another way.
+    fn execute(job: Job, _: Mode, _: &Task) -> Report {
+        let text = job.case.file.expect("each trial has a file").script.to_string();
+        let fails = text.contains("servers 5") && text.contains("pause") && (text.contains("5ms") || job.seed == 2);
+        let code = if text.contains("give") { Code::TwoLeaders } else { Code::NoProgress };
+        Run::new(job, if fails { Finding::new(code).into() } else { Outcome::Passed }).into()
+    }
+
+    fn shortened(kept: &Kept, steps_left: u64) -> String {
+        let failed = Run::sample("swarm_2b", 9, Some(Finding::new(Code::TwoLeaders)));
+        let (pool, best) = (&mut Pool::in_process(&Setting::of(1), execute), SCRIPT.parse().expect("it is a script"));
+        let wanted = Vec::from_iter(failed.failure_signature());
+        let mut search = Reduction { pool, job: failed.job, wanted, steps_left, best, fails_in_recovery: false };
+        search.shorten(kept);
+        search.best.to_string()
+    }
+
+    #[test]
+    fn only_the_lines_remain_that_the_same_failure_needs() {
+        let wanted =
+            "version 1\npart 2b\nseed 2\nservers 5\n\nwait for a leader as B\npause B for 1s, give B a command\n";
+        // The steps that the second run keeps do not fail, so the search begins with the whole script.
+        for kept in [Kept::all(), Kept::default()] {
+            assert_eq!(shortened(&kept, u64::MAX), wanted);
+        }
+    }
+
+    #[test]
+    fn the_whole_script_remains_if_no_shorter_script_fails_within_the_budget() {
+        assert_eq!(shortened(&Kept::default(), 1), SCRIPT.parse::<Script>().expect("it is a script").to_string());
+    }
 }

@@ -1,0 +1,168 @@
+//! Tests that the `lab` commands take scenario files: their seeds, their mistakes, their reports and their stored runs.
+
+use std::fs;
+
+use course::cli_testing::{Cli, Finished};
+use serde_json::{Value, json};
+
+use super::lab_command::solution;
+
+const QUIET: &str = "wait for a leader\nisolate the leader\nwait for a new leader\n";
+/// A file that even the solution fails, since the test waits for a leader in vain.
+const FAILING: &str = "test initial_election_2a\n# No vote is asked for.\nwhenever a server sends RequestVote: drop\n";
+
+/// Returns the `lab` command in a workspace that has its own `target/lab`.
+fn lab() -> Cli {
+    let lab = solution();
+    lab.write("raft/src/lib.rs", "");
+    for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"] {
+        let files = starter::collect(super::root(), [name]).expect("the workspace can be read");
+        files.iter().for_each(|(path, bytes)| lab.write(&path.to_string_lossy(), bytes));
+    }
+    lab
+}
+
+fn runs(finished: &Finished, key: &str) -> Vec<Value> {
+    finished.json().iter().filter_map(|line| line.get(key).cloned()).collect()
+}
+
+/// Runs a command as a report prints it, with the quotes that a shell would remove.
+fn run_printed(lab: &Cli, command: &str) -> Finished {
+    let words = shlex::split(command.trim_start_matches("cargo lab ")).expect("its quotes are closed");
+    Finished::new(command, lab.command("").args(words).output().expect("the command starts"))
+}
+
+#[test]
+fn the_seeds_come_from_the_command_or_the_file_or_the_course() {
+    let lab = solution();
+    lab.write("any.scenario", QUIET);
+    lab.write("seven.scenario", format!("seed 7\n{QUIET}"));
+    let seeds = |arguments: &str| runs(&lab.run(&format!("run {arguments} --json")).exits(0), "seed");
+    assert_eq!(seeds("any.scenario").len(), 20);
+    assert_eq!(seeds("seven.scenario"), ["7"]);
+    assert_eq!(seeds("seven.scenario --seed 3 --check-determinism"), ["3"]);
+    let several = lab.run("run any.scenario reelection_2a seven.scenario --seeds 1 --json").exits(0);
+    assert_eq!(runs(&several, "test"), ["reelection_2a", "any.scenario", "seven.scenario"]);
+    let points = |finished: &Finished| runs(finished, "of");
+    assert_eq!(points(&several), points(&lab.run("run reelection_2a --seeds 1 --json")), "a file has no points");
+    let hash = |flags: &str| runs(&lab.run(&format!("run seven.scenario --json {flags}")), "hash");
+    assert_eq!(hash("--debug"), hash(""));
+
+    lab.run("why seven.scenario --server 0 --field term").exits(0).prints(&["term 1 -> 2"]);
+    lab.run("replay any.scenario").refuses("say --seed");
+    lab.run("diff seven.scenario 7").exits(0);
+    lab.run("diff any.scenario 7 8").exits(1);
+    lab.run("diff any.scenario 7").refuses("names no seed");
+}
+
+#[test]
+fn each_line_whose_moment_never_comes_is_noted_once() {
+    let lab = solution();
+    lab.write(
+        "idle.scenario",
+        "when S0 commits: isolate it\nwhen S1 commits: isolate it\nwhen S0 sends Apend: drop\nwait 1s",
+    );
+    let output =
+        lab.run("run idle.scenario --seeds 4").exits(0).prints(&["line 1:", "line 2:", "no RPC was called Apend"]);
+    assert_eq!(output.stdout.matches("never came").count(), 3, "{output}");
+    assert_eq!(lab.run("run idle.scenario --seeds 4 --json").stderr.matches("never came").count(), 3);
+    lab.run("replay idle.scenario --seed 0").exits(0).prints(&["line 2: its moment never came"]);
+}
+
+#[test]
+fn a_file_that_cannot_be_played_is_refused_with_the_next_step() {
+    let lab = solution();
+    for (text, error) in [
+        (&b"\r\n\r\ncrash the leeder"[..], "bad.scenario, line 3: "),
+        (b"seed 1\ntest reelecton_2a", "line 2: there is no test `reelecton_2a`; did you mean `reelection_2a`?"),
+        (b"test adversary_2b --only 99", "line 1: adversary_2b has no scenario 99"),
+        (b"test reelection_2a\nat 1s: crash S0", "bad.scenario, line 2: the test reelection_2a crashes no server"),
+        (b"seed 18446744073709551615\nheal", "line 1: "),
+        (b"", "bad.scenario: it has no step"),
+        (b"PK\x03\x04\0\0\0", "not plain text"),
+    ] {
+        lab.write("bad.scenario", text);
+        lab.run("run bad.scenario").refuses(error);
+    }
+    fs::File::create(lab.folder.join("huge.scenario")).and_then(|file| file.set_len(1 << 30)).expect("it is sparse");
+    lab.run("run huge.scenario").refuses("at most 64 KiB");
+    fs::remove_file(lab.folder.join("huge.scenario")).expect("it is there");
+    lab.write("folder.scenario/inside", "");
+    lab.run("replay folder.scenario --seed 0").refuses("is a folder");
+    #[cfg(unix)]
+    {
+        std::os::unix::fs::symlink("/dev/zero", lab.folder.join("endless.scenario")).expect("the folder takes links");
+        lab.run("run endless.scenario").refuses("is a device or a pipe");
+    }
+    lab.run("run missing.scenario").refuses("there is no file missing.scenario");
+    lab.write("steps.txt", QUIET);
+    lab.run("run steps.txt").refuses("let its name end in .scenario");
+
+    lab.write(
+        "notepad.scenario.txt",
+        Vec::from_iter(format!("\u{feff}{QUIET}").encode_utf16().flat_map(u16::to_le_bytes)),
+    );
+    lab.run("run notepad.scenario notepad.scenario.txt --seeds 1").exits(0);
+    lab.run("run notepad.scenario --only 1").refuses("takes no --only");
+    lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt").refuses("give the output another name");
+}
+
+#[test]
+fn the_commands_of_a_report_work_after_the_file_has_changed() {
+    let lab = lab();
+    lab.write("my files/it's.scenario", FAILING);
+    let report = run_printed(&lab, r#"run "my files/it's.scenario" --seeds 1 --verbose"#).exits(16);
+    let report =
+        report.prints(&["a correct Raft may fail it too", "again: cargo lab run target/lab/its.scenario-0.run"]);
+    let play_all = |report: &Finished| {
+        let commands = Vec::from_iter(report.stdout.lines().filter_map(|line| Some(&line[line.find("cargo lab ")?..])));
+        assert!(commands.len() >= 2, "{report}");
+        commands
+            .iter()
+            .for_each(|command| _ = run_printed(&lab, &command.replace("--seeds 200", "--seeds 1")).exits(16));
+    };
+    play_all(&report);
+    lab.run("run --failed").exits(16);
+    run_printed(&lab, r#"replay "my files/it's.scenario" --seed 0 --ndjson whole.ndjson"#).exits(16);
+
+    lab.write("my files/it's.scenario", QUIET);
+    let saved = "target/lab/its.scenario-0.run";
+    play_all(&lab.run(&format!("run {saved} --verbose")).exits(16).prints(&["target/lab/copy-"]));
+    lab.run("replay whole.ndjson").exits(16);
+    lab.run(&format!("scenario {saved}")).exits(0).prints(&["seed 0\n", "whenever a server sends RequestVote: drop\n"]);
+    lab.run(&format!("shrink {saved} -o raft/runs/mine.run")).exits(16);
+    lab.run("run reelection_2a --seeds 1").exits(16).warns(&["a saved run fails: cargo lab run raft/runs/mine.run"]);
+
+    let header = lab.run(&format!("replay {saved} --ndjson -")).json().swap_remove(0);
+    assert!(header["what_if"]["whole"].is_string() && header["what_if"]["before"].is_null(), "{}", header["what_if"]);
+    lab.run(&format!("replay {saved} --html shrunk.html")).exits(16);
+    fs::write(super::html_pages::red("what-if-shrunk.html"), lab.read("shrunk.html")).expect("the folder takes files");
+}
+
+#[test]
+fn a_sweep_is_not_resumed_with_another_file() {
+    let lab = solution();
+    lab.write("my.scenario", QUIET);
+    lab.run("run my.scenario --seeds 3").exits(0);
+    let record = lab.read("target/lab/1.ndjson");
+    let stop = || lab.write("target/lab/1.ndjson", String::from_iter(record.split_inclusive('\n').take(2)));
+    stop();
+    lab.write("my.scenario", QUIET.replace('\n', " # A comment changes no run.\n"));
+    lab.run("run --resume").exits(0).prints(&["my.scenario", "3/3"]);
+    stop();
+    lab.write("my.scenario", "wait 1s");
+    lab.run("run --resume").refuses("has changed or moved");
+}
+
+#[test]
+fn the_printed_file_of_a_swarm_seed_is_the_very_same_run() {
+    let lab = solution();
+    for test in ["swarm_2a", "swarm_2d", "swarm_2e", "swarm_3b"] {
+        lab.write("printed.scenario", lab.run(&format!("scenario {test} --seed 3")).exits(0).stdout);
+        let both = lab.run(&format!("run printed.scenario {test} --seed 3 --json")).exits(0);
+        let hashes = runs(&both, "hash");
+        assert_eq!((hashes.len(), &hashes[0]), (2, &hashes[1]), "{test}");
+        assert_eq!(json!(runs(&both, "part")), json!([&test[6..], &test[6..]]));
+    }
+    lab.run("scenario reelection_2a --seed 3").refuses("cargo lab scenario swarm_2a --seed 3");
+}
