@@ -17,6 +17,8 @@ use crate::harness::{Client, Lab, for_declared_timeouts};
 
 /// The key that `read` and `write` use. The clients that call all the time use it too.
 const KEY: &str = "0";
+/// The key that `read` and `write` use if a `write` is added to a test, which may expect that only its own clients write.
+const KEY_BESIDE_TEST: &str = "scenario";
 /// The time that a client's request takes. Without it, a clerk that never sleeps would flood a server that is no leader.
 const CLIENT_DELAY: std::ops::Range<Duration> = Duration::from_millis(2)..Duration::from_millis(6);
 /// The most clients that `read` and `write` start in one run. A step that begins with `whenever` could start any number.
@@ -162,9 +164,9 @@ impl<'a> Player<'a> {
                 self.wait_for_leader(leader.term);
                 injector.rejoin(lab, leader.server);
             }
-            Action::Read(at) => self.call(at.as_ref().map(servers), |client| _ = client.get(KEY)),
-            Action::Write(at) => self.call(at.as_ref().map(servers), |client| {
-                client.append(KEY, &format!("{}.0,", client.number()));
+            Action::Read(at) => self.call(at.as_ref().map(servers), |client, key| _ = client.get(key)),
+            Action::Write(at) => self.call(at.as_ref().map(servers), |client, key| {
+                client.append(key, &format!("{}.0,", client.number()));
             }),
             Action::Members(leader, members) => {
                 let members = injector.resolve(members, context);
@@ -179,14 +181,18 @@ impl<'a> Player<'a> {
 
     /// Starts a client that makes one call, and waits until the call returns. A client that can reach only the servers in
     /// `only` may never get a result, so then the wait ends when its request has arrived.
-    fn call(&mut self, only: Option<Vec<usize>>, call: fn(&mut Client)) {
+    fn call(&mut self, only: Option<Vec<usize>>, call: fn(&mut Client, &str)) {
         if only.as_ref().is_some_and(Vec::is_empty) || self.director.writers.len() >= CLIENTS_MAX {
             return;
         }
+        let script = self.injector.with_script(|state| Arc::clone(&state.script));
+        let writes_beside_test =
+            script.test.is_some() && script.actions().any(|action| matches!(action, Action::Write(_)));
+        let key = if writes_beside_test { KEY_BESIDE_TEST } else { KEY };
         let is_done = Arc::new(AtomicBool::new(false));
         let (theirs, all) = (Arc::clone(&is_done), Vec::from_iter(0..self.lab.count()));
         let client = self.lab.client(only.as_ref().unwrap_or(&all), move |client| {
-            call(client);
+            call(client, key);
             theirs.store(true, Ordering::Relaxed);
         });
         let number = client.number as usize;
