@@ -284,7 +284,9 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
     let has_added_steps =
         report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
     if has_added_steps
-        && report.run.finding().is_some_and(|finding| finding.kind == Kind::Liveness || finding.code == Code::TestFails)
+        && report.run.finding().is_some_and(|finding| {
+            finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
+        })
     {
         lines.push("the test does not expect the added steps, so a correct Raft may fail it too".to_owned());
     }
