@@ -224,6 +224,7 @@ fn a_crash_at_a_commit_or_a_sync_leaves_no_time_for_more() {
     let [a, ..] = run.servers();
     let (commit, crash) = (run.first(&json!({"kind": "commit"})), run.first(&json!({"kind": "crash", "target": a})));
     let is_between = |event: &&Value| (ms(commit)..=ms(crash)).contains(&ms(event));
+    assert!(run.all(&json!({"kind": "pause"})).is_empty(), "a report shows one fault");
     assert!(commit["server"] == a && ms(crash) - ms(commit) < 1.0);
     assert!(!["send", "apply"].iter().any(|kind| run.all(&json!({"kind": kind, "node": a})).iter().any(is_between)));
 

@@ -283,11 +283,12 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
     }
     let has_added_steps =
         report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
-    if has_added_steps
-        && report.run.finding().is_some_and(|finding| {
-            finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
-        })
-    {
+    let is_expectation = |finding: &Finding| {
+        // An added step that repairs links may also end the test's own partition.
+        finding.code == Code::MinorityAnswers
+            || finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
+    };
+    if has_added_steps && report.run.finding().is_some_and(is_expectation) {
         lines.push("the test does not expect the added steps, so a correct Raft may fail it too".to_owned());
     }
     if let Some(ending) = &report.isolated_ending {

@@ -5,19 +5,32 @@ use std::time::Duration;
 
 use labsim::record::{Field, Record, Value};
 
-use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent};
+use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent, node_of};
 
 /// The time within which changes to several network links count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
 /// (`led_to`), and who answered a client with which log entry (`answered_by`, `entry`). They depend on later events.
-/// Fields that are already there stay.
+/// Fields that are already there stay. A `pause` that only begins a crash gets the kind `freeze`.
 pub fn complete(record: &mut Record, servers: usize) {
+    mark_freezes(record);
     let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
     let fields = [partitions, timers(&trace), answers(&trace)].concat();
     add_fields(record, fields);
+}
+
+/// Gives the kind `freeze` to each pause that a crash of its server follows at once. A scenario cannot crash a server
+/// inside a critical section, so it pauses the server there, and another thread crashes it. That is one fault, not two.
+fn mark_freezes(record: &mut Record) {
+    for at in 0..record.events.len() {
+        let (pause, later) = (&record.events[at], &record.events[at + 1..]);
+        let mut soon = later.iter().take_while(|event| event.at <= pause.at + TOGETHER);
+        if pause.kind == "pause" && soon.any(|event| event.kind == "crash" && node_of(event) == node_of(pause)) {
+            record.events[at].kind = "freeze";
+        }
+    }
 }
 
 /// Adds each of `fields` to the event whose number it is paired with, unless that event already has the field.
