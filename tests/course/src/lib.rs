@@ -6,6 +6,7 @@
 //! | [`cli_testing`] | helpers with which the tests of this package run a command |
 //! | [`hostile`] | programs that are bad on purpose, and the report that each must get |
 //! | [`habits`] | harmless habits that are put into programs like those of students, and what they cost |
+//! | [`mutants`] | a random sample of mechanical changes of a correct Raft, and what the tests make of them |
 //!
 //! The tests of this package are about the project as a whole: its commands, pages, crates, and programs that are bad on
 //! purpose.
@@ -16,3 +17,4 @@ pub mod bank;
 pub mod cli_testing;
 pub mod habits;
 pub mod hostile;
+pub mod mutants;

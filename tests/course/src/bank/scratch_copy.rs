@@ -25,6 +25,8 @@ const ERROR_LINES_SHOWN: usize = 20;
 #[derive(Debug)]
 pub struct ScratchCopy {
     workspace: PathBuf,
+    /// Settings that every build passes to cargo's `--config`.
+    cargo_config: &'static [&'static str],
     _lock: File,
 }
 
@@ -48,13 +50,18 @@ impl ScratchCopy {
         let opened = fs::create_dir_all(&folder).and_then(|()| File::create(folder.join("lock")));
         let lock = opened.map_err(|error| format!("{}: {error}", folder.display()))?;
         match lock.try_lock() {
-            Ok(()) => Ok(Self { workspace: workspace.to_owned(), _lock: lock }),
+            Ok(()) => Ok(Self { workspace: workspace.to_owned(), cargo_config: &[], _lock: lock }),
             Err(TryLockError::WouldBlock) => Err(
-                "another `cargo lab bugs` or `cargo lab habits` is at work in this workspace; wait until it is done"
+                "another `cargo lab bugs`, `habits` or `mutants` is at work in this workspace; wait until it is done"
                     .to_owned(),
             ),
             Err(TryLockError::Error(error)) => Err(format!("{}: {error}", folder.display())),
         }
+    }
+
+    /// Makes every build pass these settings to cargo's `--config`.
+    pub(crate) fn with_cargo_config(self, cargo_config: &'static [&'static str]) -> Self {
+        Self { cargo_config, ..self }
     }
 
     /// Plants `bug` in the scratch copy and builds it. Returns the path of its `lab` binary, valid until the next
@@ -102,6 +109,7 @@ impl ScratchCopy {
             .current_dir(self.root())
             .args(["build", "--locked", "--package", "tests", "--bin", PROGRAM])
             .args(["--message-format", "json-render-diagnostics"])
+            .args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]))
             .arg("--target-dir")
             .arg(self.workspace.join("target/bank/target"))
             .output()

@@ -13,11 +13,12 @@ pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
 ];
 
-/// The names and help texts of the maintainers' subcommands `bugs`, `habits` and `starter`, which `tests/course`
-/// implements. The public [`COURSE_VERBS`] lacks `habits`, because a longer array would change its type.
-pub(super) const VERBS: [(&str, &str); 3] = [
+/// The names and help texts of the maintainers' subcommands that `tests/course` implements. The public
+/// [`COURSE_VERBS`] lacks `habits` and `mutants`, because a longer array would change its type.
+pub(super) const VERBS: [(&str, &str); 4] = [
     COURSE_VERBS[0],
     ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
+    ("mutants", "Make small mechanical changes to a correct Raft, and see which of them the tests find"),
     COURSE_VERBS[1],
 ];
 
