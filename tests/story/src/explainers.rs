@@ -82,7 +82,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         SecondVote => &[voting_failures::second_vote, persistence_failures::forgotten],
         VoteTakenBack | VoteLeftOver => &[persistence_failures::forgotten, voting_failures::vote_changed],
         FirstHeartbeatLate | HeartbeatLate => &[traffic_failures::silent],
-        LostRequestNotResent | CommandSentLate | RetryLate => &[traffic_failures::exchange],
+        LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic_failures::exchange],
         BatchTooLong => &[traffic_failures::long_batch],
         CommitOfOldTerm => {
             &[membership_failures::counted, wrong_commits::committed_too_early, wrong_commits::committed]
@@ -109,6 +109,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
             timed_out_waits::elections,
         ],
         LimitExceeded | SoftLimitExceeded => &[traffic_failures::too_much, snapshot_failures::longest_log],
+        SnapshotIgnored => &[snapshot_failures::history],
         NoSnapshotMade => &[snapshot_failures::longest_log],
         SnapshotNotInstalled => &[snapshot_failures::history, snapshot_failures::longest_log],
         Thrift => &[traffic_failures::too_much, timed_out_waits::wasted],

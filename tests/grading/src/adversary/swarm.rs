@@ -246,6 +246,11 @@ impl Generator {
                 self.repair();
             }
         }
+        // Long tails of two terms take two changes of leader.
+        while self.has_long_tails && self.leaders < 3 {
+            self.act(Action::Isolate(self.last_leader(), None));
+            self.succeed_leader();
+        }
         // Most mistakes show only across a change of leader, so most blocks end with such a change.
         if self.leaders == leaders_before && self.rng.chance(0.8) {
             self.act(Action::Isolate(self.last_leader(), None));
@@ -271,7 +276,9 @@ impl Generator {
         }
         if self.is_slow && self.rng.chance(0.6) {
             network.threads = ms(self.rng.one_of(&[1, 5, 20]));
-            network.sync = ms(if self.part.includes(Part::Persistence) { self.rng.one_of(&[0, 2, 10]) } else { 0 });
+            // A Raft may sync each command under its lock, so a long burst on a slow disk would hold up its heartbeats.
+            let has_slow_disks = self.part.includes(Part::Persistence) && !self.has_long_tails;
+            network.sync = ms(if has_slow_disks { self.rng.one_of(&[0, 2, 10]) } else { 0 });
         }
         self.act(Action::Network(network));
     }
@@ -337,6 +344,11 @@ impl Generator {
         if self.has_long_tails {
             let count = self.rng.one_of(&[80, 150]);
             self.act(Action::Give { to: self.last_leader(), count, bytes: None });
+            // If the leader before the last is elected again, its long tail meets a long tail of a later term.
+            if self.leaders > 1 && self.rng.chance(0.7) {
+                let previous = Target::Named(LEADERS[self.leaders - 2].to_owned());
+                self.reconnect(previous);
+            }
         } else if self.rng.chance(0.4) && !self.has_service {
             self.give(self.last_leader());
         }
@@ -478,7 +490,8 @@ impl Generator {
             return self.push(Step::Wait(time));
         }
         // Silence is a fault too: some mistakes show only while no new command comes.
-        if self.rng.chance(0.8) {
+        // A leader that commits a command also keeps an earlier leader with a long tail from being elected again.
+        if self.rng.chance(if self.has_long_tails { 0.3 } else { 0.8 }) {
             let to = if self.rng.chance(0.8) { self.last_leader() } else { earlier };
             self.give(to);
         }
@@ -493,6 +506,10 @@ impl Generator {
             return self.act(Action::Release);
         }
         let server = self.earlier_leader();
+        self.reconnect(server);
+    }
+
+    fn reconnect(&mut self, server: Target) {
         let restart = self.faults.contains(&Fault::Crash).then(|| Action::Restart(server.clone()));
         self.push(Step::Do([Action::Connect(server)].into_iter().chain(restart).collect()));
     }

@@ -359,6 +359,10 @@ codes! {
         "{peer} refused an AppendEntries of {node}[ at {since}]|, and [up to {at} ]|{node} has sent it nothing";
     BatchTooLong = "batch-too-long", Some(Rule::Economy), Warning, Limit,
         "{node} sends {peer} {actual} entries in one AppendEntries[ at {at}]|, and |`Settings::batch_entries` is {expected}";
+    SlowBacktracking = "slow-backtracking", Some(Rule::Economy), Warning, Limit,
+        "{peer} has refused {actual} AppendEntries in a row[ from {since} to {at}]|, and |{node} goes back by one entry each time";
+    SnapshotIgnored = "snapshot-ignored", Some(Rule::Economy), Warning, Limit,
+        "{node} was given a snapshot up to entry {index}[ at {since}]|, and [at {at} ]|its log still begins with entry {actual}";
     Thrift = "thrift", Some(Rule::Economy), Warning, Limit,
         "{actual} {figure}|, where |a frugal program needs at most {expected}";
     NotLinearizable = "not-linearizable", Some(Rule::Linearizable), Safety, NotLinearizable,

@@ -177,6 +177,9 @@ impl RaftGroup {
             let snapshot = self.shared.applies.lock().write_snapshot(me);
             self.shared.applies.lock().note_snapshot(me);
             raft.snapshot(*index, Bytes::from(snapshot));
+            if self.shared.limits_log_size {
+                self.shared.watchers.lock().given_snapshot(labsim::elapsed(), me, *index);
+            }
             self.shared.observer.show(&ServerEvent::SnapshotSaved { server });
         }
     }

@@ -36,6 +36,8 @@ pub struct ClusterModel {
     pub(super) excuses: super::timing_excuses::TimingExcuses,
     /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub(super) is_volatile: bool,
+    /// True if the run is that of a swarm test, or of a scenario file that names no other test.
+    pub(super) plays_script: bool,
     /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.
     calls: Vec<Option<(RequestSummary, Duration)>>,
     /// Every log entry that a leader has appended in its own term, by term and index, taken from the leaders' published
@@ -93,6 +95,12 @@ impl ClusterModel {
     /// Returns true if the timing checks are turned on.
     pub(super) fn judges_time(&self) -> bool {
         self.slack.is_some() && self.is_intact()
+    }
+
+    /// Returns true if the checks that apply only to a script's run are turned on. They do the work of the limits that
+    /// the other tests set for their own situations, such as the time in which a follower has to catch up.
+    pub(super) fn judges_script(&self) -> bool {
+        self.plays_script && self.judges_time()
     }
 
     /// Returns true unless the run has gone on past a safety violation. Most watchers assume that all earlier events

@@ -120,6 +120,7 @@ impl Watchers {
     pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
         let mut model = ClusterModel::new(servers);
         model.slack = slack;
+        model.plays_script = labsim::environment::get::<Arc<scenario_file::Script>>().is_some();
         Self {
             coverage,
             batch_entries: settings.batch_entries as Index,
@@ -400,6 +401,11 @@ impl Watchers {
     pub(crate) fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
         ask!(self, |watcher, model| watcher.applies(model, server, id, moment));
         Ok(())
+    }
+
+    /// Tells the watchers that a service has passed its snapshot up to `index` to `server`.
+    pub(crate) fn given_snapshot(&mut self, moment: Duration, server: ServerId, index: Index) {
+        for_each_watcher!(self, |watcher| watcher.given_snapshot(&self.model, server, index, moment));
     }
 
     /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.

@@ -37,6 +37,8 @@
 //! | `step_down.rs` | a higher term in a reply changes nothing | AllServers.2, Candidates.1 |
 //! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
 //! | `batch_limit.rs` | an AppendEntries has too many entries | Economy |
+//! | `slow_backtracking.rs` | a leader goes back by one entry for each refusal | Economy |
+//! | `ignored_snapshots.rs` | a server keeps the entries of its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `state_machine_safety.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
@@ -67,6 +69,7 @@ mod election_safety;
 mod election_timeout;
 mod finding_log;
 mod heartbeats;
+mod ignored_snapshots;
 mod leader_completeness;
 mod log_matching;
 mod log_rules;
@@ -88,6 +91,7 @@ mod saved_state_estimate;
 mod send_deadline;
 mod server_map;
 mod server_model;
+mod slow_backtracking;
 mod state_change_locations;
 mod state_machine_safety;
 mod step_down;

@@ -9,13 +9,13 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use raft_interface::{EntryId, ServerId, Settings, View};
+use raft_interface::{EntryId, Index, ServerId, Settings, View};
 
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_durability,
-    heartbeats, leader_completeness, log_rules, match_index, membership, message_rules, needless_step_down,
-    overdue_elections, term_and_index_regression, unjustified_refusals,
+    heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership, message_rules,
+    needless_step_down, overdue_elections, slow_backtracking, term_and_index_regression, unjustified_refusals,
 };
 use crate::check::Finding;
 
@@ -83,6 +83,9 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
+    /// Called when a service has passed its snapshot up to `index` to `server`, and that call has returned.
+    fn given_snapshot(&mut self, _model: &ClusterModel, _server: ServerId, _index: Index, _moment: Duration) {}
+
     /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
     fn applies(
         &mut self,
@@ -148,6 +151,8 @@ all_watchers! {
     timers: overdue_elections::Timers where judges_time,
     apply_progress: ApplyProgress where judges_time,
     batch_limit: batch_limit::BatchLimit where is_intact,
+    backtracking: slow_backtracking::Backtracking where judges_script,
+    ignored_snapshots: ignored_snapshots::IgnoredSnapshots where judges_script,
 }
 
 impl AllWatchers {
