@@ -23,7 +23,7 @@ impl Student for Idle {
         Duration::from_millis(100)
     }
     fn raft(&self, start: Start, _: bool) -> (Unstarted, Applied) {
-        (self.key_value(start, None, false), Box::new(std::iter::empty()))
+        (self.key_value(start, None, false, None), Box::new(std::iter::empty()))
     }
     fn key_value(&self, _: Start, _: Option<usize>, _: bool, _: Option<usize>) -> Unstarted {
         Box::new(|| Arc::new(Self))
