@@ -47,8 +47,9 @@ fn faults_are_aimed_at_the_violation_and_the_search_is_the_same_with_any_number_
 
 #[test]
 fn a_search_in_vain_says_what_it_has_tried_and_that_a_panic_is_no_harm() {
-    let searched = cli().run("run erased_and_panics_2c --harm --steps 20000 --jobs 1").exits(12);
+    let searched = cli().run("run erased_and_panics_2c --harm --steps 100000 --jobs 1").exits(12);
     says(&searched, &["error[term-forgotten]", "no harm was found in ", "tried: erased_and_panics_2c ("]);
+    says(&searched, &["unwritten_2d (1)", "not tried: the faults of 2D and later parts, since unwritten_2d fails"]);
     says(&searched, &["A panic is no harm", "the log is too short"]);
     says(&searched, &["a longer search: cargo lab run erased_and_panics_2c --seed 0 --harm --steps "]);
 }

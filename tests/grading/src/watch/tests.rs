@@ -156,6 +156,19 @@ fn a_strict_run_ends_at_the_warnings_that_it_denies() {
 }
 
 #[test]
+fn a_run_until_harm_survives_impossible_states_and_ends_at_two_leaders() {
+    let (violations, end) = findings(Strictness::UntilHarm, |play| {
+        play.replicate()?;
+        play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(u64::MAX))?;
+        play.show(view(S1, 0, &[]))?;
+        play.show(view(S2, 1, &[]).votes_for(S2).leads())
+    });
+    assert_eq!(violations[0].code, Code::CommitPastLog);
+    assert!(violations.iter().all(|later| later.code != Code::TermFalls), "{violations:?}");
+    assert_eq!(end.map(|end| end.code), Some(Code::TwoLeaders));
+}
+
+#[test]
 fn a_vote_with_a_stale_term_is_named_and_is_a_reason_to_wait() {
     let (warnings, end) = findings(Strictness::Lenient, |play| {
         play.elect(vote(0))?;

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::print;
 use super::test_selector::suggestion;
-use grading::check::{Code, Rule, sections};
+use grading::check::{Class, Code, Rule, sections};
 
 /// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late
 #[derive(Args)]
@@ -54,7 +54,14 @@ fn rule_text(rule: Rule) -> String {
     let text = sections().find(|(id, _)| *id == rule.id()).map_or("", |(_, text)| text);
     let codes = Code::ALL.iter().filter(|code| code.rule() == Some(rule));
     let codes: String = codes.map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
-    format!("{rule}\n\n{text}\n{}{codes}", if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" })
+    let heading = if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" };
+    let is_safety = Code::ALL.iter().any(|code| code.rule() == Some(rule) && code.class() == Class::Safety);
+    let harm = if is_safety {
+        "\nTo see what a violation leads to, add --harm to the run that breaks the rule.\n"
+    } else {
+        ""
+    };
+    format!("{rule}\n\n{text}\n{harm}{heading}{codes}")
 }
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.

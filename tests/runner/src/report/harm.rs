@@ -67,8 +67,8 @@ fn without_violation(search: &HarmSearch) -> String {
 
 fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> String {
     let mut text = paragraph(&format!(
-        "no harm was found in {}, of which {} broke a safety rule. The violation of {} is a mistake all the same: its \
-         harm needs a rarer run.",
+        "no harm was found in {}, of which {} broke a safety rule. The violation of {} is a mistake all the same: \
+         its harm may need a rarer run.",
         all_runs(search),
         search.violating_runs,
         rule_of(violation)

@@ -4,7 +4,7 @@
 use labsim::disk::Image;
 use labsim::node::Node;
 use tests::harness::{ELECTION_TIME, Lab, Retry, command};
-use tests::suites::{LabTest, Setup};
+use tests::suites::{LabTest, PART_2D, Setup};
 
 use super::two_groups_example;
 
@@ -40,6 +40,15 @@ pub(crate) const ERASED_AND_PANICS: LabTest = LabTest {
         erase_a_copy(lab);
         panic!("the log is too short");
     },
+    ..ERASED_DISK
+};
+
+/// The adversary of a later part, which the student has not written yet.
+pub(crate) const UNWRITTEN: LabTest = LabTest {
+    name: "unwritten_2d",
+    part: PART_2D,
+    setup: Setup { drawn: Some(|_| Setup::empty()), ..Setup::empty() },
+    body: |_| panic!("2D: not implemented yet"),
     ..ERASED_DISK
 };
 

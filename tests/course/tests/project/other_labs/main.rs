@@ -16,9 +16,10 @@ fn main() -> std::process::ExitCode {
         &erased_disk_example::ERASED_DISK,
         &erased_disk_example::ERASED_AND_IDLE,
         &erased_disk_example::ERASED_AND_PANICS,
+        &erased_disk_example::UNWRITTEN,
     ];
     tests::cli::main_with(&Registry {
-        parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part],
+        parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part, erased_disk_example::UNWRITTEN.part],
         tests,
     })
 }
