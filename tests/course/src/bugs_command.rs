@@ -21,6 +21,12 @@ pub(crate) struct Bugs {
     /// The bugs to plant, each given by its number, its name or a piece of its name [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
+    /// Take the bugs from tests/bugs/hard, which are modelled on real projects, and not from the bank
+    #[arg(long)]
+    hard: bool,
+    /// Run only the swarm tests of each bug's part
+    #[arg(long)]
+    swarm: bool,
     /// How many times to test each bug, each time with a new block of as many seeds as grading uses
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     blocks: u32,
@@ -52,7 +58,7 @@ pub(crate) struct Bugs {
 impl Bugs {
     pub(crate) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let root = workspace()?;
-        let bank = bank::load(&root)?;
+        let bank = if self.hard { bank::load_hard(&root)? } else { bank::load(&root)? };
         let bugs = self.choose(&bank)?;
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);
@@ -150,7 +156,8 @@ impl Bugs {
         bug: &'a Bug,
         bar: &ProgressBar,
     ) -> Result<Row<'a>, String> {
-        let tests = tests_of(registry, bug)?;
+        let mut tests = tests_of(registry, bug)?;
+        tests.retain(|test| !self.swarm || test.generated_script(0).is_some());
         let width = block_seeds(&tests);
         let first_seed = |nth: u32| u64::from(nth).checked_mul(width).and_then(|seeds| self.from.checked_add(seeds));
         if first_seed(self.blocks).is_none() {

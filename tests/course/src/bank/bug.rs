@@ -73,6 +73,11 @@ pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
     bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
 }
 
+/// Reads the mistakes that are modelled on real projects. They are beside the bank, and no scenario aims at them.
+pub fn load_hard(workspace: &Path) -> Result<Vec<Bug>, String> {
+    header_parser::read_all(workspace, &format!("{FOLDER}/hard"), "bug", Bug::parse)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

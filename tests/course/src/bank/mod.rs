@@ -19,7 +19,7 @@ mod result_table;
 mod scratch_copy;
 mod shrink_measurement;
 
-pub use self::bug::{Bug, load};
+pub use self::bug::{Bug, load, load_hard};
 pub use self::detection_trial::{Block, Detection, block_seeds, run_block};
 pub use self::edit::Edit;
 pub use self::harm_measurement::ShownHarm;

@@ -64,6 +64,8 @@ struct Sent {
     last: Index,
     /// The id and the send time of each call that has no reply yet.
     open: VecDeque<(u64, Duration)>,
+    /// True if the last request left while an earlier request had no reply yet.
+    overlaps: bool,
     /// When the peer's last reply arrived.
     heard: Duration,
     /// True if the peer's last reply was to an InstallSnapshot, and not to an AppendEntries.
@@ -127,7 +129,11 @@ impl SendDeadline {
                 }
                 let Some(sent) = self.sent.get((news.leader, *peer)) else { return false };
                 let has_news = news.entry.is_none_or(|entry| sent.last >= entry || sent.at >= news.since);
-                let may_wait = news.entry.is_some() && (!sent.open.is_empty() || sent.heard + allowed >= moment);
+                // Of two refusals that crossed, the second tells the leader nothing, and it need not react to that reply.
+                let is_stale =
+                    sent.overlaps && model.server(news.leader).answers.get(peer) == Some(&(news.term, false));
+                let is_waiting = !sent.open.is_empty() || sent.heard + allowed >= moment;
+                let may_wait = news.entry.is_some() && (is_waiting || is_stale);
                 sent.term == news.term && has_news || may_wait
             };
             if model.server(news.leader).last_view.is_some_and(|last_view| last_view.leads(news.term))
@@ -193,6 +199,7 @@ impl SendDeadline {
             while sent.open.front().is_some_and(|(_, since)| *since + CALL <= event.at) {
                 sent.open.pop_front();
             }
+            sent.overlaps = !sent.open.is_empty();
             sent.open.push_back((event.call, event.at));
         }
     }
@@ -335,6 +342,18 @@ mod tests {
         );
         assert_eq!(starts(vec![(101, Sends(S1, 1)), (102, Sends(S2, 1)), (103, Has(3))], 120), None);
         assert!(starts(vec![(101, Sends(S1, 1)), (190, Sends(S2, 1))], 1000).is_some(), "that was the next heartbeat");
+    }
+
+    #[test]
+    fn a_leader_need_not_react_to_a_refusal_that_crossed_another_2b() {
+        let refuses = |times| {
+            let begin = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Answered(S2))];
+            let (asks, refusals) = ((0..times).map(|_| (10, Sends(S2, 0))), (0..times).map(|_| (20, Refused(S2))));
+            let command = [(30, Has(1)), (31, Sends(S1, 1))];
+            judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(refusals).chain(command)), 200)
+        };
+        assert!(refuses(1).is_some_and(|violation| violation.message.contains("try an earlier entry at once")));
+        assert_eq!(refuses(2), None);
     }
 
     /// A leader may send entries late while new commands keep arriving, because handling them may keep its sending
