@@ -43,7 +43,10 @@ fn the_solution_passes_whichever_decisions_are_left_out() {
     };
     for (seed, test) in (0..).zip(suites::all().filter(is_short)) {
         let all = run(test, seed, Kept::all());
-        let listed = run(test, seed, only(all.taken.names.clone()));
+        // A long run has more decisions of a kind than are listed by name. Then it keeps that kind as a whole.
+        let is_cut = |kind: &_| all.taken.counts[kind] > Taken::LISTED_MAX;
+        let kinds = all.taken.counts.keys().copied().filter(is_cut).collect();
+        let listed = run(test, seed, Kept { kinds, ..only(all.taken.names.clone()) });
         assert_eq!([all.hash, listed.hash], [run_once(test, seed, Mode::Simulated).hash; 2], "{}", test.name);
         let mut random = Stream::new(seed, "kept", 0, 0);
         for share in [0.0, 0.4, 0.8] {
