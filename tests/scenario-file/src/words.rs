@@ -203,7 +203,12 @@ pub(crate) fn nearest<'k>(
     known: impl IntoIterator<Item = &'k str>,
     written: impl Fn(&str) -> String,
 ) -> Option<&'k str> {
-    let likeness = |phrase: &str| strsim::jaro_winkler(&written(phrase).to_lowercase(), &phrase.to_lowercase());
+    let likeness = |phrase: &str| {
+        let (text, phrase) = (written(phrase).to_lowercase(), phrase.to_lowercase());
+        // One slip of the fingers changes a short word too much for the measure of similarity.
+        let is_slip = phrase.len() >= 3 && strsim::osa_distance(&text, &phrase) == 1;
+        strsim::jaro_winkler(&text, &phrase).max(if is_slip { ALIKE } else { 0.0 })
+    };
     let nearest = known.into_iter().map(|phrase| (likeness(phrase), phrase)).max_by(|a, b| a.0.total_cmp(&b.0));
     nearest.filter(|(likeness, _)| *likeness >= ALIKE).map(|(_, phrase)| phrase)
 }

@@ -521,7 +521,7 @@ mod tests {
 
         registry.all().for_each(|test| card.count(&run(test.name, Some(Code::Panic), &[])));
         let text = card.short(&registry, by_harm(), Duration::ZERO);
-        assert!(text.contains("4 of 4 tests fail") && text.lines().count() <= 13, "{text}");
+        assert!(text.contains("5 of 5 tests fail") && text.lines().count() <= 13, "{text}");
         assert!(text.lines().all(|line| line.len() <= COLUMNS), "{text}");
     }
 }
