@@ -2,7 +2,7 @@
 //!
 //! The shrinking commands are tested in `../shrink.rs`.
 
-use labsim::decision::{Kept, Kind, Name};
+use labsim::decision::{Kept, Kind, Name, Taken};
 use labsim::rand::Stream;
 use labsim::shrink::RunFile;
 use tests::harness::{ELECTION_TIME, Lab, Setup};
