@@ -5,19 +5,18 @@ use std::process::ExitCode;
 use grading::suites::Registry;
 use grading::watch::Strictness;
 
-use super::run_selector::SelectedRun;
 use super::{exit_code, print, progress_bar};
 use crate::report::{Style, harm_line, harm_report};
 use crate::run::sources::quoted;
-use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, SeedRange, Setting, TestCase, interrupted};
+use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Saved, SeedRange, Setting, TestCase, interrupted};
 use crate::worker;
 
 /// The runs in which `lab run --harm` looks for a first violation.
 pub(super) enum NamedRuns {
     /// Tests, with the seeds that the command line names, or else with the seeds of a graded run.
     Tests(Vec<TestCase>, Option<SeedRange>),
-    /// The run of a file.
-    File(SelectedRun),
+    /// A saved run.
+    File(Job, Box<Saved>),
 }
 
 /// The options of `lab run --harm`.
@@ -41,21 +40,20 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
     match named {
         NamedRuns::Tests(cases, seeds) => searcher.find_violation(cases, *seeds)?,
-        NamedRuns::File(SelectedRun { job, saved: Some(saved) }) => searcher.replay(*job, saved)?,
-        NamedRuns::File(SelectedRun { job, saved: None }) => {
-            searcher.find_violation(&[job.case], Some(SeedRange::only(job.seed)))?;
-        }
+        NamedRuns::File(job, saved) => searcher.replay(*job, saved)?,
     }
     let search = searcher.finish(options.shrinks)?;
-    let cause = (!options.json).then(|| cause(&search, named, &mut pool, options.shrinks)).flatten();
+    let cause = (!options.json && search.violation.is_some())
+        .then(|| cause(&search, named, &mut pool, options.shrinks))
+        .flatten();
     bar.finish_and_clear();
     if let Some(code) = interrupted() {
         eprintln!("stopped; the same command makes the same search again");
         return Ok(ExitCode::from(code));
     }
     let arguments = match named {
-        NamedRuns::File(SelectedRun { saved: Some(saved), .. }) => quoted(&saved.path),
-        _ => search.violating.map(|job| job.to_string()).unwrap_or_default(),
+        NamedRuns::File(_, saved) => quoted(&saved.path),
+        NamedRuns::Tests(..) => search.violating.map(|job| job.to_string()).unwrap_or_default(),
     };
     let longer = format!(
         "cargo lab run {arguments} --harm --steps {}",
@@ -75,7 +73,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
 fn cause(search: &HarmSearch, named: &NamedRuns, pool: &mut Pool, shrinks: bool) -> Option<Report> {
     let (job, saved) = match (&search.harmful, named) {
         (Some(harmful), _) => (harmful.run.job, harmful.saved.as_ref()),
-        (None, NamedRuns::File(file)) => (search.violating?, file.saved.as_ref()),
+        (None, NamedRuns::File(job, saved)) => (*job, Some(&**saved)),
         (None, NamedRuns::Tests(..)) => (search.violating?, None),
     };
     let job = Job { strictness: Strictness::Lenient, ..job };

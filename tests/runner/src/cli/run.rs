@@ -8,7 +8,7 @@ use clap::Args;
 use labsim::shrink::RunFile;
 
 use super::harm::{HarmOptions, NamedRuns, show_harm};
-use super::run_selector::{RunSelector, is_json};
+use super::run_selector::{RunSelector, SelectedRun, is_json};
 use super::saved_run_replay::{SavedResults, run_files, run_saved};
 use super::strict_flag::StrictFlag;
 use super::sweep::{Sweep, SweepOptions};
@@ -181,9 +181,10 @@ impl RunCommand {
             return Ok(NamedRuns::Tests(select_cases(registry, &self.words, self.only)?, seeds));
         }
         let [what] = &self.words[..] else { return Err("--harm begins with one run: name only one file".to_owned()) };
-        RunSelector { what: what.clone(), seed: None, only: None, strict: self.strict }
-            .choose(registry)
-            .map(NamedRuns::File)
+        let selector = RunSelector { what: what.clone(), seed: None, only: None, strict: self.strict };
+        let SelectedRun { job, saved } = selector.choose(registry)?;
+        let of_seed = || NamedRuns::Tests(vec![job.case], Some(SeedRange::only(job.seed)));
+        Ok(saved.map_or_else(of_seed, |saved| NamedRuns::File(job, Box::new(saved))))
     }
 
     /// Begins a new batch of runs (a sweep) of `cases`, with the seeds and the mode that the arguments select.
