@@ -17,6 +17,7 @@ mod html_pages;
 mod lab_command;
 mod markdown_pages;
 mod message_hook_example;
+mod mutant_list;
 mod muted_leader_example;
 mod other_labs;
 mod recorded_events;
