@@ -7,10 +7,10 @@
 use std::cell::Cell;
 use std::mem::ManuallyDrop;
 use std::ptr::NonNull;
+use std::sync::{Mutex, PoisonError};
 
 use corosensei::stack::{DefaultStack, Stack as _};
 use corosensei::{Coroutine, CoroutineResult, Yielder};
-use parking_lot::Mutex;
 
 use crate::base::unwinding::OnDrop;
 
@@ -19,6 +19,8 @@ use crate::base::unwinding::OnDrop;
 const POOL_LIMIT: usize = 1024;
 
 /// The stacks of finished simulations, each with its size, kept for reuse.
+///
+/// The lock is std's. A contended lock of parking_lot reads the clock, which would cost the run a step by chance.
 static POOL: Mutex<Vec<(usize, DefaultStack)>> = Mutex::new(Vec::new());
 
 thread_local! {
@@ -130,7 +132,7 @@ impl Stacks {
         if let Some(stack) = self.free.pop() {
             return Ok(stack);
         }
-        let mut pool = POOL.lock();
+        let mut pool = POOL.lock().unwrap_or_else(PoisonError::into_inner);
         // Stacks of another size stay for the runs that want them.
         let known = pool.iter().rposition(|(bytes, _)| *bytes == self.bytes).map(|at| pool.swap_remove(at).1);
         drop(pool);
@@ -148,7 +150,7 @@ impl Drop for Stacks {
         if self.free.is_empty() {
             return;
         }
-        let mut pool = POOL.lock();
+        let mut pool = POOL.lock().unwrap_or_else(PoisonError::into_inner);
         let room = POOL_LIMIT.saturating_sub(pool.len()).min(self.free.len());
         pool.extend(self.free.drain(..room).map(|stack| (self.bytes, stack)));
         // What does not fit is unmapped with `self.free`.

@@ -6,25 +6,29 @@
 //!
 //! `object_binding.rs` decides which objects need the lease.
 
-use parking_lot::{Condvar, Mutex};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
+/// The run that has the lease. The lock is std's, for the same reason as the lock of the stacks in `fiber.rs`.
 static HOLDER: Mutex<Option<u32>> = Mutex::new(None);
 static RELEASED: Condvar = Condvar::new();
 
+fn lock() -> MutexGuard<'static, Option<u32>> {
+    HOLDER.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 pub(super) fn holder() -> Option<u32> {
-    *HOLDER.lock()
+    *lock()
 }
 
 /// Blocks the OS thread until `run` has the lease, which is the exclusive right to use statics.
 pub(super) fn acquire(run: u32) {
-    let mut holder = HOLDER.lock();
-    RELEASED.wait_while(&mut holder, |holder| holder.is_some_and(|holder| holder != run));
-    *holder = Some(run);
+    let holder = RELEASED.wait_while(lock(), |holder| holder.is_some_and(|holder| holder != run));
+    *holder.unwrap_or_else(PoisonError::into_inner) = Some(run);
 }
 
 /// Gives up the exclusive right of `run` to use statics. Does nothing if `run` does not have it.
 pub(super) fn release(run: u32) {
-    if HOLDER.lock().take_if(|holder| *holder == run).is_some() {
+    if lock().take_if(|holder| *holder == run).is_some() {
         RELEASED.notify_one();
     }
 }

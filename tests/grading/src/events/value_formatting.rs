@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use labsim::record::Value;
-use parking_lot::Mutex;
 use raft_interface::{RoleName, ServerId};
 use serde_json::Value as Json;
 
@@ -34,8 +33,9 @@ pub fn from_json(value: Json) -> Value {
 
 /// Interns the name of an event kind or field, by leaking it once. There are only a few hundred such names.
 pub fn intern(name: String) -> &'static str {
-    static ALL: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let mut all = ALL.lock();
+    // A contended lock of parking_lot reads the clock, which would cost the run a step by chance.
+    static ALL: std::sync::Mutex<BTreeSet<&'static str>> = std::sync::Mutex::new(BTreeSet::new());
+    let mut all = ALL.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     if let Some(known) = all.get(name.as_str()) {
         return known;
     }
