@@ -88,7 +88,7 @@ impl State {
         }
     }
 
-    /// Writes the term, vote, log and snapshot to disk if they have changed (rule Persistent). Call this before sending
+    /// Writes the term, vote, log and snapshot to disk if they have changed (Persistent). Call this before sending
     /// a message that reveals the change, and before a leader counts its own log towards a majority.
     pub(crate) fn save(&mut self) {
         if self.unsaved {

@@ -187,6 +187,11 @@ pub enum Change {
 }
 
 impl Change {
+    /// Returns true if only the test's own service shows this event, so that it never comes with the key-value service.
+    pub fn needs_own_service(self) -> bool {
+        matches!(self, Self::Accepts | Self::Applies | Self::SavesSnapshot | Self::InstallsSnapshot)
+    }
+
     pub(crate) const PHRASES: [(&str, Self); 13] = [
         ("votes", Self::Votes),
         ("acknowledges entries", Self::Acknowledges),

@@ -59,6 +59,13 @@ fn lines_are_read_as_people_and_editors_write_them() {
 }
 
 #[test]
+fn a_capital_a_is_an_article_only_before_a_role() {
+    let plain = parse("wait for a leader as A\npartition A the leader\nisolate the leader");
+    assert_eq!(parse("Wait For A Leader As A\nPartition A The Leader\nisolate The Leader"), plain);
+    assert!(plain.to_string().contains("partition A the leader"));
+}
+
+#[test]
 fn the_part_follows_from_the_steps() {
     for (text, part, has_service) in [
         ("isolate S0", Part::Elections, false),
@@ -111,6 +118,8 @@ fn a_mistake_gets_its_line_and_a_next_step() {
         ("when C0 votes: drop", 1, "name a server"),
         ("part 2b\nwait 1ms\ncrash S0", 3, "needs part 2c"),
         ("part 3b\nask S0 for members S0", 2, "needs part 2e"),
+        ("clients 1\nwhen S0 saves a snapshot: heal", 2, "cannot see this"),
+        ("piece-bytes 1\ngive S0 a command of 5000 bytes", 2, "raise `piece-bytes`"),
         ("read\ngive S0 a command", 2, "from clients"),
         ("test reelection_2a\nservers 5", 2, "has its own settings"),
         ("test reelection_2a\nisolate S0", 2, "begins with `at`"),

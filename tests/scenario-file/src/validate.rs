@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use crate::words::{nearest, quoted};
 use crate::{Action, Change, Event, Moment, Part, Phase, Repeat, Script, Setting, Step, Target};
 
+/// The most pieces of a snapshot that the commands of one action may fill. Each piece takes a round trip.
+const PIECES_MAX: u64 = 200;
+
 impl Script {
     pub(crate) fn check_setting(&self, setting: Setting) -> Result<(), String> {
         if let Some(test) = &self.test {
@@ -50,6 +53,13 @@ impl Script {
     }
 
     fn check_moment(&self, moment: &Moment, names: &BTreeSet<String>) -> Result<(), String> {
+        if matches!(moment.event, Event::Change(change) if change.needs_own_service()) && self.has_service() {
+            return Err(
+                "the tests cannot see this inside the key-value service; write `commits`, `writes` or `receives \
+                        InstallSnapshot`"
+                    .to_owned(),
+            );
+        }
         for target in moment.targets() {
             match target {
                 Target::It | Target::Peer => return Err(format!("`{target}` can stand only after the colon")),
@@ -122,6 +132,14 @@ impl Script {
             }
             Action::Give { .. } if self.has_service() => {
                 Err("the key-value service gets its commands from clients; write `write` or `read`".to_owned())
+            }
+            Action::Give { count, bytes: Some(bytes), .. }
+                if self.get(Setting::PieceBytes).is_some_and(|piece| count * bytes / piece > PIECES_MAX) =>
+            {
+                Err(format!(
+                    "a snapshot of these commands has more than {PIECES_MAX} pieces, and would not arrive in time; raise \
+                     `piece-bytes`"
+                ))
             }
             Action::Stall(..) if self.has_service() => {
                 Err("only the test's own service can stall, not the key-value service; write `pause`".to_owned())

@@ -27,7 +27,18 @@ impl<'a> Words<'a> {
             let (word, mark) = piece.split_at(piece.trim_end_matches([':', ',']).len());
             [word, mark]
         });
-        Self { rest: words.filter(|word| !word.is_empty() && !FILLERS.contains(word)).rev().collect() }
+        let mut rest: Vec<&str> = Vec::new();
+        let mut is_next_kept = false;
+        for word in words.filter(|word| !word.is_empty()).rev() {
+            let is_among = |word: &str, known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(word));
+            // `A` is the name of a server, unless a role follows it.
+            let is_role = rest.last().is_some_and(|next| is_among(next, &["leader", "new", "follower", "server"]));
+            if !is_among(word, &FILLERS) || word == "A" && !(is_role && is_next_kept) {
+                rest.push(word);
+            }
+            is_next_kept = rest.last() == Some(&word);
+        }
+        Self { rest }
     }
 
     pub(crate) fn peek(&self) -> Option<&'a str> {

@@ -99,7 +99,9 @@ fn help_is_no_error() {
 #[test]
 fn the_list_has_every_test_with_its_points() {
     let line = |test: &tests::suites::LabTest| json!({"part": test.part.name, "test": test.name, "title": test.title, "points": test.points});
-    assert_eq!(solution().run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
+    let lab = solution();
+    lab.write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n");
+    assert_eq!(lab.run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
 }
 
 #[test]

@@ -80,6 +80,27 @@ fn with_leader(steps: &str) -> Played {
 }
 
 #[test]
+fn the_end_of_an_earlier_fault_does_not_end_a_later_fault() {
+    for faults in [
+        "pause A for 100ms\nheal\npause A for 10s",
+        "pause A for 10s, pause A for 50ms",
+        "isolate A for 100ms\nconnect A\nisolate A",
+        "isolate A\ncut from A for 50ms, cut to A for 50ms",
+        "cut from A for 50ms, cut from A",
+    ] {
+        let run = with_leader(&format!("{faults}\nwait for a new leader"));
+        assert!(run.all(&json!({"kind": "role", "role": "leader"})).len() > 1, "{faults}");
+    }
+}
+
+#[test]
+fn a_leader_without_peers_is_waited_for_too() {
+    let run =
+        Played::script("servers 1\nwait for a leader as A\nwhen A commits: name it B\ngive A 3 commands\nwait 5ms");
+    assert_eq!(run.all(&json!({"kind": "role", "role": "leader"})).len(), 1);
+}
+
+#[test]
 fn a_link_fault_keeps_requests_from_one_follower_until_it_is_repaired() {
     for (fault, repair, reaches_b) in [
         ("isolate B", "connect B", false),

@@ -164,7 +164,10 @@ impl<'a> Director<'a> {
                 Later::Restart => self.restart(server),
                 Later::Rejoin => self.injector.rejoin(self.lab, server),
                 Later::Release => self.lab.hold_from(server, false),
-                Later::Repair(to) => self.lab.change_link(server, to, |link| link.up = true),
+                Later::Repair(to) => {
+                    let apart = self.injector.state.lock().apart.clone();
+                    self.lab.change_link(server, to, |link| link.up = !apart[server] && !apart[to]);
+                }
                 Later::ReleaseTo(to) => self.lab.change_link(server, to, |link| link.held = false),
                 Later::Crash(ms) => self.injector.inject(self.lab, server, FaultAction::Crash(ms)),
             }

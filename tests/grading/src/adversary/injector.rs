@@ -26,7 +26,7 @@ pub struct Leader {
 }
 
 /// A scheduled action on a server, such as the restart that ends a crash.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Later {
     Restart,
     Rejoin,
@@ -78,6 +78,12 @@ impl Injector {
         let state = &mut *self.state.lock();
         state.listed += 1;
         state.later.insert((labsim::elapsed() + after, state.listed), (server, action));
+    }
+
+    /// Replaces the director's scheduled `action` on `server` with the same action after `after`, or with none.
+    pub(super) fn reschedule(&self, after: Option<Duration>, server: usize, action: Later) {
+        self.state.lock().later.retain(|_, scheduled| *scheduled != (server, action));
+        after.into_iter().for_each(|after| self.schedule(after, server, action));
     }
 
     pub(super) fn observe(&self, event: &ServerEvent<'_>) {

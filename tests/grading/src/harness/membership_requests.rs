@@ -74,6 +74,11 @@ impl RaftGroup {
         self.shared.first_members < self.count() || self.shared.watchers.lock().has_changes()
     }
 
+    /// Returns the term that a server has published, if its configuration has no other member.
+    pub(crate) fn term_if_alone(&self, server: usize) -> Option<Term> {
+        self.shared.watchers.lock().term_if_alone(server_id(server))
+    }
+
     /// Delays each message by a few milliseconds, so that a test can act between the steps of a membership change.
     pub(crate) fn slow_links(&self) {
         let delay = Duration::from_millis(3)..Duration::from_millis(6);

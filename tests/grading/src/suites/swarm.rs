@@ -1,6 +1,6 @@
 //! Lists the swarm tests, which play a generated script under each seed, and makes a test of a scenario file.
 
-use scenario_file::{Action, Part as ScriptPart, Script};
+use scenario_file::{Action, Event, Moment, Part as ScriptPart, Script};
 
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service, Setup};
 use super::{compiled_tests, test};
@@ -84,7 +84,11 @@ impl Registry {
                 }
                 _ => None,
             };
-            if let Some(misfit) = step.actions().iter().find_map(misfit) {
+            let is_hidden =
+                |moment: &&Moment| matches!(moment.event, Event::Change(change) if change.needs_own_service());
+            let hidden = step.moment().filter(is_hidden).filter(|_| has_service);
+            let hidden = hidden.map(|_| "cannot see this inside the key-value service; write `commits` or `writes`");
+            if let Some(misfit) = hidden.or_else(|| step.actions().iter().find_map(misfit)) {
                 return Err(format!("line {line}: the test {name} {misfit}"));
             }
             if let Some(server) =

@@ -172,6 +172,10 @@ impl Watchers {
         Some((server.first_base, server.last_view?.last_applied))
     }
 
+    pub(crate) fn term_if_alone(&self, server: ServerId) -> Option<Term> {
+        self.model.server(server).last_view.filter(|_| self.model.is_alone(server)).map(|view| view.term)
+    }
+
     pub(crate) fn commit_index_of(&self, server: ServerId) -> Option<Index> {
         self.model.server(server).last_view.map(|view| view.commit_index)
     }

@@ -348,8 +348,8 @@ mod tests {
     fn a_leader_need_not_react_to_a_refusal_that_crossed_another_2b() {
         let refuses = |times| {
             let begin = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Answered(S2))];
-            let (asks, refusals) = ((0..times).map(|_| (10, Sends(S2, 0))), (0..times).map(|_| (20, Refused(S2))));
-            let command = [(30, Has(1)), (31, Sends(S1, 1))];
+            let (asks, refusals) = ((0..times).map(|_| (80, Sends(S2, 0))), (0..times).map(|_| (90, Refused(S2))));
+            let command = [(100, Has(1)), (101, Sends(S1, 1))];
             judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(refusals).chain(command)), 200)
         };
         assert!(refuses(1).is_some_and(|violation| violation.message.contains("try an earlier entry at once")));

@@ -284,8 +284,8 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
     let has_added_steps =
         report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
     let is_expectation = |finding: &Finding| {
-        // An added step that repairs links may also end the test's own partition.
-        finding.code == Code::MinorityAnswers
+        // An added step that repairs links may also end the test's own partition, and added commands move its indexes.
+        matches!(finding.code, Code::MinorityAnswers | Code::AppliedWithoutMajority | Code::LeaderWithoutQuorum)
             || finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
     };
     if has_added_steps && report.run.finding().is_some_and(is_expectation) {

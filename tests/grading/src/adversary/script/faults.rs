@@ -81,10 +81,13 @@ impl Injector {
             Action::Pause(target, time) => return servers(target).map(|server| (server, Stop::Pause(*time))).collect(),
             Action::Stall(target, duration) => servers(target).for_each(|server| lab.stall(server, *duration)),
             Action::Isolate(target, duration) => servers(target).for_each(|server| {
-                duration.iter().for_each(|duration| self.schedule(*duration, server, Later::Rejoin));
+                self.reschedule(*duration, server, Later::Rejoin);
                 self.isolate(lab, server);
             }),
-            Action::Connect(target) => servers(target).for_each(|server| self.rejoin(lab, server)),
+            Action::Connect(target) => servers(target).for_each(|server| {
+                self.reschedule(None, server, Later::Rejoin);
+                self.rejoin(lab, server);
+            }),
             Action::Partition(side) => {
                 let (side, apart) = (self.resolve(side, context), self.state.lock().apart.clone());
                 for (one, other) in (0..lab.count()).flat_map(|one| (0..one).map(move |other| (one, other))) {
@@ -134,7 +137,7 @@ impl Injector {
     ) {
         for from in self.resolve([&links.from], context) {
             for to in self.resolve([&links.to], context).into_iter().filter(|to| *to != from) {
-                links.duration.iter().for_each(|duration| self.schedule(*duration, from, repair(to)));
+                self.reschedule(links.duration, from, repair(to));
                 lab.change_link(from, to, fault);
             }
         }
@@ -154,10 +157,17 @@ impl Injector {
                 Stop::Crash(down) => self.crash(lab, server, down),
                 Stop::Pause(duration) => {
                     // The player's thread cannot resume the server, since it may be waiting for that server's lock.
-                    let theirs = lab.clone();
+                    let (theirs, injector) = (lab.clone(), self.shared());
+                    let end = labsim::elapsed() + duration;
+                    self.with_script(|state| {
+                        let until = state.paused_until.entry(server).or_default();
+                        *until = end.max(*until);
+                    });
                     thread::spawn_off_node("scenario", move || {
                         thread::sleep(duration.max(Duration::from_micros(100)));
-                        theirs.resume(server);
+                        if injector.with_script(|state| state.paused_until.get(&server) <= Some(&end)) {
+                            theirs.resume(server);
+                        }
                     });
                     lab.pause(server);
                 }
@@ -166,7 +176,8 @@ impl Injector {
     }
 
     fn crash(&self, lab: &Lab, server: usize, down: Option<Duration>) {
-        down.iter().for_each(|down| self.schedule(*down, server, Later::Restart));
+        self.reschedule(down, server, Later::Restart);
+        self.with_script(|state| state.paused_until.remove(&server));
         lab.stop(server);
     }
 }

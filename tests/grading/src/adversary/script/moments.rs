@@ -7,7 +7,7 @@ use labrpc::{CallPhase, ObservedMessage};
 use labsim::node::Node;
 use scenario_file::{Change, Event, Moment, Phase, Repeat, Rpc, Script, Step, Target};
 
-use super::super::injector::{Injector, State};
+use super::super::injector::{Injector, Leader, State};
 use super::super::triggers;
 use super::decisions::Position;
 use crate::harness::{Lab, ServerEvent};
@@ -60,6 +60,8 @@ pub(in crate::adversary) struct ScriptState {
     /// The positions of the steps that were armed, and whose moments have never come.
     missed: BTreeSet<usize>,
     pub(super) names: BTreeMap<String, usize>,
+    /// For each server that was paused, the time at which its last pause ends.
+    pub(super) paused_until: BTreeMap<usize, std::time::Duration>,
     /// The triggered actions that take time, which the player's thread has not taken yet.
     pub(super) pending: VecDeque<(Position, Context)>,
     /// True if the steps are added to a test, and none has been triggered. No thread plays the script until then.
@@ -92,7 +94,12 @@ impl Injector {
             }
         });
         let at = |server, is_in_lock| Context { it: Some(Party::Server(server)), is_in_lock, ..Context::default() };
-        lab.on_state_change(move |server, change| of_views.notice(Occurrence::Change(change), at(server, true)));
+        lab.on_state_change(move |server, change| {
+            if change == Change::BecomesLeader {
+                of_views.note_lone_leader(server);
+            }
+            of_views.notice(Occurrence::Change(change), at(server, true));
+        });
         let group = lab.layout().clone();
         labsim::disk::observe_sync_start(move |node| {
             if let Some(server) = group.server(node) {
@@ -100,6 +107,14 @@ impl Injector {
             }
         });
         injector
+    }
+
+    /// Notes a new leader that is the only member of its cluster. Other leaders are known by their messages.
+    fn note_lone_leader(&self, server: usize) {
+        if let Some(term) = self.lab.get().and_then(|lab| lab.term_if_alone(server)) {
+            let leader = &mut self.state.lock().leader;
+            *leader = leader.filter(|known| known.term > term).or(Some(Leader { server, term }));
+        }
     }
 
     /// Makes the step at this position wait for its moment.

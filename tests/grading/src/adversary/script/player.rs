@@ -92,7 +92,7 @@ impl<'a> Player<'a> {
                 self.known_term = leader?.term;
             }
             Step::Do(actions) => {
-                for (action, own) in actions.iter().enumerate() {
+                for (action, own) in actions.iter().enumerate().take_while(|_| labsim::elapsed() <= LAST_SCENARIO) {
                     self.act(Position { step: position, action, is_added: false }, own, Context::default());
                 }
             }
@@ -232,7 +232,10 @@ impl<'a> Player<'a> {
 
     fn heal(&mut self) {
         self.injector.disarm_steps();
-        self.injector.with_script(|state| state.pending.clear());
+        self.injector.with_script(|state| {
+            state.pending.clear();
+            state.paused_until.clear();
+        });
         (0..self.lab.count()).for_each(|server| self.lab.thaw(server));
         self.director.repair();
         self.lab.connect_clients();
