@@ -121,6 +121,10 @@ impl Watcher for ElectionTimeout {
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
             state.adopted = Some((moment, last_section()));
         }
+        if diff.before.is_none() {
+            // A crash undoes the candidacies that were not saved, and their terms come again.
+            state.last_election = state.last_election.min(view.term);
+        }
         // The vote on its disk was perhaps sent before the restart.
         if let (None, Some(candidate)) = (diff.before, view.voted_for) {
             state.voted = Some((view.term, candidate));
@@ -417,6 +421,12 @@ mod tests {
             }
         }
         Ok(())
+    }
+
+    #[test]
+    fn a_candidacy_that_a_crash_has_undone_may_come_again_2c() {
+        let unsaved = [Starts(0), Shows(300, 2, true), Shows(310, 3, false), Restarts(320, 1, 1)];
+        assert_eq!(judged(&[&unsaved[..], &[Begins(620, 2), Begins(950, 3)]].concat()), Ok(()));
     }
 
     #[test]
