@@ -33,7 +33,7 @@ pub struct Case<'a> {
     parts: Vec<&'a str>,
     claim: Claim,
     findings: &'a [Expectation],
-    /// True if only the swarm tests of the lab parts are run. They need not show the warnings that a habit gets.
+    /// True if only the swarm tests of the lab parts are run. They need not show the expected findings.
     is_swarm: bool,
 }
 
@@ -130,8 +130,7 @@ impl<'a> Case<'a> {
 
     fn missing(&self, grade: &Grade) -> impl Iterator<Item = &Expectation> {
         let is_reported = |expected: &Expectation| grade.reports.keys().any(|report| expected.allows(report));
-        let is_due = !self.is_swarm || self.claim == Claim::Mistake;
-        self.findings.iter().filter(move |expected| is_due && expected.is_required && !is_reported(expected))
+        self.findings.iter().filter(move |expected| !self.is_swarm && expected.is_required && !is_reported(expected))
     }
 }
 

@@ -159,6 +159,8 @@ impl Watcher for Terms {
             return Ok(()); // It was made when that was its term.
         }
         let (sent, received) = (terms.sent.settled(moment, late), terms.received.settled(moment, late));
+        // A message that leaves just after a pause may have been built before that pause.
+        let sent = if model.excuses.was_paused(me, moment.saturating_sub(late)) { Default::default() } else { sent };
         terms.sent.note(term, moment, late);
         let finding = |code, (higher, since)| {
             Finding::of(code, me, moment)
@@ -237,6 +239,21 @@ mod tests {
         };
         before.iter().for_each(|step| hear(step).unwrap());
         hear(last).err().and_then(|broken| broken.rule)
+    }
+
+    #[test]
+    fn a_message_may_have_been_built_before_a_pause_2a() {
+        let judge = |resumed_ms| {
+            let (mut watcher, mut model) = (Terms::default(), ClusterModel::new(3));
+            model.excuses.resumed.insert(S0, Duration::from_millis(resumed_ms));
+            [(100, 3), (1500, 2)].into_iter().try_for_each(|(millis, term)| {
+                let reply = AppendEntriesReply { term, ..Default::default() };
+                let event = message_event(0, 1, true, RaftMessage::Appended(&reply));
+                watcher.hear(&model, &MessageEvent { at: Duration::from_millis(millis), ..event })
+            })
+        };
+        assert_eq!(judge(1499), Ok(()));
+        assert_eq!(judge(1000).map_err(|finding| finding.code), Err(Code::MessageOfPastTerm));
     }
 
     #[test]

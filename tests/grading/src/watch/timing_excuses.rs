@@ -21,6 +21,11 @@ pub(super) struct TimingExcuses {
 }
 
 impl TimingExcuses {
+    /// Returns true if the server was paused at some time from `since` on.
+    pub(super) fn was_paused(&self, server: ServerId, since: Duration) -> bool {
+        self.resumed.get(&server).is_some_and(|resumed| *resumed >= since)
+    }
+
     /// Returns true if the finding is no safety violation, and is about a time in which its server could not be punctual.
     /// That time lasts for one election timeout after a pause, since a timer that was set before may expire until then.
     pub(super) fn cover(&self, finding: &Finding) -> bool {
