@@ -253,7 +253,7 @@ mod tests {
             })
         };
         assert_eq!(judge(1499), Ok(()));
-        assert_eq!(judge(1000).map_err(|finding| finding.code), Err(Code::MessageOfPastTerm));
+        assert_eq!(judge(1000).map_err(|violation| violation.rule), Err(Some("Monotone")));
     }
 
     #[test]
