@@ -28,7 +28,7 @@ pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
 pub(crate) struct WatchTable {
     pub(crate) listeners: Vec<(TypeId, Listener)>,
     pub(crate) disks: Vec<DiskObserver>,
-    /// The callbacks that are told when a node begins to sync its disk.
+    /// The callbacks that run when a node begins to sync its disk.
     pub(crate) sync_starts: Vec<Arc<dyn Fn(NodeId) + Send + Sync>>,
 }
 

@@ -88,7 +88,7 @@ pub struct Watchers {
     change_listeners: ChangeListeners,
 }
 
-/// The callbacks that are told when a server's role, commit index or configuration changes.
+/// The callbacks that run when a server's role, commit index or configuration changes.
 #[derive(Default)]
 struct ChangeListeners {
     callbacks: Vec<Arc<dyn Fn(usize, StateChange) + Send + Sync>>,
