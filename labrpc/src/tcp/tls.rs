@@ -243,7 +243,7 @@ mod tests {
     use std::net::{TcpListener, TcpStream};
     use std::time::{Duration, SystemTime};
 
-    use super::super::{Authority, stream};
+    use super::super::{Authority, socket_halves};
     use super::*;
 
     /// A server refuses a caller that shows no certificate. The public API cannot build such a caller, so the test
