@@ -65,8 +65,8 @@ pub mod suites {
     pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
     pub use grading::suites::{
-        LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service, Setup, all,
-        find,
+        HandoutStep, LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service,
+        Setup, all, find, handout_steps,
     };
 }
 

@@ -4,14 +4,15 @@
 //! The lab tests, as cargo and editors see them: one `#[test]` for each.
 //!
 //! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
-//! seed of it. The body of a test is in `tests/grading/src/suites`, in the file of its part.
+//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in `tests/grading/src/suites`, in
+//! the file of its part, and that of a step is in the folder `steps` there.
 
 use tests::run::cargo_test;
 
 /// A test of the registry that is missing here would never run under cargo.
 #[test]
 fn every_lab_test_is_here() {
-    for test in tests::suites::all() {
+    for test in tests::suites::Registry::labs().with_steps() {
         let is_here = include_str!("labs.rs").contains(&format!("fn {}()", test.name));
         assert!(is_here, "{} has no #[test] in tests/labs/tests/labs.rs; see the first lines there", test.name);
     }
@@ -375,4 +376,14 @@ fn speed_3b() {
 #[test]
 fn swarm_3b() {
     cargo_test("swarm_3b");
+}
+
+#[test]
+fn step_timeouts_2a() {
+    cargo_test("step_timeouts_2a");
+}
+
+#[test]
+fn step_asks_for_votes_2a() {
+    cargo_test("step_asks_for_votes_2a");
 }

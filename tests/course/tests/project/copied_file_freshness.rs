@@ -22,7 +22,8 @@ const COPIES: [(&str, &str, &[&str]); 3] = [
 #[test]
 fn copies_and_generated_files_are_up_to_date() {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    let mut files = rust_files(&Vec::from_iter(&course.parts));
+    let steps = Vec::from_iter(tests::suites::handout_steps().map(|step| step.test.name));
+    let mut files = rust_files(&Vec::from_iter(&course.parts), &steps);
     for (originals, copies, names) in COPIES {
         let original = |name| fs::read(root().join(originals).join(name)).expect("the original is there");
         files.extend(names.iter().map(|name| (Path::new(copies).join(name), original(name))));

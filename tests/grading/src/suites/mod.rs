@@ -19,6 +19,7 @@ mod part_3b;
 mod parts_and_points;
 mod scoring;
 mod single_scenario;
+mod steps;
 mod swarm;
 
 pub use course_config::{Weights, workspace_around};
@@ -26,6 +27,7 @@ pub use course_config::{Weights, workspace_around};
 use self::parts_and_points::workspace;
 pub use self::parts_and_points::{check_course, points_digest};
 pub use self::scoring::{Scoring, demands_thrift};
+pub use self::steps::{HandoutStep, Passage, handout_steps};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
@@ -138,9 +140,9 @@ fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
     lists.into_iter().flatten()
 }
 
-/// The test with this full name.
+/// The test or the step with this full name.
 pub fn find(name: &str) -> Option<&'static LabTest> {
-    all().find(|test| test.name == name)
+    all().chain(handout_steps().map(|step| &step.test)).find(|test| test.name == name)
 }
 
 /// The tests that one `cargo lab` command runs, and the lab parts that they belong to.
@@ -163,9 +165,11 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// Returns the test with this full name. The name may also select a single fault script of a fault-injecting test.
+    /// Returns the test or the step with this full name. The name may also select a single fault script of a
+    /// fault-injecting test.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
-        self.all().find(|test| test.name == name).or_else(|| self.find_only(name))
+        let is_named = |test: &&LabTest| test.name == name;
+        self.all().find(is_named).or_else(|| self.with_steps().find(is_named)).or_else(|| self.find_only(name))
     }
 }
 

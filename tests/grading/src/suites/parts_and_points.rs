@@ -9,7 +9,8 @@ use std::sync::LazyLock;
 
 use course_config::{COURSE_FILE, Course, Metadata, workspace_around};
 
-use super::{LabTest, Part, bonus_detection, compiled_tests};
+use super::steps::compiled_steps;
+use super::{HandoutStep, LabTest, Part, bonus_detection, compiled_tests};
 
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
@@ -20,7 +21,9 @@ pub(super) struct Workspace {
     pub(super) parts: Vec<Part>,
     /// The tests of the selected lab parts, with their points.
     pub(super) tests: Vec<LabTest>,
-    root: PathBuf,
+    /// The steps of the selected lab parts.
+    pub(super) steps: Vec<HandoutStep>,
+    pub(super) root: PathBuf,
     mistake: Option<String>,
 }
 
@@ -110,7 +113,7 @@ impl Workspace {
         chosen: impl Iterator<Item = &'a course_config::Part>,
         handout: Option<i64>,
     ) -> Self {
-        let (mut parts, mut tests) = (Vec::new(), Vec::new());
+        let (mut parts, mut tests, mut steps) = (Vec::new(), Vec::new(), Vec::new());
         for listed in chosen {
             let part = Part { name: listed.name.clone().leak(), title: listed.title.clone().leak() };
             parts.push(part);
@@ -119,8 +122,10 @@ impl Workspace {
                 points: points_of(test, listed, handout),
                 ..*test
             }));
+            let of_part = compiled_steps().filter(|step| step.test.part.name == part.name);
+            steps.extend(of_part.map(|step| HandoutStep { test: LabTest { part, ..step.test }, ..*step }));
         }
-        Self { course: course.clone(), handout, parts, tests, root: PathBuf::new(), mistake: None }
+        Self { course: course.clone(), handout, parts, tests, steps, root: PathBuf::new(), mistake: None }
     }
 }
 

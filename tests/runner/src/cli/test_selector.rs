@@ -1,5 +1,5 @@
 //! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, a substring of a name,
-//! or a scenario file.
+//! `steps`, `steps_2a`, or a scenario file.
 
 use super::mit_name_hints;
 use crate::run::{ScenarioFile, TestCase};
@@ -39,7 +39,7 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
 
 /// Returns the tests that the command-line arguments `words` name, in registry order. Without arguments, returns all
 /// but the bonus tests that the student has not begun. A word matches as a substring only if it is neither a lab part
-/// nor an exact name.
+/// nor an exact name, and it matches a step of a handout only if it matches no graded test.
 fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
     if words.is_empty() {
         return Ok(registry.all().filter(|test| test.is_expected()).collect());
@@ -49,7 +49,7 @@ fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>
     for word in words.iter().flat_map(|word| word.split(',')) {
         wanted.extend(matching(registry, word)?);
     }
-    Ok(registry.all().filter(|test| wanted.contains(&test.name)).collect())
+    Ok(registry.with_steps().filter(|test| wanted.contains(&test.name)).collect())
 }
 
 fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String> {
@@ -57,11 +57,16 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
     let named = |keep: &dyn Fn(&LabTest) -> bool| -> Vec<&'static str> {
         registry.all().filter(|test| keep(test)).map(|test| test.name).collect()
     };
+    let steps = |keep: &dyn Fn(&LabTest) -> bool| -> Vec<&'static str> {
+        registry.steps().map(|step| &step.test).filter(|test| keep(test)).map(|test| test.name).collect()
+    };
     for found in [
+        steps(&|test| lower == "steps" && test.is_expected() || lower.strip_prefix("steps_") == Some(test.part.name)),
         named(&|test| test.part.name == lower && test.unbegun_other_part().is_none()),
         named(&|test| test.name == lower),
         named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
         named(&|test| !lower.is_empty() && test.name.contains(&lower)),
+        steps(&|test| !lower.is_empty() && test.name.contains(&lower)),
     ] {
         if !found.is_empty() {
             return Ok(found);
@@ -83,7 +88,8 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     if let Some(hint) = mit_name_hints::hint(lower, &parts) {
         return format!("no part is called `{word}` here. {hint}");
     }
-    let names = parts.iter().copied().chain(registry.all().map(|test| test.name)).map(|name| (name.to_owned(), name));
+    let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));
+    let names = names.map(|name| (name.to_owned(), name));
     // A test also counts as similar if its name is given without the part.
     let bare = |name: &str, part| name.trim_end_matches(part).trim_end_matches('_').to_owned();
     let bare = registry.all().map(|test| (bare(test.name, test.part.name), test.name));

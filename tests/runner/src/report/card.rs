@@ -190,7 +190,8 @@ impl Card {
 
     /// Returns the card's rows: whole tests in registry order, and then single scenarios and scenario files.
     fn rows(&self, registry: &Registry) -> Vec<(TestCase, &Row)> {
-        let position = |case: &TestCase| registry.all().position(|test| test.name == case.test.name && case.is_whole());
+        let order = Vec::from_iter(registry.with_steps());
+        let position = |case: &TestCase| order.iter().position(|test| test.name == case.test.name && case.is_whole());
         let mut rows =
             Vec::from_iter(self.rows.iter().filter_map(|(name, row)| Some((TestCase::find(registry, name)?, row))));
         rows.sort_by_key(|(case, _)| position(case).unwrap_or(usize::MAX));

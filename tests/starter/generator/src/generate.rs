@@ -10,6 +10,7 @@ use course_config::{COURSE_FILE, Course, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::sources::{Files, Sources, TEMPLATES};
+use crate::test_list_codegen::{LABS_FILE, step_names};
 use crate::{manifest_trimming, markdown_docs, rust_files};
 
 /// The path of the debugger guide, which quotes source lines of the Raft solution.
@@ -45,7 +46,8 @@ impl Starter {
             starter.edit(DEBUGGER, markdown_docs::without_source)?;
         }
         let templates = starter.take(TEMPLATES);
-        starter.files.extend(templates.into_iter().chain(rust_files(&parts)));
+        let labs = String::from_utf8_lossy(sources.files.get(Path::new(LABS_FILE)).map_or(&[], Vec::as_slice));
+        starter.files.extend(templates.into_iter().chain(rust_files(&parts, &step_names(&labs))));
         starter.edit("README.md", |text| markdown_docs::fill(text, &parts))?;
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;

@@ -74,7 +74,7 @@ impl RunSet {
     /// registry order, and then the single scenarios that `--only` selects and the scenario files.
     pub(in crate::cli) fn jobs(&self, registry: &Registry, strictness: Strictness) -> Jobs {
         let scenarios = self.0.keys().filter_map(|name| TestCase::find(registry, name)).filter(|case| !case.is_whole());
-        let cases = registry.all().map(TestCase::whole).chain(scenarios);
+        let cases = registry.with_steps().map(TestCase::whole).chain(scenarios);
         let ranges = |case: TestCase| Vec::from_iter(self.seeds(&case.to_string()).map(|seeds| (case, seeds)));
         Jobs::new(cases.flat_map(ranges), strictness)
     }
