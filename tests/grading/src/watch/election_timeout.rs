@@ -46,6 +46,9 @@ pub struct ElectionTimeout {
     arrived: BTreeMap<u64, (Duration, Term)>,
 }
 
+/// The time at which a server has set its election timer, and the critical section in which it did so.
+type Reset = (Duration, Section);
+
 #[derive(Debug, Default)]
 struct ServerState {
     /// The latest events that should have reset the server's election timer, such as a heartbeat or a granted vote,
@@ -66,7 +69,10 @@ struct ServerState {
     due: Option<Instant>,
     /// The time of the server's last reset of its election timer, and the source location where it took the lock for
     /// that. The reset on becoming a candidate does not count.
-    moved: Option<(Duration, Section)>,
+    moved: Option<Reset>,
+    /// The term of the server's last published candidacy, and what `moved` was when that candidacy began. A later reset
+    /// may come before the first request for votes leaves, but it has not delayed that election.
+    moved_before_candidacy: Option<(Term, Option<Reset>)>,
     /// The time at which the server last took part in an RPC that is not in the paper, such as a pre-vote. Such an RPC
     /// may reset its election timer, so it excuses a later election.
     other_call: Duration,
@@ -98,6 +104,7 @@ impl Watcher for ElectionTimeout {
     fn begin_life(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
         let state = self.servers.or_default(server);
         (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
+        state.moved_before_candidacy = None;
         state.reasons.clear();
         state.note(model, Reason { since: moment, until: moment, what: "it started", section: None });
     }
@@ -179,6 +186,7 @@ impl ServerState {
         let is_new = view.term > self.last_election && self.shows.is_none_or(|(term, _)| term != view.term);
         if is_new && (view.role == RoleName::Candidate || view.voted_for == Some(view.server)) {
             self.due = due;
+            self.moved_before_candidacy = Some((view.term, self.moved));
         } else {
             self.moved = Some((moment, last_section()));
         }
@@ -253,7 +261,9 @@ impl ServerState {
         let (timeout, slack) = (student().election_timeout(), model.slack());
         self.last_election = term;
         self.shows = None;
-        let moved = self.moved.take();
+        let before_candidacy = self.moved_before_candidacy.take().filter(|(shown, _)| *shown == term);
+        let last_moved = self.moved.take();
+        let moved = before_candidacy.map_or(last_moved, |(_, moved)| moved);
         let due = self.due.take().and_then(Instant::since_start);
         let decided = moment.saturating_sub(EARLY + slack);
         let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
@@ -500,6 +510,13 @@ mod tests {
         let broken = judged(&steps).expect_err("600 ms are too many");
         let again = "250 to 500 ms; it set its timer again at 0.300s, which is no reason to wait";
         assert!(broken.message.ends_with(again), "{}", broken.message);
+        assert_eq!(broken.moments, [Duration::from_millis(300)]);
+    }
+
+    #[test]
+    fn a_reset_after_the_candidacy_is_not_blamed_for_its_delay_2a() {
+        let steps = [Starts(0), Waits(0), Waits(300), Moves(700, 1), Waits(701), Begins(702, 1)];
+        let broken = judged(&steps).expect_err("700 ms are too many");
         assert_eq!(broken.moments, [Duration::from_millis(300)]);
     }
 
