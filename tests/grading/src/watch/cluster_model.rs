@@ -38,6 +38,9 @@ pub struct ClusterModel {
     pub(super) is_volatile: bool,
     /// True if the run is that of a swarm test, or of a scenario file that names no other test.
     pub(super) plays_script: bool,
+    /// True once a RequestVote of this run has proved to be a pre-vote. From then on, the program is known to use
+    /// pre-votes, so doubtful requests may be taken for them too.
+    pub(super) has_pre_votes: bool,
     /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.
     calls: Vec<Option<(RequestSummary, Duration)>>,
     /// Every log entry that a leader has appended in its own term, by term and index, taken from the leaders' published

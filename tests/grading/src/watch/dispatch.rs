@@ -303,7 +303,7 @@ impl Watchers {
 
     /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
     pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        match self.pre_votes.classify(&self.model, event) {
+        match self.pre_votes.classify(&mut self.model, event) {
             MessageKind::Real => self.judge_real_message(event),
             MessageKind::Doubtful => {
                 self.model.hear(event);
@@ -329,7 +329,7 @@ impl Watchers {
     #[cold]
     fn judge_postponed_requests(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
         for request in self.pre_votes.take_postponed(server) {
-            match term.and_then(|term| self.pre_votes.unmask(&request, term)) {
+            match term.and_then(|term| self.pre_votes.unmask(&mut self.model, &request, term)) {
                 Some(warning) => {
                     self.note_other_call(server);
                     self.warn(warning)?;

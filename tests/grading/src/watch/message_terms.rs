@@ -7,6 +7,9 @@
 //! received (§6, "disruptive servers"). The paper allows this for the minimum election timeout; here a server may also
 //! do so until its own timeout has passed. It may read the request some time after it arrived, and lead by then.
 //!
+//! In a program that sends pre-votes as a RequestVote, no such request counts as received. When it arrives, it may still
+//! be unknown whether it is a pre-vote, whose term nobody adopts.
+//!
 //! A server that replies to a leader has adopted its term, or has a higher one. (A server may refuse a candidate
 //! without adopting its term: §6 again.)
 //!
@@ -141,7 +144,7 @@ impl Watcher for Terms {
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);
             match event.said {
-                RaftMessage::RequestVote(_) if has_a_leader() => {}
+                RaftMessage::RequestVote(_) if has_a_leader() || model.has_pre_votes => {}
                 RaftMessage::RequestVote(_) => terms.candidates.push((term, moment)),
                 RaftMessage::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
                 _ => {

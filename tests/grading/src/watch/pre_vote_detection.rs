@@ -23,9 +23,6 @@ use crate::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
     calls: BTreeSet<u64>,
-    /// True once a RequestVote of this run has proved to be a pre-vote. From then on, the program is known to use
-    /// pre-votes, so doubtful requests may be taken for them too.
-    has_sent_some: bool,
     postponed: Vec<Request>,
 }
 
@@ -55,7 +52,7 @@ pub(super) enum MessageKind {
 }
 
 impl PreVotes {
-    pub(super) fn classify(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
+    pub(super) fn classify(&mut self, model: &mut ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
         if self.calls.contains(&event.call) {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
             let is_shown = |view: LastView| (view.term, view.voted_for) == (event.term(), Some(event.to));
@@ -63,7 +60,7 @@ impl PreVotes {
             let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
             return if is_real { MessageKind::Real } else { MessageKind::PreVote(None) };
         }
-        let (sender, has_sent_some) = (model.server(event.from), self.has_sent_some);
+        let (sender, has_sent_some) = (model.server(event.from), model.has_pre_votes);
         let Some(LastView { term: own, voted_for, .. }) = sender.last_view.filter(|_| event.leaves) else {
             return MessageKind::Real;
         };
@@ -74,7 +71,7 @@ impl PreVotes {
                 match labsim::watch::is_lock_held_on(model.group.node(from)) {
                     // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
                     Some(false) if !sender.is_synced => {
-                        return MessageKind::PreVote(self.unmask(&request, own).map(Box::new));
+                        return MessageKind::PreVote(self.unmask(model, &request, own).map(Box::new));
                     }
                     Some(true) if has_sent_some => return MessageKind::Doubtful,
                     Some(true) if !sender.is_synced && !sender.is_down => {
@@ -115,11 +112,11 @@ impl PreVotes {
 
     /// Classifies `request` as a pre-vote, and returns a warning about it, if its term is above `own`, the sender's
     /// published term. The sender must not be holding its lock, since it could then be starting a real election.
-    pub(super) fn unmask(&mut self, request: &Request, own: Term) -> Option<Finding> {
+    pub(super) fn unmask(&mut self, model: &mut ClusterModel, request: &Request, own: Term) -> Option<Finding> {
         let Request { at, call, from, to, ref args, section } = *request;
         (own < args.term).then(|| {
             self.calls.insert(call);
-            self.has_sent_some = true;
+            model.has_pre_votes = true;
             let finding = Finding::of(Code::VoteRequestWithoutCandidacy, from, at).peer(to).term(own);
             finding.actual(args.term).expected(own).place(section).evidence([at])
         })

@@ -301,6 +301,21 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
 }
 
 #[test]
+fn nobody_has_to_adopt_the_term_of_a_pre_vote_that_only_its_reply_reveals() {
+    let found = play(|play| {
+        play.pass(900);
+        let request = request_vote(2, S0, id(0, 0));
+        play.call(S0, RaftMessage::RequestVote(&request), view(S2, 0, &[]), RaftMessage::Vote(&vote(0)))?;
+        play.show(candidate(S0, 2))?;
+        play.call(S0, RaftMessage::RequestVote(&request), view(S1, 0, &[]), RaftMessage::Vote(&vote(0)))?;
+        play.pass(300);
+        play.show(candidate(S1, 1))?;
+        play.travel(90, S1, S2, RaftMessage::RequestVote(&request_vote(1, S1, id(0, 0))))
+    });
+    assert!(!found.0.contains(&Code::HigherTermNotAdopted) && found.1.is_none(), "{found:?}");
+}
+
+#[test]
 fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
     let ends_with = |end: View, is_volatile| {
         play(move |play| {
