@@ -105,13 +105,16 @@ impl<'a> Case<'a> {
 
     /// Returns a message for each way in which `grade` differs from what this case expects.
     pub fn objections(&self, grade: &Grade) -> Vec<String> {
+        let is_failure = |report: &Report| report.code.class() == Class::Failure;
         let percent_min = match self.claim {
             Claim::Plain => 100.0,
+            Claim::Alone if self.is_swarm && grade.reports.keys().any(is_failure) => 90.0,
             Claim::Alone => 95.0,
             Claim::Together => 85.0,
             Claim::Mistake => 0.0,
         };
         let is_allowed = |report: &Report| match self.claim {
+            Claim::Alone if is_failure(report) && !self.is_swarm => false,
             Claim::Plain | Claim::Alone => self.findings.iter().any(|expected| expected.allows(report)),
             Claim::Together => report.code.class() != Class::Safety,
             Claim::Mistake => true,
@@ -161,7 +164,7 @@ mod tests {
             );
             Habit::parse(name, &text, is_mistake).unwrap()
         };
-        let late = ("late", "first-heartbeat-late in ask, maybe thrift", "yes", false);
+        let late = ("late", "first-heartbeat-late in ask, maybe thrift, maybe no-leader", "yes", false);
         [late, ("odd", "none", "no, since x", false), ("twice", "second-vote", "yes", true)].map(habit).into()
     }
 
@@ -171,6 +174,20 @@ mod tests {
         let cases = Case::all(PROGRAMS[0], &habits);
         let on: Vec<_> = cases.iter().map(|case| format!("{}: {}", case.name, case.habits.join(" "))).collect();
         assert_eq!(on, ["raft-plain: ", "late: late", "odd: odd", "raft-together: late", "twice: late twice"]);
+    }
+
+    #[test]
+    fn a_habit_may_rarely_fail_a_swarm_test_as_its_file_says() {
+        let habits = habits();
+        let mut late = Case::all(PROGRAMS[0], &habits).swap_remove(1);
+        late.restrict_to_swarm(PROGRAMS[0]);
+        let objections = |points, code| {
+            let reports = [(Report { code, function: None }, "x".to_owned())].into();
+            late.objections(&Grade { points, of: 20.0, reports }).len()
+        };
+        assert_eq!(objections(18.5, Code::NoLeader), 0);
+        assert_eq!(objections(17.5, Code::NoLeader), 1, "the failure is not rare");
+        assert_eq!(objections(19.5, Code::Deadlock), 1, "the file does not name this failure");
     }
 
     #[test]

@@ -14,8 +14,11 @@
 //! ```
 //!
 //! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
-//! marks a code that need not appear. `Together` says whether the habit is graded with all others too: `yes`, or
-//! `no, since` and a reason. In the edits, `HABIT` is true if this habit is switched on.
+//! marks a code that need not appear. The findings of a habit are warnings. But `maybe` may also name a failure that
+//! the habit truly causes in rare runs of the swarm tests; no other test may report it.
+//!
+//! `Together` says whether the habit is graded with all others too: `yes`, or `no, since` and a reason.
+//! In the edits, `HABIT` is true if this habit is switched on.
 //!
 //! `sample_programs.rs` makes the edits.
 
@@ -81,7 +84,9 @@ impl Habit {
         let findings = findings.split(", ").filter(|finding| *finding != "none");
         let findings = findings.map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
         let class = if is_mistake { Class::Safety } else { Class::Warning };
-        if let Some(other) = findings.iter().find(|finding| finding.code.class() != class) {
+        let is_rare_failure = |finding: &Expectation| !finding.is_required && finding.code.class() == Class::Failure;
+        if let Some(other) = findings.iter().find(|finding| finding.code.class() != class && !is_rare_failure(finding))
+        {
             return Err(format!("the class of `{}` is not {}", other.code, class.name()));
         }
         if is_mistake && !findings.iter().any(|finding| finding.is_required) {
@@ -149,6 +154,7 @@ with     if HABIT { later } else { now }
             ("2a 2b", "2a 3a", "has to name some of 2a"),
             ("maybe heartbeat-late", "maybe late", "`late` is no code"),
             ("maybe heartbeat-late", "two-leaders", "the class of `two-leaders` is not warning"),
+            ("maybe heartbeat-late", "no-leader", "the class of `no-leader` is not warning"),
             ("Together: yes", "Together: no", "neither `yes` nor"),
             ("HABIT", "true", "could not be switched off"),
             ("tests/rafts/handout", "raft/src", "not of a program that has habits"),
