@@ -220,3 +220,24 @@ fn files_of_labrpc_know_only_those_before_them_in_its_table() {
     }
     assert!(dependencies > 30, "only {dependencies} were recognised");
 }
+
+/// Only Linux draws the keys of std's hash tables from the seed. There, a table that is merely created shifts the later
+/// draws, so its run has another hash than on other systems.
+#[test]
+fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
+    let course = course_config::Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
+    let given =
+        ["labsim", "labrpc", "raft/config", "tests", "tests/grading", "tests/raft-interface", "tests/scenario-file"];
+    for name in given.into_iter().chain(course.parts.iter().map(|part| part.package.as_str())) {
+        for (path, text) in sources(&root().join(name).join("src")) {
+            let mut code = text.lines().filter_map(|line| line.split("//").next());
+            // A message may name the type, and then a space follows.
+            let has_table = |line: &&str| {
+                ["HashMap", "HashSet", "RandomState"].iter().any(|table| {
+                    line.split(table).skip(1).any(|rest| !rest.starts_with(' ') || rest.starts_with(" as "))
+                })
+            };
+            assert_eq!(code.find(has_table), None, "{}: use BTreeMap or BTreeSet", path.display());
+        }
+    }
+}

@@ -9,7 +9,7 @@ use labsim::thread;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft_interface::Bytes;
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -256,7 +256,7 @@ fn churn(lab: &Lab) {
 
     lab.run_for(ELECTION_TIME);
     lab.one(lab.any_command(), lab.count(), Retry::Yes);
-    let log: HashSet<Bytes> = lab.all_committed().into_iter().collect();
+    let log: BTreeSet<Bytes> = lab.all_committed().into_iter().collect();
     for value in seen.lock().iter() {
         lab.require(log.contains(value), Code::CommittedCommandLost, || {
             format!("a client saw {value:?} committed, and it is not in the log")
