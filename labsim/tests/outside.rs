@@ -103,6 +103,29 @@ fn waits_for_std_are_distinguished() {
     }
 }
 
+/// Where the system reports nothing about a thread, as on macOS, a loop is told from a wait all the same.
+#[test]
+fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
+    if std::env::var_os("LAB_WATCHDOG").is_none() {
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.args([std::thread::current().name().unwrap(), "--exact", "--nocapture"]);
+        let output = command.env("LAB_WATCHDOG", "clock").output().unwrap();
+        return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+    let config = || Config { stall_limit: Duration::from_secs(1), ..Config::seed(1) };
+    let spins = || loop {
+        std::hint::black_box(());
+    };
+    let looping = failure(run(config(), spins));
+    // The limit is on the machine's clock, so a very busy machine may leave the loop too little of it.
+    if looping.kind != FailureKind::BusyLoop {
+        let used = cpu_time::ProcessTime::now().as_duration();
+        assert!(used < Duration::from_millis(600), "after {used:?} of CPU time: {looping}");
+    }
+    // The abandoned loop still uses the CPU time of this process.
+    assert_names(&failure(run(config(), receives_for_ever)), FailureKind::OutsideWorld, "a std::sync::mpsc channel");
+}
+
 fn receives_for_ever() {
     let (_tx, rx) = std::sync::mpsc::channel::<()>();
     let _ = rx.recv();

@@ -7,7 +7,7 @@
 //!
 //! Linux reports this for each thread, in `/proc/PID/task/TID/stat` and `schedstat` (see
 //! `sched-stats` in the kernel's documentation). On other systems nothing is known, and all time
-//! counts.
+//! counts. `LAB_WATCHDOG=clock` has Linux behave like them.
 //!
 //! `sim/watchdog` uses these measurements. They are public because the test runner uses them for its worker processes.
 
@@ -96,9 +96,14 @@ impl Load {
         self.threads.get(&id)
     }
 
+    /// True if the system has reported the usage of threads.
+    pub(crate) fn is_known(&self) -> bool {
+        !self.threads.is_empty()
+    }
+
     /// Reads the usage of each thread. Returns None where the system does not report it.
     fn read(&self) -> Option<BTreeMap<i32, Usage>> {
-        if !cfg!(target_os = "linux") {
+        if !cfg!(target_os = "linux") || std::env::var_os("LAB_WATCHDOG").is_some_and(|value| value == "clock") {
             return None;
         }
         let process = self.process.map_or_else(|| "self".to_owned(), |process| process.to_string());

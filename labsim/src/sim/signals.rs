@@ -29,8 +29,8 @@ const ASK: libc::c_int = libc::SIGURG;
 /// The size of the stack that signal handlers run on. The unwinder alone takes several thousand bytes.
 const ALTERNATE_STACK_BYTES: usize = 64 * 1024;
 
-/// The value of `si_code` for a signal that was sent with `kill`. Signals sent in other ways have lower codes, and
-/// processor faults have higher ones, so comparing with it tells the two apart.
+/// The value of `si_code` for a signal that was sent with `kill`. Signals sent in other ways have lower codes on Linux
+/// and this code on macOS. Processor faults have higher codes, so comparing with it tells the two apart.
 const SENT_BY_KILL: libc::c_int = 0;
 
 /// The handlers that were installed before, for signals that a simulation does not handle.
@@ -73,10 +73,10 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
 extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     if mode() == Mode::Simulated {
         // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with
-        // SA_SIGINFO. Its address field is meaningful for faults, and merely a
-        // number otherwise.
-        let (address, code) = unsafe { ((*info).si_addr() as usize, (*info).si_code) };
-        if let Some(caught) = meaning(signal, code, address) {
+        // SA_SIGINFO. Its address is meaningful for faults, and its sender for signals
+        // that were sent. Otherwise each is merely a number.
+        let (address, code, sender) = unsafe { ((*info).si_addr() as usize, (*info).si_code, (*info).si_pid()) };
+        if let Some(caught) = meaning(signal, code, address, sender) {
             note(caught);
             sleep_for_ever();
         }
@@ -110,10 +110,11 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
 
 /// Tells what a signal on a simulation's OS thread means: a stack overflow, an abort or another fault. Returns `None`
 /// if no simulated thread caused it, as when another process sent it.
-fn meaning(signal: libc::c_int, code: libc::c_int, address: usize) -> Option<Caught> {
+fn meaning(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc::pid_t) -> Option<Caught> {
     match signal {
-        // A signal from another process is meant for the process, and not for a thread.
-        libc::SIGABRT => (code != SENT_BY_KILL).then_some(Caught::Abort),
+        // A signal from another process is meant for the process, and not for a thread. Only the sender tells, since
+        // macOS gives `abort` and `kill` the same code (`psignal_internal` in XNU).
+        libc::SIGABRT => (u32::try_from(sender) == Ok(std::process::id())).then_some(Caught::Abort),
         _ if code <= SENT_BY_KILL => None,
         libc::SIGSEGV | libc::SIGBUS if fiber::is_in_guard(address) => Some(Caught::StackOverflow),
         libc::SIGSEGV => Some(Caught::Segv),
@@ -251,6 +252,21 @@ impl Drop for AlternateStack {
         // one does, this thread does not get here.
         unsafe {
             libc::sigaltstack(&raw const self.previous, ptr::null_mut());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_abort_is_told_from_a_kill_by_its_sender() {
+        let own = std::process::id() as libc::pid_t;
+        // The codes of `abort` on Linux and on macOS.
+        for code in [-6, 0] {
+            assert_eq!(meaning(libc::SIGABRT, code, 0, own), Some(Caught::Abort));
+            assert_eq!(meaning(libc::SIGABRT, code, 0, own + 1), None);
         }
     }
 }

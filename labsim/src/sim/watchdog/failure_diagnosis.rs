@@ -62,10 +62,14 @@ impl Pulse {
 
     /// Fails a run that has stopped taking steps, with a message that says where it hangs. If `answer` has no stack
     /// trace yet, it asks the run's OS thread for one and leaves the failure to a later call. Until then the run may
-    /// still recover by taking a step.
+    /// still recover by taking a step. `used` is the CPU time of the run's OS thread if `is_of_thread`, and else that of
+    /// the process.
     #[cold]
-    pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, passed: Duration) {
+    pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, is_of_thread: bool, passed: Duration) {
         let limit = self.stall_limit;
+        // Where only the process is measured, the limit is on the machine's clock, and a loop on a busy machine gets a
+        // small share of that time.
+        let computes = used >= if is_of_thread { limit / 2 } else { limit / 20 };
         if is_traced() {
             *self.progress.lock() = Progress::default();
             return;
@@ -74,12 +78,19 @@ impl Pulse {
             if self.ask_again(passed) {
                 return;
             }
-            let message = format!("the run took no step for {} s, and its thread does not answer", limit.as_secs());
+            let cause = if computes {
+                "it seems to loop without a call into labsim; wait with a Condvar, a channel or a sleep"
+            } else {
+                "it seems to wait for a lock or a channel of std, or for the machine; use those of labsim"
+            };
+            let message =
+                format!("the run took no step for {} s, and its thread does not answer: {cause}", limit.as_secs());
             self.give_up(self.failure(FailureKind::Stuck, message, None, None), false, used);
             return;
         };
         let stack = Stack::from_addresses(&catch.addresses);
-        let busy = used >= limit / 2;
+        // The CPU time of a process may be that of another run.
+        let busy = computes && (is_of_thread || known_wait(&stack).is_none());
         if busy && stack.place().is_none() && self.ask_again(passed) {
             return; // Now and then a stack cannot be read at the interrupted instruction.
         }
@@ -183,7 +194,17 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         );
         return (FailureKind::BusyLoop, message);
     }
-    // Names of std's own functions. If they change, only the general message below is left.
+    let what = match (known_wait(stack), stack.callee()) {
+        (Some((what, instead)), _) => format!("{what}; use {instead}"),
+        (None, Some(callee)) => format!("the machine, in {callee}; a simulation does no blocking I/O"),
+        (None, None) => "the machine; a simulation does no blocking I/O".to_owned(),
+    };
+    (FailureKind::OutsideWorld, format!("thread `{thread}` waits for {what}{at}"))
+}
+
+/// Returns what of std a stalled thread waits for, and what to use instead.
+fn known_wait(stack: &Stack) -> Option<(&'static str, &'static str)> {
+    // Names of std's own functions. If they change, only a general message is left.
     let known: [(&[&str], &str, &str); 9] = [
         // First, because it may wait for the lock that std has around standard input.
         (&["Stdin"], "standard input", "a constant"),
@@ -197,10 +218,5 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         (&["thread", "park"], "std::thread::park", "labsim::thread::park"),
     ];
     let found = known.into_iter().find(|(parts, ..)| parts.iter().all(|part| stack.mentions(part)));
-    let what = match (found, stack.callee()) {
-        (Some((_, what, instead)), _) => format!("{what}; use {instead}"),
-        (None, Some(callee)) => format!("the machine, in {callee}; a simulation does no blocking I/O"),
-        (None, None) => "the machine; a simulation does no blocking I/O".to_owned(),
-    };
-    (FailureKind::OutsideWorld, format!("thread `{thread}` waits for {what}{at}"))
+    found.map(|(_, what, instead)| (what, instead))
 }

@@ -14,7 +14,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use self::process_status::memory_in_use;
+use self::process_status::{cpu_time_of_process, memory_in_use};
 use self::shared_run_state::{Order, Progress, RUN_BEGAN, RUNS};
 use super::core::Core;
 use super::exit::{self, park_for_ever};
@@ -91,18 +91,19 @@ impl Pulse {
         }
         let Some(id) = self.thread_id() else { return };
         let usage = load.thread(id);
-        if usage.is_none() && cfg!(target_os = "linux") {
+        if usage.is_none() && load.is_known() {
             return; // It has begun since the load was sampled.
         }
         if let Some(used) = self.stall(usage, passed) {
-            self.judge_stall(answer, used, passed);
+            self.judge_stall(answer, used, usage.is_some(), passed);
         } else if let Some(failure) = self.spend(usage, passed, answer) {
             self.give_up(failure, self.grows(), usage.map_or(Duration::ZERO, |usage| usage.cpu));
         }
     }
 
     /// Checks whether the run has stalled, which means that it has taken no step for longer than `Config::stall_limit`.
-    /// If so, returns the CPU time that it has used since its last step.
+    /// If so, returns the CPU time that it has used since its last step. Without a `usage`, that is the CPU time of the
+    /// whole process.
     fn stall(&self, usage: Option<&Usage>, passed: Duration) -> Option<Duration> {
         let mut progress = self.progress.lock();
         // A run that had no processor since the last check keeps its last count.
@@ -111,19 +112,25 @@ impl Pulse {
             progress.page_faults = usage.page_faults;
             progress.still_page_faults += progress.new_page_faults;
         }
-        let cpu = usage.map_or(Duration::ZERO, |usage| usage.cpu);
+        let cpu = usage.map_or_else(cpu_time_of_process, |usage| usage.cpu);
         let steps = self.steps.load(Ordering::Relaxed);
         // While it waits for another simulation, that one is checked instead.
-        if steps != progress.steps || self.waits_for_another.load(Ordering::Relaxed) {
+        if Some(steps) != progress.steps || self.waits_for_another.load(Ordering::Relaxed) {
             let (page_faults, new_page_faults) = (progress.page_faults, progress.new_page_faults);
-            *progress =
-                Progress { steps, cpu, memory: memory_in_use(), page_faults, new_page_faults, ..Progress::default() };
+            *progress = Progress {
+                steps: Some(steps),
+                cpu,
+                memory: memory_in_use(),
+                page_faults,
+                new_page_faults,
+                ..Progress::default()
+            };
             return None;
         }
         let used = cpu.saturating_sub(progress.cpu);
         // Where the system reports nothing about a thread, the machine's clock counts.
         progress.slept += usage.map_or(passed, |usage| usage.slept(passed));
-        progress.still_for = used + progress.slept;
+        progress.still_for = progress.slept + if usage.is_some() { used } else { Duration::ZERO };
         (progress.still_for >= self.stall_limit).then_some(used)
     }
 }

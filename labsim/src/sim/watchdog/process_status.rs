@@ -1,8 +1,14 @@
-//! Reads from the OS how much memory the process uses, and whether a debugger is attached.
+//! Reads from the OS how much memory and CPU time the process uses, and whether a debugger is attached.
 //!
 //! `failure_diagnosis.rs` decides what follows from these values.
 
 use std::fs;
+use std::time::Duration;
+
+/// The CPU time that all threads of the process have used. Every system reports it.
+pub(super) fn cpu_time_of_process() -> Duration {
+    cpu_time::ProcessTime::try_now().map_or(Duration::ZERO, |time| time.as_duration())
+}
 
 /// Bytes of memory that the process has in use; 0 if that is not known.
 pub(super) fn memory_in_use() -> u64 {

@@ -101,7 +101,8 @@ pub(in crate::sim) enum Fate {
 /// was last seen to advance, and the time and page faults since.
 #[derive(Default)]
 pub(super) struct Progress {
-    pub(super) steps: u64,
+    /// The run's step count, or `None` before the watchdog's first check.
+    pub(super) steps: Option<u64>,
     /// The CPU time that the run's OS thread had used when the watchdog last saw a step.
     pub(super) cpu: Duration,
     /// How long the run's OS thread has slept since its last step.
