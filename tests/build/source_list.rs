@@ -25,7 +25,7 @@ fn main() {
     let Some(root) = here.ancestors().take(3).find(|folder| folder.join("tests/grading").is_dir()) else {
         return println!("cargo::rerun-if-changed=Cargo.toml"); // The crate lies outside of a workspace of the labs.
     };
-    let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().into_owned();
+    let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().replace('\\', "/");
     let mut sources = vec![list(root, &package)];
     if package == "tests" {
         for other in OTHERS {

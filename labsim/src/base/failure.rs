@@ -34,7 +34,7 @@ pub struct Failure {
     /// One or more lines that describe what happened.
     pub message: String,
     /// The source file, line and column of the failure, if one place is to blame. The path is relative to the workspace
-    /// root, if the file lies below it. A place that was read from a stack has no column.
+    /// root, if the file lies below it, and has slashes on all systems. A place that was read from a stack has no column.
     pub place: Option<String>,
     /// The time of the failure since the start of the run. It is virtual time, or real time in a run on OS threads.
     pub at: Duration,
@@ -179,7 +179,7 @@ impl Failure {
             let resolving = std::thread::Builder::new().spawn(|| self.with_stacks()).expect(REFUSED);
             self = resolving.join().expect("reading symbols does not panic");
         }
-        self.place = self.place.map(|place| stack_traces::from_workspace(Path::new(&place)).display().to_string());
+        self.place = self.place.map(|place| stack_traces::shown(Path::new(&place)));
         self
     }
 

@@ -145,8 +145,8 @@ fn resolve(address: usize) -> Vec<Frame> {
         let function = symbol.name().map_or_else(|| "?".to_owned(), |name| format!("{name:#}"));
         let file = symbol.filename();
         let place = file.map(|file| match symbol.lineno() {
-            Some(line) => format!("{}:{line}", from_workspace(file).display()),
-            None => from_workspace(file).display().to_string(),
+            Some(line) => format!("{}:{line}", shown(file)),
+            None => shown(file),
         });
         let is_students = file.is_some_and(|file| is_students(&file.to_string_lossy(), &function));
         frames.push(Frame { function, place, has_line: symbol.lineno().is_some(), is_students });
@@ -154,9 +154,19 @@ fn resolve(address: usize) -> Vec<Frame> {
     frames
 }
 
+/// Formats a source path for a report: from the workspace's root, and with slashes.
+pub(crate) fn shown(file: &Path) -> String {
+    with_slashes(&from_workspace(file).to_string_lossy())
+}
+
+/// Replaces the backslashes that the compiler writes on Windows, so that a place is the same text on all systems.
+pub(crate) fn with_slashes(path: &str) -> String {
+    path.replace('\\', "/")
+}
+
 /// Makes a path relative to the workspace's root, as cargo prints it. A path outside the workspace stays as it is.
 /// Paths are absolute in debug information, and in the caller locations of a package that belongs to no workspace.
-pub(crate) fn from_workspace(file: &Path) -> &Path {
+fn from_workspace(file: &Path) -> &Path {
     /// The root folders of labsim's Cargo workspace, and of the workspace in which the program was started.
     static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned);
@@ -174,10 +184,10 @@ fn root_of(folder: &Path) -> Option<PathBuf> {
 }
 
 fn is_students(file: &str, function: &str) -> bool {
-    let own = concat!(env!("CARGO_MANIFEST_DIR"), "/src/");
+    let (file, own) = (with_slashes(file), with_slashes(concat!(env!("CARGO_MANIFEST_DIR"), "/src/")));
     let from_library = ["/rustc/", "/rustlib/src/", "/registry/src/", "/git/checkouts/"];
     file.ends_with(".rs")
-        && !file.starts_with(own)
+        && !file.starts_with(&own)
         && !file.starts_with("library/")
         && !from_library.iter().any(|library| file.contains(library))
         && !function.starts_with("std::")
@@ -208,6 +218,7 @@ mod tests {
         assert_eq!(from_workspace(&package.join("src/stack_traces.rs")), Path::new("labsim/src/stack_traces.rs"));
         assert_eq!(from_workspace(Path::new("raft/src/lib.rs")), Path::new("raft/src/lib.rs"));
         assert_eq!(from_workspace(Path::new("/somewhere/else.rs")), Path::new("/somewhere/else.rs"));
+        assert_eq!(shown(Path::new(r"raft\src\lib.rs:7:1")), "raft/src/lib.rs:7:1");
         // A program of another workspace, or of none.
         let other = std::env::temp_dir().join(format!("labsim-roots-{}", std::process::id()));
         std::fs::create_dir_all(other.join("raft/src")).unwrap();
@@ -246,6 +257,7 @@ mod tests {
         ];
         for (file, function, expected) in rows {
             assert_eq!(is_students(file, function), expected, "{file}");
+            assert_eq!(is_students(&file.replace('/', "\\"), function), expected, "{file} on Windows");
         }
     }
 }

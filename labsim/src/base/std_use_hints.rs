@@ -69,7 +69,7 @@ pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
     static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };
-    if Path::new(file).is_absolute() || file.starts_with("labsim/src") {
+    if Path::new(file).is_absolute() || Path::new(file).starts_with("labsim/src") {
         return Vec::new(); // It belongs to a library.
     }
     // Places begin at the root of the workspace, and tests run in the folder of their package.

@@ -42,7 +42,8 @@ impl Recorder {
 
     /// Converts a source location to the value of an event's field, and caches its text.
     pub(crate) fn place(&mut self, place: &'static Location<'static>) -> Value {
-        let text = self.places.entry(std::ptr::from_ref(place).addr()).or_insert_with(|| place.to_string().into());
+        let text = || crate::base::stack_traces::with_slashes(&place.to_string()).into();
+        let text = self.places.entry(std::ptr::from_ref(place).addr()).or_insert_with(text);
         Value::Shared(Arc::clone(text))
     }
 

@@ -238,7 +238,8 @@ impl Finding {
         let is_given = |place: &&Location<'_>| {
             FRAMEWORK.iter().any(|folder| std::path::Path::new(place.file()).starts_with(folder))
         };
-        Self { place: place.filter(|place| !is_given(place)).map(ToString::to_string), ..self }
+        // The compiler writes backslashes on Windows, and reports have slashes on all systems.
+        Self { place: place.filter(|place| !is_given(place)).map(|place| place.to_string().replace('\\', "/")), ..self }
     }
 
     pub fn by_omission(self) -> Self {

@@ -2,6 +2,8 @@
 //!
 //! `tests/docs/rules.md` says what each rule means.
 
+use std::sync::LazyLock;
+
 use serde::{Deserialize, Serialize};
 
 /// The text of `tests/docs/rules.md`, which has a heading and an explanation for each rule.
@@ -144,8 +146,17 @@ impl std::fmt::Display for Rule {
 
 /// Returns the id and the text of each rule in `tests/docs/rules.md`.
 pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let section = |section: &'static str| section.split_once('\n').unwrap_or((section, ""));
-    PAGE.split("\n## ").skip(1).map(section).map(|(rule, text)| (rule, text.trim()))
+    static SECTIONS: LazyLock<Vec<(String, String)>> = LazyLock::new(|| sections_of(PAGE));
+    SECTIONS.iter().map(|(rule, text)| (rule.as_str(), text.as_str()))
+}
+
+fn sections_of(page: &str) -> Vec<(String, String)> {
+    let section = |section: &str| {
+        let (rule, text) = section.split_once('\n').unwrap_or((section, ""));
+        (rule.to_owned(), text.trim().to_owned())
+    };
+    // The compiler keeps the line ends of an included file, and an editor on Windows may have changed them.
+    page.replace("\r\n", "\n").split("\n## ").skip(1).map(section).collect()
 }
 
 /// Returns the ids, such as `Leaders.4`, of the rules in `group`, or of all rules if `group` is `None`.
@@ -169,6 +180,12 @@ pub(crate) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static s
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_page_may_have_the_line_ends_of_windows() {
+        let crlf: String = PAGE.lines().flat_map(|line| [line, "\r\n"]).collect();
+        assert_eq!(sections_of(&crlf), sections_of(PAGE));
+    }
 
     #[test]
     fn every_list_of_common_mistakes_on_the_page_is_found() {

@@ -158,7 +158,7 @@ impl RunCommand {
     fn has_files(&self) -> Result<bool, String> {
         let is_file = |word: &&String| {
             let path = Path::new(word);
-            !ScenarioFile::is_named(word) && (RunFile::is_at(path) || word.contains(['.', '/']) && path.is_file())
+            !ScenarioFile::is_named(word) && (RunFile::is_at(path) || word.contains(['.', '/', '\\']) && path.is_file())
         };
         let Some(file) = self.words.iter().find(is_file) else { return Ok(false) };
         let chooses =

@@ -40,5 +40,6 @@ pub(crate) fn scenario_of(name: &str) -> String {
 fn stem(case: &str) -> String {
     let name = case.rsplit(std::path::is_separator).next().unwrap_or(case).replace(" --", "-").replace(' ', "-");
     let name = name.replace(|char: char| !char.is_alphanumeric() && !"-_.".contains(char), "");
-    format!("{}/{name}", lab_folder().display())
+    // Windows takes slashes too, and no shell takes them for escapes.
+    format!("{}/{name}", lab_folder().to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"))
 }

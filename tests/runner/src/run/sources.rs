@@ -32,6 +32,16 @@ struct Package<'a> {
     files: Vec<(u64, &'a str)>,
 }
 
+/// The shell for which a suggested command is written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shell {
+    Unix,
+    /// The PowerShell that comes with Windows has neither `touch` nor `&&`.
+    Windows,
+}
+
+const SHELL: Shell = if cfg!(windows) { Shell::Windows } else { Shell::Unix };
+
 /// How the source files on disk differ from those that this program was built from.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Difference {
@@ -51,7 +61,9 @@ impl Difference {
     /// True if the sources differ only because the user saved them while cargo was building. That is so if cargo has
     /// started this program, and every differing file was saved during its build.
     pub fn is_of_late(&self) -> bool {
-        let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(&self.root));
+        // On Windows only a canonical path is a prefix of another.
+        let root = fs::canonicalize(&self.root).unwrap_or_else(|_| self.root.clone());
+        let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(root));
         let linked = std::env::current_exe().and_then(fs::metadata).and_then(|program| program.modified());
         is_run_by_cargo
             && !self.is_missed_by_cargo()
@@ -86,19 +98,41 @@ impl Difference {
         format!("touch {}", files.collect::<Vec<_>>().join(" "))
     }
 
+    /// Returns a command of `shell` that forces cargo to rebuild the crates that it would miss.
+    fn rebuild(&self, folder: &Path, shell: Shell) -> String {
+        if shell == Shell::Unix {
+            return self.touch(folder);
+        }
+        let name_of = |package: &String| {
+            let manifest = fs::read_to_string(self.root.join(package).join("Cargo.toml")).unwrap_or_default();
+            let name = manifest.lines().find_map(|line| line.strip_prefix("name = \"")?.split('"').next());
+            format!(" -p {}", name.unwrap_or(package))
+        };
+        let profile = profile().filter(|name| name != "debug").map(|name| format!(" --profile {name}"));
+        format!(
+            "cargo clean{}{}",
+            profile.unwrap_or_default(),
+            String::from_iter(self.missed_crates.iter().map(name_of))
+        )
+    }
+
     /// Returns the error for a `cargo test` binary that was built from other sources, with the command that fixes it.
     pub fn refusal_of_tests(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         format!(
-            "{}\ncargo does not rebuild files that are older than its last build; so touch them, and test again: {}",
+            "{}\ncargo does not rebuild files that are older than its last build; so run this, and test again: {}",
             self.why("this test"),
-            self.touch(&here)
+            self.rebuild(&here, SHELL)
         )
     }
 
     /// Returns the error message with which `lab` refuses to run, because it was built from other sources than those on
     /// disk. The message suggests a command that rebuilds `lab` and runs it with `arguments`.
     pub fn refusal(&self, arguments: &[String]) -> String {
+        self.refusal_for(arguments, SHELL)
+    }
+
+    fn refusal_for(&self, arguments: &[String], shell: Shell) -> String {
         let why = self.why("this `lab`");
         let words: Vec<_> = arguments.iter().map(|word| quoted(word)).collect();
         let words = words.join(" ");
@@ -113,7 +147,7 @@ impl Difference {
         }
         let profile = profile();
         if profile.is_some() && self.is_missed_by_cargo() {
-            command.push(self.touch(&here));
+            command.push(self.rebuild(&here, shell));
         }
         // A copy of a workspace may lack the files that begin with a dot.
         let config = fs::read_to_string(self.root.join(".cargo/config.toml")).unwrap_or_default();
@@ -123,7 +157,7 @@ impl Difference {
             Some("release") => format!("cargo run --release -p tests --bin lab -- {words}"),
             Some(other) => format!("cargo run --profile {} -p tests --bin lab -- {words}", quoted(other)),
         });
-        format!("{why}\nthis runs what is there: {}", command.join(" && "))
+        format!("{why}\nthis runs what is there: {}", command.join(if shell == Shell::Unix { " && " } else { "; " }))
     }
 
     fn why(&self, program: &str) -> String {
@@ -135,7 +169,7 @@ impl Difference {
 /// Returns cargo's profile folder that this program is in, such as `release`. None if the program was moved elsewhere.
 fn profile() -> Option<String> {
     let program = std::env::current_exe().ok()?;
-    let folder = program.parent()?;
+    let folder = program.ancestors().skip(1).find(|folder| !folder.ends_with("deps"))?;
     let is_cargos = [".fingerprint", ".cargo-lock"].iter().any(|name| folder.join(name).exists());
     is_cargos.then(|| folder.file_name().map(|name| name.to_string_lossy().into_owned()))?
 }
@@ -341,6 +375,17 @@ mod tests {
         save(&root, "tests/src/log.rs", "new", Duration::ZERO);
         save(&root, "labsim/src/log.rs", "older", 2 * HOUR);
         assert_eq!(differ(&root, &list).1, ["labsim"], "each crate of a list is built by itself");
+        fs::remove_dir_all(root).expect("it can go");
+    }
+
+    #[test]
+    fn the_advice_for_windows_needs_no_unix_shell() {
+        let (root, list) = built("windows");
+        save(&root, "raft/Cargo.toml", "[package]\r\nname = \"my-raft\"\r\n", 2 * HOUR);
+        let found = compare(&root, &packages(&list)).expect("it differs");
+        let advice = found.refusal_for(&["run".to_owned()], Shell::Windows);
+        assert!(advice.contains("; cargo clean") && advice.contains(" -p my-raft; cargo "), "{advice}");
+        assert!(!advice.contains("touch") && !advice.contains("&&"), "{advice}");
         fs::remove_dir_all(root).expect("it can go");
     }
 

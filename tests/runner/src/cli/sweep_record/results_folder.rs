@@ -67,9 +67,8 @@ impl SweepStore {
         let mut number = next_number(&known);
         loop {
             let path = self.folder.join(format!("{number}.ndjson"));
-            match File::create_new(&path) {
-                Ok(file) => {
-                    let writer = RecordWriter::begin(path, file, &first_line).map_err(failed)?;
+            match RecordWriter::begin(path, &first_line) {
+                Ok(writer) => {
                     self.link_as_last(&writer);
                     return Ok(writer);
                 }

@@ -3,8 +3,8 @@
 //! The file is locked meanwhile, so that no other command continues the sweep. An added line is on disk at once, unless
 //! the power fails.
 
-use std::fs::{File, TryLockError};
-use std::io::{Read, Seek, SeekFrom, Write};
+use std::fs::{File, OpenOptions};
+use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 /// The results file of a running `lab run`, open for writing and locked.
@@ -15,11 +15,10 @@ pub(in crate::cli) struct RecordWriter {
 }
 
 impl RecordWriter {
-    /// Starts writing a new results file: locks it against other commands, and writes `first_line`, which lists the
-    /// planned runs.
-    pub(super) fn begin(path: PathBuf, file: File, first_line: &str) -> std::io::Result<Self> {
-        // Some file systems have no locks. Then a command that resumes a running sweep makes its runs twice.
-        let _ = file.try_lock();
+    /// Creates a new results file, locks it against other commands, and writes `first_line`, which lists the planned
+    /// runs.
+    pub(super) fn begin(path: PathBuf, first_line: &str) -> std::io::Result<Self> {
+        let file = open_locked(&path, File::options().create_new(true))?;
         let mut writer = Self { path, file };
         writer.add(first_line)?;
         Ok(writer)
@@ -27,11 +26,12 @@ impl RecordWriter {
 
     /// Opens the results file of an interrupted `lab run`. Fails if another command is still writing it.
     pub(in crate::cli) fn open(path: &Path) -> Result<Self, String> {
-        let file = File::options().read(true).write(true).open(path);
-        let file = file.map_err(|error| format!("{}: {error}", path.display()))?;
-        if let Err(TryLockError::WouldBlock) = file.try_lock() {
-            return Err(format!("{} is of a sweep that still runs; wait until it is over, or stop it", path.display()));
-        }
+        let file = open_locked(path, &mut File::options()).map_err(|error| match error.kind() {
+            ErrorKind::WouldBlock => {
+                format!("{} is of a sweep that still runs; wait until it is over, or stop it", path.display())
+            }
+            _ => format!("{}: {error}", path.display()),
+        })?;
         Ok(Self { path: path.to_owned(), file })
     }
 
@@ -62,4 +62,31 @@ impl RecordWriter {
     pub(in crate::cli) fn name(&self) -> String {
         self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }
+}
+
+/// Opens a file as its only writer. Fails with `WouldBlock` if it has another writer.
+#[cfg(not(windows))]
+fn open_locked(path: &Path, options: &mut OpenOptions) -> std::io::Result<File> {
+    let file = options.read(true).write(true).open(path)?;
+    // Some file systems have no locks. Then a command that resumes a running sweep makes its runs twice.
+    match file.try_lock() {
+        Err(std::fs::TryLockError::WouldBlock) => Err(ErrorKind::WouldBlock.into()),
+        _ => Ok(file),
+    }
+}
+
+/// Opens a file as its only writer. Fails with `WouldBlock` if it has another writer. A lock of Windows would keep out
+/// readers too, even those of this process, so the file is opened without sharing the right to write.
+#[cfg(windows)]
+fn open_locked(path: &Path, options: &mut OpenOptions) -> std::io::Result<File> {
+    use std::os::windows::fs::OpenOptionsExt;
+
+    const FILE_SHARE_READ: u32 = 1;
+    const FILE_SHARE_DELETE: u32 = 4;
+    const ERROR_SHARING_VIOLATION: i32 = 32;
+    let file = options.read(true).write(true).share_mode(FILE_SHARE_READ | FILE_SHARE_DELETE).open(path);
+    file.map_err(|error| match error.raw_os_error() {
+        Some(ERROR_SHARING_VIOLATION) => ErrorKind::WouldBlock.into(),
+        _ => error,
+    })
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{PipeReader, Read, Write};
-use std::path::PathBuf;
+use std::path::Path;
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
@@ -88,7 +88,7 @@ impl Process {
     pub(super) fn spawn(launcher: &Launcher) -> std::io::Result<Self> {
         let setting = launcher.setting.clone();
         let (pipe, write_end) = std::io::pipe()?;
-        let mut command = Command::new(setting.program.clone().map_or_else(own_program, Ok)?);
+        let mut command = command_for(setting.program.as_deref())?;
         match &launcher.kind {
             WorkerKind::Test(name) => {
                 command.args([name, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, "1")
@@ -264,9 +264,17 @@ impl Drop for Process {
     }
 }
 
-/// Returns a path to this process's executable. On Linux it works even if another build has replaced the file.
-fn own_program() -> std::io::Result<PathBuf> {
-    if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
+/// Returns a command that starts `program`, or else this process's executable. `LAB_EMULATOR` names a program such as
+/// `qemu-aarch64` through which it is started, where the system cannot run it by itself.
+fn command_for(program: Option<&Path>) -> std::io::Result<Command> {
+    let emulator = crate::run::variable("LAB_EMULATOR");
+    // This link of Linux works even if another build has replaced the file. To an emulator it means the emulator.
+    let link = Some(Path::new("/proc/self/exe")).filter(|link| emulator.is_none() && cfg!(unix) && link.exists());
+    let program = program.or(link).map_or_else(std::env::current_exe, |program| Ok(program.to_owned()))?;
+    let Some(emulator) = emulator else { return Ok(Command::new(program)) };
+    let mut command = Command::new(emulator);
+    command.arg(program);
+    Ok(command)
 }
 
 /// Reads a worker's output pipe until it closes, and sends the worker's replies to `events`. Text that the test prints
