@@ -20,6 +20,7 @@ mod message_hook_example;
 mod mutant_list;
 mod muted_leader_example;
 mod other_labs;
+mod other_systems;
 mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;

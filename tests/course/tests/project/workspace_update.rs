@@ -194,3 +194,47 @@ fn an_update_removes_only_what_the_workspace_was_given() {
         refuses(&mut workspace.update(), refusal);
     }
 }
+
+#[test]
+fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
+    let (workflow, container) = (".github/workflows/labs.yml", ".devcontainer/devcontainer.json");
+    let workspace = Workspace::new();
+    let (list, given) = (workspace.read(FILE_LIST), workspace.read(workflow));
+    let update = || {
+        workspace.commit();
+        succeeds(&mut workspace.update())
+    };
+    workspace.write(workflow, "edited");
+    workspace.remove(container);
+    assert!(update().contains("already"));
+
+    // An earlier release has handed out an empty workflow, whose digest this is.
+    let line = list.lines().find(|line| line.starts_with(workflow)).expect("it is listed");
+    workspace.replace(FILE_LIST, line, &format!("{workflow}\tcbf29ce484222325"));
+    workspace.write(workflow, "");
+    update();
+    assert_eq!(workspace.read(workflow), given);
+
+    // A still earlier release had none of these files, and the student has written two.
+    workspace.write(
+        FILE_LIST,
+        &String::from_iter(
+            list.split_inclusive('\n')
+                .filter(|line| !line.starts_with(".d") && !line.starts_with(".gith") && !line.starts_with(".gita")),
+        ),
+    );
+    workspace.write(workflow, "mine");
+    workspace.write(".gitattributes", "*.pdf binary\n");
+    update();
+    assert!(workspace.read(workflow) == "mine" && workspace.has(container));
+    assert!(workspace.read(".gitattributes").ends_with("eol=lf\n*.pdf binary\n"));
+}
+
+#[test]
+fn the_line_ends_of_windows_are_no_reason_for_an_update() {
+    let workspace = Workspace::new();
+    for file in ["Cargo.toml", ".gitignore", "raft/docs/2a.md", "labsim/src/lib.rs", FILE_LIST] {
+        workspace.write(file, &workspace.read(file).replace('\n', "\r\n"));
+    }
+    assert!(succeeds(&mut workspace.update()).contains("already"));
+}

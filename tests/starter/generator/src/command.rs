@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use crate::sources::with_slashes;
 use crate::update::Update;
 use crate::write::write;
 use crate::{Sources, Starter};
@@ -40,8 +41,9 @@ impl StarterArguments {
             eprintln!("warning: it is no git repository: {trouble}");
         }
         let (shown, count) = (shell_word(&self.folder), starter.files().len());
+        let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
         print(&format!(
-            "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown} && cargo lab run {}\n",
+            "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown}{then} cargo lab run {}\n",
             starter.parts()[0].name
         ))
     }
@@ -99,8 +101,8 @@ fn shell_word(folder: &Path) -> String {
     let name = folder.as_os_str();
     // `cd` would take such a name for an option.
     let prefix = if name.as_encoded_bytes().starts_with(b"-") { "./" } else { "" };
-    let text = name.to_str().filter(|text| !text.contains(char::is_control));
-    match text.and_then(|text| shlex::try_quote(text).ok()) {
+    let text = name.to_str().filter(|text| !text.contains(char::is_control)).map(|_| with_slashes(folder));
+    match text.as_deref().and_then(|text| shlex::try_quote(text).ok()) {
         Some(quoted) => format!("{prefix}{quoted}"),
         // Bytes that a terminal cannot show, or that are not text, are written as numbers.
         None => format!("$'{prefix}{}'", name.as_encoded_bytes().escape_ascii()),

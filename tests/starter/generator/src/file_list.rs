@@ -2,13 +2,15 @@
 //! this list and the new release lacks it.
 //!
 //! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
-//! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`.
+//! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`. After the path of a file that
+//! is [a student's to edit](is_editable) comes its digest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
+use crate::sources::with_slashes;
 use crate::{Files, manifest_merge, manifest_trimming};
 
 /// The path of the list of handed-out files in a student's workspace.
@@ -17,6 +19,18 @@ const HEADER: &str = "# The files that `lab starter` has written, for `--update`
 /// The list of handed-out files that is assumed for old workspaces, which have no list of their own. It is frozen.
 const FORMER: &str = include_str!("former.txt");
 
+/// True for the workflow and the container. An update leaves such a file alone once the student has changed or removed
+/// it.
+pub(crate) fn is_editable(path: &Path) -> bool {
+    path.starts_with(".github") || path.starts_with(".devcontainer")
+}
+
+/// Returns the FNV-1a hash of a file. Unlike std's hash, it is the same in every release of Rust.
+pub(crate) fn digest(bytes: &[u8]) -> String {
+    let add = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+    format!("{:016x}", bytes.iter().fold(0xcbf2_9ce4_8422_2325, add))
+}
+
 /// The files that were given to a student. Each `Cargo.toml` among them also has the list of its TOML keys.
 pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
 
@@ -24,13 +38,15 @@ impl FileList {
     /// Formats the list of the `files` that are given to a student, with the TOML keys of each `Cargo.toml`.
     pub(crate) fn text_of(files: &Files) -> Result<String, String> {
         let mut text = format!("{HEADER}\n");
-        for path in files.keys() {
+        for (path, bytes) in files {
             let keys = if path.ends_with("Cargo.toml") {
                 manifest_merge::keys(manifest_trimming::read(files, path)?.as_table())
+            } else if is_editable(path) {
+                vec![digest(bytes)]
             } else {
                 vec![]
             };
-            text += &format!("{}\n", [vec![path.display().to_string()], keys].concat().join("\t"));
+            text += &format!("{}\n", [vec![with_slashes(path)], keys].concat().join("\t"));
         }
         Ok(text)
     }

@@ -83,23 +83,41 @@ impl Sources {
     }
 }
 
-/// Reads the named files in `root`, and all files in the named folders.
+/// Reads the named files in `root`, and all files in the named folders. Text gets the line ends of Unix.
 pub fn collect<'a>(root: &Path, names: impl IntoIterator<Item = &'a str>) -> Result<Files, String> {
     let mut files = Files::new();
     names.into_iter().try_for_each(|name| add(root, Path::new(name), &mut files))?;
     Ok(files)
 }
 
+/// Formats a path inside a workspace with slashes, on all systems.
+pub(crate) fn with_slashes(path: &Path) -> String {
+    path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
+}
+
+/// Gives a text file the line ends of Unix, which git or an editor may have changed on Windows.
+pub(crate) fn with_lf(bytes: Vec<u8>) -> Vec<u8> {
+    match str::from_utf8(&bytes) {
+        Ok(text) if text.contains('\r') && !text.contains('\0') => text.replace("\r\n", "\n").into_bytes(),
+        _ => bytes,
+    }
+}
+
 fn add(root: &Path, path: &Path, files: &mut Files) -> Result<(), String> {
     let whole = root.join(path);
     let failed = |error: std::io::Error| format!("{}: {error}", whole.display());
     if !whole.is_dir() {
-        files.insert(path.to_owned(), fs::read(&whole).map_err(failed)?);
+        let bytes = fs::read(&whole).map_err(failed)?;
+        // Where git makes no symbolic links, as on Windows, it writes a file that has only the link's target.
+        let target = str::from_utf8(&bytes).ok().filter(|text| text.starts_with("../") && !text.contains('\n'));
+        let linked = target.and_then(|target| fs::read(whole.parent()?.join(target)).ok());
+        files.insert(with_slashes(path).into(), with_lf(linked.unwrap_or(bytes)));
         return Ok(());
     }
     for entry in fs::read_dir(&whole).map_err(failed)? {
         let name = entry.map_err(failed)?.file_name();
-        if name != "target" && name != ".git" {
+        // An editor's lock may be a link that leads nowhere.
+        if name != "target" && name != ".git" && whole.join(&name).exists() {
             add(root, &path.join(name), files)?;
         }
     }

@@ -1,8 +1,8 @@
 //! Updates a student's workspace to the current tests, simulator and documents, and keeps the student's work.
 //!
-//! The student's files stay: the sources of the parts' crates, the settings of an editor, and all files that were not
-//! handed out. Manifests keep what was added to them. Everything else is replaced; git has the earlier state, or
-//! nothing is changed.
+//! The student's files stay: the sources of the parts' crates, the settings of an editor, a workflow or a container
+//! that was edited, and all files that were not handed out. Manifests keep what was added to them. Everything else is
+//! replaced; git has the earlier state, or nothing is changed.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 
 use course_config::{Course, Metadata};
 
-use crate::file_list::{FILE_LIST, FileList};
+use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
 use crate::git::git;
+use crate::sources::with_lf;
 use crate::{Files, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
 /// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
@@ -48,8 +49,15 @@ impl Update {
         let student_crates = sources.student_crates(&course);
         let crates = || student_crates.iter().map(Path::new);
         let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).chain([".vscode".into()]).collect();
-        let is_students =
-            |path: &Path| own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists());
+        let read = |path: &Path| fs::read(folder.join(path)).map(with_lf);
+        let is_edited = |path: &Path| match (read(path), handed_out.get(path)) {
+            (Ok(bytes), Some(digests)) => !digests.contains(&digest(&bytes)),
+            (file, given) => file.is_ok() || given.is_some(),
+        };
+        let is_students = |path: &Path| {
+            own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists())
+                || is_editable(path) && is_edited(path)
+        };
 
         let is_dropped = |path: &&PathBuf| !starter.files().contains_key(*path) && folder.join(path).is_file();
         let removed: Vec<PathBuf> =
@@ -61,12 +69,13 @@ impl Update {
         let mut written = Files::new();
         for (path, newer) in starter.files().iter().filter(|(path, _)| !is_students(path)) {
             let in_file = |error: &str| format!("{}: {error}", folder.join(path).display());
-            let Ok(older) = fs::read(folder.join(path)) else {
+            let Ok(older) = read(path) else {
                 written.insert(path.clone(), newer.clone());
                 continue;
             };
             let keys = handed_out.get(path);
-            if is_listed_exactly && keys.is_none() && older != *newer && path != Path::new(FILE_LIST) {
+            let may_be_unlisted = [FILE_LIST, ".gitattributes"].map(Path::new).contains(&path.as_path());
+            if is_listed_exactly && keys.is_none() && older != *newer && !may_be_unlisted {
                 return Err(in_file("this file is yours, and the update has one of that name; rename yours first"));
             }
             // The student's code may use any dependency that its crates, the crate `tests` or the workspace once had.
@@ -129,8 +138,8 @@ impl Update {
 }
 
 /// Returns what an update writes to the existing file `path`: the release's version `newer`. For `Cargo.toml`,
-/// `Cargo.lock` and `.gitignore`, the student's additions in `older` are merged in. `is_ours` says whether a TOML key
-/// was handed out, and `has` whether a file exists, for [`manifest_merge::merged`].
+/// `Cargo.lock`, `.gitignore` and `.gitattributes`, the student's additions in `older` are merged in. `is_ours` says
+/// whether a TOML key was handed out, and `has` whether a file exists, for [`manifest_merge::merged`].
 fn joined(
     path: &Path,
     newer: &[u8],
@@ -143,7 +152,7 @@ fn joined(
         Some("Cargo.toml" | "Cargo.lock") => {
             manifest_merge::merged(&text(newer)?, &text(older)?, is_ours, has)?.into_bytes()
         }
-        Some(".gitignore") => {
+        Some(".gitignore" | ".gitattributes") => {
             let (newer, older) = (text(newer)?, text(older)?);
             let added = older.lines().filter(|line| !newer.lines().any(|known| known == *line));
             (newer.clone() + &added.map(|line| format!("{line}\n")).collect::<String>()).into_bytes()

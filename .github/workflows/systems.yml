@@ -1,0 +1,63 @@
+# Runs the labs on GitHub's three systems, and compares the hashes of their runs.
+name: systems
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  labs:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - name: Install Rust
+        run: rustup toolchain install stable --profile minimal --no-self-update && rustup default stable
+      - name: Run all graded parts, each seed twice
+        run: cargo lab run --seeds 2 --check-determinism
+      - name: Run a part through cargo test
+        run: cargo test --locked 2a
+      - name: Note the hashes
+        run: |
+          cargo lab run 2a 2b 2c 2d --seeds 2 --json >runs.ndjson
+          jq -r 'select(.hash) | [.test, .seed, .hash] | join(" ")' runs.ndjson | tr -d '\r' >hashes.txt
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}
+          path: hashes.txt
+      - name: Make a starter, whose tests say where to begin
+        run: |
+          cargo lab starter ../starter --parts 2a
+          cd ../starter
+          cargo lab run 2a --seeds 1 >report.txt || true
+          cat report.txt
+          grep -q raft/docs/2a.md report.txt
+
+  hashes:
+    needs: labs
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - uses: actions/download-artifact@v4
+      - name: Compare the hashes with those of Linux
+        run: |
+          test -s ubuntu-latest/hashes.txt
+          diff <(sort ubuntu-latest/hashes.txt) <(sort macos-latest/hashes.txt)
+          diff <(sort ubuntu-latest/hashes.txt) <(sort windows-latest/hashes.txt)
