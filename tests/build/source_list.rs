@@ -17,7 +17,7 @@ const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
 /// produce a list of their own with this build script.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface", "tests/scenario-file"]),
-    ("tests/runner", &["tests/history-reader", "tests/page", "tests/story"]),
+    ("tests/runner", &["tests/history-reader", "tests/page", "tests/std-uses", "tests/story"]),
 ];
 
 fn main() {

@@ -25,8 +25,15 @@ fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
     // The tests of these crates build a few small packages again, which no crate of ours depends on.
     for (name, _) in CRATES.iter().filter(|(name, _)| {
-        !["tests/linear", "tests/history-reader", "tests/course-config", "tests/scenario-file", "kvraft/cluster"]
-            .contains(name)
+        ![
+            "tests/linear",
+            "tests/history-reader",
+            "tests/course-config",
+            "tests/scenario-file",
+            "tests/std-uses",
+            "kvraft/cluster",
+        ]
+        .contains(name)
     }) {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");

@@ -21,6 +21,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/raft-interface", &["labsim"]),
     ("tests/course-config", &[]),
     ("tests/scenario-file", &[]),
+    ("tests/std-uses", &[]),
     (
         "tests/grading",
         &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
@@ -29,7 +30,17 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/page", &["labsim"]),
     (
         "tests/runner",
-        &["labsim", "linear", "course-config", "history-reader", "scenario-file", "grading", "story", "page"],
+        &[
+            "labsim",
+            "linear",
+            "course-config",
+            "history-reader",
+            "scenario-file",
+            "std-uses",
+            "grading",
+            "story",
+            "page",
+        ],
     ),
     ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),

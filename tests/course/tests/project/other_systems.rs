@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use course_config::Course;
+use course::cli_testing::Cli;
+use course_config::{COURSE_FILE, Course};
 use serde_json::Value;
 use starter::{Files, Sources, Starter, collect, write_over};
 
@@ -111,4 +112,47 @@ fn workers_start_through_an_emulator() {
     fs::set_permissions(&emulator, fs::Permissions::from_mode(0o755)).unwrap();
     lab.with("LAB_EMULATOR", emulator).run("run initial_election_2a --seeds 2 --jobs 1").exits(0);
     assert_eq!(lab.read("started").trim(), runner::run::VERB);
+}
+
+/// `LAB_STD_USES=1` has Linux report what the other systems report by themselves.
+#[test]
+fn uses_of_std_are_reported_and_cost_nothing() {
+    let lab = solution();
+    let run = |lab: &Cli| lab.run("run initial_election_2a --seeds 1 --json").exits(0);
+    // The program is run among the files that it was built from. Its course has a crate with two uses.
+    write_over(&repository(), &lab.folder).unwrap();
+    let asked = lab.with("LAB_STD_USES", "1");
+    assert!(!run(&asked).stderr.contains("warning"), "the solution has no such use");
+    lab.write(COURSE_FILE, lab.read(COURSE_FILE).replace("crate = \"kvraft\"", "crate = \"mine\""));
+    lab.write("mine/src/lib.rs", "use std::thread::sleep as nap;\nmod timer;\nfn f() { nap(D) }");
+    lab.write("mine/src/timer.rs", "fn f() {\n    super::nap(D);\n    std::time::Instant::now();\n}");
+
+    let warned = run(&asked).warns(&[
+        "warning[std-sleep]",
+        "--> mine/src/lib.rs:3:10",
+        "fn f() { nap(D) }",
+        "also at: mine/src/timer.rs:2:5",
+        "help: write labsim::thread::sleep",
+        "--> mine/src/timer.rs:3:5",
+        "help: write labsim::time::Instant",
+    ]);
+    let quiet = run(&lab.with("LAB_STD_USES", if cfg!(target_os = "linux") { "" } else { "0" }));
+    assert!(!quiet.stderr.contains("warning"), "{quiet}");
+    assert!(
+        quiet.json()[1]["points"].is_number() && quiet.json()[1]["points"] == warned.json()[1]["points"],
+        "{quiet}"
+    );
+}
+
+/// The other correct programs of the repository look unlike the solution.
+#[test]
+fn no_other_correct_program_is_warned_of() {
+    for folder in ["tests/rafts/actor", "tests/rafts/handout", "tests/services/handout", "raft/skeleton/src"] {
+        let read = |path: &str| fs::read_to_string(root().join(path)).ok();
+        let lib = format!("{folder}/lib.rs");
+        assert_eq!(std_uses::find(&lib, &read), [], "{folder}");
+        // Each of them tells the time or starts threads, and with std's that is found.
+        let with_std = |path: &str| read(path).map(|text| text.replace("labsim::", "std::"));
+        assert!(folder.contains("skeleton") || !std_uses::find(&lib, &with_std).is_empty(), "{folder}");
+    }
 }

@@ -6,7 +6,7 @@ mod crash_reporter;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
 use grading::check::{Code, Signature};
@@ -72,6 +72,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
             "{name} is not run: it is a bonus that you have not begun (raft/docs/{part}.md)\n"
         ));
     }
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| report::to_stderr(&report::std_use_warnings(Style::for_stderr(false))));
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
     if let Some(report) = failed {
@@ -195,6 +197,7 @@ fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
         None if failed.saved.is_some() => report::full_report(&failed, style),
         None => report::full_report(&investigate(failed.run), style),
     };
+    let report = report + &report::std_use_reminder();
     drop(crash_reporter);
     if must_exit {
         end_process(&report);

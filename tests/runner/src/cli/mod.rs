@@ -30,6 +30,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 pub use self::course_commands::COURSE_VERBS;
+use crate::report::{self, Style};
 use crate::run::{VERB, sources};
 use crate::worker;
 use grading::check::Kind;
@@ -89,7 +90,9 @@ pub fn main_with(registry: &Registry) -> ExitCode {
             return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(USAGE));
         }
     };
-    finish(match arguments.verb {
+    let runs_code =
+        matches!(arguments.verb, Verb::Run(_) | Verb::Replay(_) | Verb::Why(_) | Verb::Shrink(_) | Verb::Diff(_));
+    let done = match arguments.verb {
         Verb::List(list) => with_own_code().and_then(|()| list.execute(registry)),
         Verb::Run(run) => with_own_code().and_then(|()| run.execute(registry)),
         Verb::Report(report) => check_course().and_then(|()| report.execute(registry)),
@@ -101,7 +104,12 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Explain(explain) => explain.execute(),
         Verb::History(history) => history.execute(),
         Verb::Worker => return worker::serve(registry),
-    })
+    };
+    // These warnings come last, since they may name the cause of the failure above them.
+    if runs_code && done.is_ok() {
+        report::to_stderr(&report::std_use_warnings(Style::for_stderr(false)));
+    }
+    finish(done)
 }
 
 /// Converts the worst kind of failure that a command has found to the exit code of the process. `None` gives success.

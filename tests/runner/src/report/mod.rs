@@ -11,6 +11,7 @@
 //! | `harm.rs` | the result of a search for harm |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
 //! | `scenario.rs` | what reports and pages say about scenario files |
+//! | `std_use_warnings.rs` | the uses of std that this system does not intercept |
 //! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
 //!
 //! Boundary: makes no run, and changes no verdict.
@@ -29,6 +30,7 @@ mod run_page;
 mod scenario;
 mod shrink;
 mod source_excerpt;
+mod std_use_warnings;
 mod verbose;
 
 use std::io::Write;
@@ -49,6 +51,7 @@ pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::shrink::file_verdict;
+pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
 pub(crate) use self::verbose::long_report;
 
 /// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.

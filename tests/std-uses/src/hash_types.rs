@@ -1,0 +1,157 @@
+//! Finds the fields and functions of a crate whose types have a hash table of std.
+
+use std::collections::BTreeMap;
+
+use crate::names::Names;
+use crate::tokens::{ENCODED, Place, SKIPPED, Token, before, between, list, next, next_in_type, path, text};
+
+pub(crate) const HASH_MAP: &str = "std::collections::HashMap";
+pub(crate) const HASH_SET: &str = "std::collections::HashSet";
+/// The types that stand for their last argument.
+pub(crate) const WRAPPERS: [&str; 13] = [
+    "Arc",
+    "Box",
+    "Cell",
+    "Cow",
+    "LazyLock",
+    "Mutex",
+    "MutexGuard",
+    "OnceLock",
+    "Option",
+    "Rc",
+    "RefCell",
+    "Result",
+    "RwLock",
+];
+/// How many aliases and nested types are followed.
+const DEPTH_MAX: usize = 12;
+
+/// The collections that are nested in a type, from the outside in. Each is true if it is a hash table, so
+/// `Vec<Mutex<HashSet<u8>>>` is `[false, true]`. It is empty for a type that is no collection.
+pub(crate) type Shape = Vec<bool>;
+
+/// The shapes of a crate's declarations.
+pub(crate) struct HashTypes<'a> {
+    names: &'a Names<'a>,
+    aliases: BTreeMap<&'a str, &'a [Token]>,
+    /// The owners and shapes of the fields with each name. A field of a tuple has its number as its name.
+    fields: BTreeMap<String, Vec<(&'a str, Shape)>>,
+    /// The shapes that the functions with each name return.
+    functions: BTreeMap<&'a str, Vec<Shape>>,
+    /// The fields whose tables a derived `Serialize` writes out in their order.
+    pub(crate) encoded: Vec<Place>,
+}
+
+impl<'a> HashTypes<'a> {
+    pub(crate) fn of(tokens: &'a [Token], names: &'a Names<'a>) -> Self {
+        let (aliases, fields, functions, encoded) = Default::default();
+        let mut types = Self { names, aliases, fields, functions, encoded };
+        types.add_aliases(tokens);
+        types.add_items(tokens);
+        types
+    }
+
+    /// Returns the shape of the type with which `tokens` begin.
+    pub(crate) fn shape(&self, tokens: &[Token]) -> Shape {
+        self.shape_within(tokens, DEPTH_MAX)
+    }
+
+    /// Returns the number of type arguments of the hash table that `path` names, or `None` if it names none.
+    pub(crate) fn table(&self, path: &[&str], scope: usize) -> Option<usize> {
+        match self.names.resolve(path, scope).replace("::hash_map::", "::").replace("::hash_set::", "::").as_str() {
+            HASH_MAP => Some(2),
+            HASH_SET => Some(1),
+            _ => None,
+        }
+    }
+
+    /// Returns the shape of a field. If `owner` has no such field, any hash table with this name counts.
+    pub(crate) fn field(&self, owner: &str, name: &str) -> Shape {
+        let fields = self.fields.get(name).map_or(&[][..], Vec::as_slice);
+        let is_named = !name.starts_with(|first: char| first.is_ascii_digit());
+        let any = || fields.iter().find(|(_, shape)| is_named && shape.contains(&true));
+        fields.iter().find(|(own, _)| *own == owner).or_else(any).map(|(_, shape)| shape.clone()).unwrap_or_default()
+    }
+
+    /// Returns the shape of what the functions with this name return, if they all agree.
+    pub(crate) fn result(&self, name: &str) -> Shape {
+        let shapes = self.functions.get(name).filter(|shapes| shapes.iter().all(|shape| *shape == shapes[0]));
+        shapes.map(|shapes| shapes[0].clone()).unwrap_or_default()
+    }
+
+    fn shape_within(&self, tokens: &[Token], depth: usize) -> Shape {
+        let is_prefix = |at: &usize| ["&", "'", "mut"].contains(&text(tokens, *at)) || before(tokens, *at) == "'";
+        let (Some(at), 1..) = ((0..tokens.len()).find(|at| !is_prefix(at)), depth) else { return Shape::new() };
+        let within = |tokens: Option<&&[Token]>| self.shape_within(tokens.unwrap_or(&&[][..]), depth - 1);
+        if tokens[at].text == "[" {
+            return [vec![false], within(Some(&&tokens[at].inner[..]))].concat();
+        }
+        let (path, end) = path(tokens, at);
+        let close = if text(tokens, end) == "<" { next_in_type(tokens, end + 1, &[">"]) } else { end };
+        let arguments = list(between(tokens, end + 1, close));
+        let name = path.last().copied().unwrap_or_default();
+        match (self.aliases.get(name), self.table(&path, tokens[at].scope)) {
+            (Some(alias), _) if name != "Result" => within(Some(alias)),
+            // A further argument is a hasher of the student's choice.
+            (_, Some(count)) => [vec![arguments.len() <= count], within(arguments.get(count - 1))].concat(),
+            _ if name == "Result" => within(arguments.first()),
+            _ if WRAPPERS.contains(&name) => within(arguments.last()),
+            _ if ["Vec", "VecDeque", "BTreeMap"].contains(&name) => [vec![false], within(arguments.last())].concat(),
+            _ => Shape::new(),
+        }
+    }
+
+    fn add_aliases(&mut self, tokens: &'a [Token]) {
+        for (at, token) in tokens.iter().enumerate() {
+            if token.text == "type" {
+                let end = next(tokens, at, &[";"]);
+                self.aliases.insert(text(tokens, at + 1), between(tokens, next_in_type(tokens, at, &["="]) + 1, end));
+            }
+            self.add_aliases(&token.inner);
+        }
+    }
+
+    fn add_items(&mut self, tokens: &'a [Token]) {
+        let mut is_encoded = false;
+        for (at, token) in tokens.iter().enumerate() {
+            let name = text(tokens, at + 1);
+            let body = || tokens.get(next_in_type(tokens, at, &["{", "(", ";"]));
+            match token.text.as_str() {
+                ENCODED => is_encoded = true,
+                "struct" => self.add_fields(name, body(), std::mem::take(&mut is_encoded)),
+                "enum" => {
+                    for variant in body().map(|body| list(&body.inner)).unwrap_or_default() {
+                        self.add_fields(text(variant, variant.len().wrapping_sub(2)), variant.last(), is_encoded);
+                    }
+                    is_encoded = false;
+                }
+                "fn" => {
+                    let arrow = next_in_type(tokens, at, &["->", "{", ";"]);
+                    let has_result = text(tokens, arrow) == "->";
+                    let shape = self.shape(between(tokens, arrow + 1, if has_result { usize::MAX } else { 0 }));
+                    self.functions.entry(name).or_default().push(shape);
+                }
+                _ => self.add_items(&token.inner),
+            }
+        }
+    }
+
+    fn add_fields(&mut self, owner: &'a str, body: Option<&'a Token>, is_encoded: bool) {
+        for (number, field) in body.map(|body| list(&body.inner)).unwrap_or_default().into_iter().enumerate() {
+            let colon = next(field, 0, &[":"]);
+            let (name, begin) = if colon < field.len() {
+                (before(field, colon).to_owned(), colon + 1)
+            } else {
+                (
+                    number.to_string(),
+                    field.iter().take_while(|token| [SKIPPED, "pub", "("].contains(&&*token.text)).count(),
+                )
+            };
+            let shape = self.shape(between(field, begin, usize::MAX));
+            if is_encoded && shape.contains(&true) && text(field, 0) != SKIPPED {
+                self.encoded.push(field[begin].place);
+            }
+            self.fields.entry(name).or_default().push((owner, shape));
+        }
+    }
+}

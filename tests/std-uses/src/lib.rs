@@ -1,0 +1,75 @@
+//! Finds where a crate uses std's clock, sleep, threads or hash order, or random numbers of the machine.
+//!
+//! On Linux the tests intercept these calls while they run. Other systems have no interception, so the tests read the
+//! student's sources instead. The search works on tokens, so it also sees the arguments of macros, and never comments
+//! or strings.
+//!
+//! | file | job |
+//! |---|---|
+//! | `tokens.rs` | reads the modules of a crate into one tree, without the code for its own tests |
+//! | `names.rs` | follows imports, aliases and globs |
+//! | `calls.rs` | finds calls of std |
+//! | `hash_types.rs`, `hash_order.rs` | find the hash tables, and the places that depend on their order |
+//!
+//! There is no type checker here. A hash table is followed through the names of variables, fields and functions, and
+//! is lost where it passes through generic code.
+//!
+//! Boundary: text in, places out. Knows no test and no report.
+
+mod calls;
+mod hash_order;
+mod hash_types;
+mod names;
+#[cfg(test)]
+mod tests;
+mod tokens;
+
+/// A comment with this text exempts its line.
+pub const ALLOW: &str = "lab: allow";
+
+/// What a use takes from the machine.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Kind {
+    /// `std::thread::sleep`.
+    Sleep,
+    /// A function of std that starts a thread.
+    Thread,
+    /// `Instant::now` or `SystemTime::now`.
+    Clock,
+    /// The order of the entries of a `HashMap` or a `HashSet`.
+    HashOrder,
+    /// Random numbers that the operating system has seeded.
+    Random,
+}
+
+/// One use of std in a source file.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub struct StdUse {
+    /// What the code takes from the machine.
+    pub kind: Kind,
+    /// The path of the file, with slashes.
+    pub file: String,
+    /// The line, counted from 1.
+    pub line: usize,
+    /// The column, counted from 1.
+    pub column: usize,
+}
+
+/// Returns the uses in the crate whose root is the file `lib`, sorted by kind and place, and at most one of a kind for
+/// each line. `read` returns the text of a file. A file that is missing or is not Rust has no uses.
+pub fn find(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
+    let tree = tokens::Tree::read(lib, read);
+    let names = names::Names::of(&tree);
+    let in_order = hash_order::find(&tree.tokens, &names).into_iter().map(|place| (Kind::HashOrder, place));
+    let mut uses = Vec::new();
+    for (kind, place) in calls::find(&tree.tokens, &names).into_iter().chain(in_order) {
+        let (file, text) = &tree.files[place.file];
+        if !text.lines().nth(place.line.saturating_sub(1)).is_some_and(|line| line.contains(ALLOW)) {
+            uses.push(StdUse { kind, file: file.clone(), line: place.line, column: place.column });
+        }
+    }
+    uses.sort();
+    uses.dedup_by_key(|found| (found.kind, found.file.clone(), found.line));
+    uses
+}

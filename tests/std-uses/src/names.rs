@@ -1,0 +1,208 @@
+//! Resolves a path to the item of another crate that it means, through imports, aliases, globs and modules.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::calls::CALLS;
+use crate::hash_types::{HASH_MAP, HASH_SET};
+use crate::tokens::{Token, Tree, before, between, list, next, next_in_type, path, text};
+
+/// What a name stands for.
+#[derive(Clone)]
+enum Meaning<'a> {
+    /// The item that this path names, seen from the block of the declaration.
+    Import(Vec<&'a str>),
+    Module(usize),
+    /// Any other item of this crate.
+    Own,
+}
+
+/// What a path leads to.
+#[derive(Clone)]
+enum Target {
+    /// An item of another crate, such as `std::thread::sleep`.
+    Foreign(String),
+    Module(usize),
+    Own,
+}
+
+/// The declarations of a block or a module. The flag beside each is true if it is `pub` in any way.
+#[derive(Clone, Default)]
+struct Scope<'a> {
+    parent: Option<usize>,
+    is_module: bool,
+    names: BTreeMap<&'a str, (Meaning<'a>, bool)>,
+    globs: Vec<(Vec<&'a str>, bool)>,
+    /// A function hides only other functions, so these are kept apart.
+    functions: BTreeSet<&'a str>,
+}
+
+/// The names that one resolution has looked up. A lookup that is still going on has `None`, which ends cycles of globs.
+type Lookups = BTreeMap<(usize, String, bool), Option<Target>>;
+
+/// The declarations of a crate.
+pub(crate) struct Names<'a> {
+    scopes: Vec<Scope<'a>>,
+    known: RefCell<BTreeMap<(usize, String), String>>,
+}
+
+impl<'a> Names<'a> {
+    pub(crate) fn of(tree: &'a Tree) -> Self {
+        let mut names = Self { scopes: vec![Scope::default(); tree.blocks + 1], known: RefCell::default() };
+        names.scopes[0].is_module = true;
+        names.declare(&tree.tokens, 0, false);
+        names
+    }
+
+    /// Returns the full path of the item of another crate that `path` means in a block, or else an empty text.
+    pub(crate) fn resolve(&self, path: &[&str], mut scope: usize) -> String {
+        // Most blocks declare nothing, and share the answers of the block around them.
+        while let Scope { parent: Some(parent), is_module: false, names, globs, functions } = &self.scopes[scope]
+            && names.len() + globs.len() + functions.len() == 0
+        {
+            scope = *parent;
+        }
+        let resolved = || match self.follow(path, scope, &mut Lookups::new()) {
+            Target::Foreign(path) => path,
+            Target::Module(_) | Target::Own => String::new(),
+        };
+        self.known.borrow_mut().entry((scope, path.join("::"))).or_insert_with(resolved).clone()
+    }
+
+    /// Notes the declarations in `tokens`. The items of an `impl` or a trait (`is_associated`) have no bare name.
+    fn declare(&mut self, tokens: &'a [Token], scope: usize, is_associated: bool) {
+        let mut item = "";
+        for (at, token) in tokens.iter().enumerate() {
+            let is_pub = before(tokens, at) == "pub" || text(tokens, at.wrapping_sub(2)) == "pub";
+            let name = text(tokens, at + 1);
+            let own = &mut self.scopes[scope];
+            match token.text.as_str() {
+                "use" => own.import(&[], between(tokens, at + 1, next(tokens, at, &[";"])), is_pub),
+                "crate" if before(tokens, at) == "extern" && text(tokens, at + 2) == "as" => {
+                    own.names.insert(text(tokens, at + 3), (Meaning::Import(vec![name]), true));
+                }
+                "type" if !is_associated => {
+                    let (path, _) = path(tokens, next_in_type(tokens, at, &["=", ";"]) + 1);
+                    own.names.insert(name, (Meaning::Import(path), is_pub));
+                }
+                "struct" | "enum" => _ = own.names.insert(name, (Meaning::Own, is_pub)),
+                "fn" if !is_associated => _ = own.functions.insert(name),
+                "{" => {
+                    if item == "mod" {
+                        let is_pub = [3, 4].iter().any(|back| text(tokens, at.wrapping_sub(*back)) == "pub");
+                        own.names.insert(before(tokens, at), (Meaning::Module(token.scope), is_pub));
+                    }
+                    self.scopes[token.scope].parent = Some(scope);
+                    self.scopes[token.scope].is_module = item == "mod";
+                    self.declare(&token.inner, token.scope, ["impl", "trait"].contains(&item));
+                }
+                _ => self.declare(&token.inner, scope, false),
+            }
+            match token.text.as_str() {
+                "{" | ";" => item = "",
+                word @ ("mod" | "fn" | "impl" | "trait") if item.is_empty() => item = word,
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns a block and the blocks around it, from the inside out.
+    fn around(&self, scope: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(scope), |scope| self.scopes[*scope].parent)
+    }
+
+    fn module_of(&self, scope: usize) -> usize {
+        self.around(scope).find(|scope| self.scopes[*scope].is_module).unwrap_or(0)
+    }
+
+    fn follow(&self, path: &[&str], from: usize, lookups: &mut Lookups) -> Target {
+        let mut target = None;
+        for (at, name) in path.iter().enumerate() {
+            let is_last = at + 1 == path.len();
+            target = Some(match (target, *name) {
+                (None, "crate") => Target::Module(0),
+                (None, "self") => Target::Module(self.module_of(from)),
+                (None, "super") => self.above(from),
+                (None, _) => self.first(name, from, is_last, lookups),
+                (Some(Target::Module(module)), "super") => self.above(module),
+                (Some(Target::Module(module)), _) => self.member(module, name, from, lookups).unwrap_or(Target::Own),
+                (Some(Target::Foreign(path)), _) => Target::Foreign(format!("{path}::{name}")),
+                (Some(Target::Own), _) => Target::Own,
+            });
+        }
+        target.unwrap_or(Target::Own)
+    }
+
+    fn above(&self, scope: usize) -> Target {
+        Target::Module(self.scopes[self.module_of(scope)].parent.map_or(0, |parent| self.module_of(parent)))
+    }
+
+    /// Looks up the first name of a path in the blocks around it. An unknown name is that of a crate.
+    fn first(&self, name: &str, from: usize, is_last: bool, lookups: &mut Lookups) -> Target {
+        for scope in self.around(from) {
+            if is_last && self.scopes[scope].functions.contains(name) {
+                return Target::Own;
+            }
+            if let Some(target) = self.member(scope, name, from, lookups) {
+                return target;
+            }
+            if self.scopes[scope].is_module {
+                break;
+            }
+        }
+        Target::Foreign(name.to_owned())
+    }
+
+    /// Looks up a name among the declarations of `scope` that the block `from` may see.
+    fn member(&self, scope: usize, name: &str, from: usize, lookups: &mut Lookups) -> Option<Target> {
+        let sees_all = self.around(from).any(|around| around == scope);
+        let key = (scope, name.to_owned(), sees_all);
+        if let Some(known) = lookups.get(&key) {
+            return known.clone();
+        }
+        lookups.insert(key.clone(), None);
+        let Scope { names, globs, .. } = &self.scopes[scope];
+        let target = match names.get(name) {
+            Some((_, false)) if !sees_all => None,
+            Some((Meaning::Import(path), _)) => Some(self.follow(path, scope, lookups)),
+            Some((Meaning::Module(module), _)) => Some(Target::Module(*module)),
+            Some((Meaning::Own, _)) => Some(Target::Own),
+            None => globs.iter().filter(|(_, is_pub)| *is_pub || sees_all).find_map(|(path, _)| {
+                match self.follow(path, scope, lookups) {
+                    Target::Module(module) => self.member(module, name, scope, lookups),
+                    Target::Foreign(path) => {
+                        Some(format!("{path}::{name}")).filter(|path| is_known(path)).map(Target::Foreign)
+                    }
+                    Target::Own => None,
+                }
+            }),
+        };
+        lookups.insert(key, target.clone());
+        target
+    }
+}
+
+impl<'a> Scope<'a> {
+    /// Notes the names that the tree of a `use` imports from below `prefix`.
+    fn import(&mut self, prefix: &[&'a str], tree: &'a [Token], is_pub: bool) {
+        let (names, end) = path(tree, 0);
+        let mut path = [prefix, &names].concat();
+        match tree.last().map(|last| (last.text.as_str(), &last.inner)) {
+            Some(("{", trees)) => list(trees).into_iter().for_each(|tree| self.import(&path, tree, is_pub)),
+            Some(("*", _)) => self.globs.push((path, is_pub)),
+            _ => {
+                path.pop_if(|last| *last == "self");
+                let name = if text(tree, end) == "as" { Some(text(tree, end + 1)) } else { path.last().copied() };
+                self.names.extend(name.map(|name| (name, (Meaning::Import(path), is_pub))));
+            }
+        }
+    }
+}
+
+/// True if the search looks for this item or for an item within it. A glob of another crate imports only these.
+fn is_known(path: &str) -> bool {
+    let mut known = CALLS.iter().map(|(call, _)| *call).chain([HASH_MAP, HASH_SET]);
+    known.any(|known| known.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
+        || path.ends_with("collections::hash_map")
+        || path.ends_with("collections::hash_set")
+}
