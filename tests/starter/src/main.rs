@@ -21,7 +21,7 @@ const USAGE: u8 = 2;
 /// The labs of MIT 6.824 in Rust: make a workspace, and run its tests.
 #[derive(Parser)]
 #[command(name = "lab", version, arg_required_else_help = true)]
-#[command(after_help = "Begin with: lab starter my-raft && cd my-raft && lab run 2a")]
+#[command(after_help = "Begin with: lab starter my-raft && cd my-raft && lab watch")]
 struct Arguments {
     #[command(subcommand)]
     verb: Verb,
@@ -30,7 +30,7 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     Starter(StarterArguments),
-    /// In a workspace: any command of its own `lab`, such as `run 2a`. `lab list --help` says more
+    /// In a workspace: any command of its own `lab`, such as `watch` or `run 2a`. `lab list --help` says more
     #[command(external_subcommand)]
     Other(Vec<OsString>),
 }
@@ -80,7 +80,11 @@ fn carried() -> Result<Sources, String> {
 fn start(workspace: &Path, words: Vec<OsString>) -> Result<ExitCode, String> {
     let mut cargo = Command::new("cargo");
     cargo.arg("run").arg("--manifest-path").arg(workspace.join("Cargo.toml"));
-    cargo.args(["--package", "tests", "--bin", "lab", "--"]).args(words);
+    // These commands also have a program of their own, which starts even if the student's code does not compile.
+    let is_guided = words.first().is_some_and(|verb| verb == "watch" || verb == "next");
+    let has_guide = workspace.join("tests/guide/Cargo.toml").is_file();
+    let (package, program) = if is_guided && has_guide { ("guide", "lab-guide") } else { ("tests", "lab") };
+    cargo.args(["--package", package, "--bin", program, "--"]).args(words);
     let failed = |error: std::io::Error| match error.kind() {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
         _ => format!("cargo cannot be started: {error}"),

@@ -28,6 +28,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
+    ("tests/guide", &["course-config"]),
     (
         "tests/runner",
         &[
@@ -40,6 +41,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
             "grading",
             "story",
             "page",
+            "guide",
         ],
     ),
     ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),

@@ -1,5 +1,5 @@
-//! Parses and dispatches the `cargo lab` commands: `list`, `run`, `report`, `replay`, `why`, `shrink`, `diff`,
-//! `scenario`, `explain`, `history`.
+//! Parses and dispatches the `cargo lab` commands: `watch`, `next`, `list`, `run`, `report`, `replay`, `why`, `shrink`,
+//! `diff`, `scenario`, `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
@@ -11,7 +11,9 @@ mod history;
 mod list;
 mod merge_results;
 mod mit_name_hints;
+mod obstacle;
 mod replay;
+mod round;
 mod run;
 mod run_selector;
 mod saved_run_replay;
@@ -49,6 +51,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
+    Watch(guide::Watch),
+    Next(guide::Next),
     List(list::List),
     Run(run::RunCommand),
     Report(merge_results::ReportCommand),
@@ -59,6 +63,8 @@ enum Verb {
     Scenario(scenario::ScenarioCommand),
     Explain(explain::Explain),
     History(history::History),
+    #[command(name = guide::ROUND_VERB, hide = true)]
+    Round(round::Round),
     /// Act as a worker process: execute the runs that the parent `lab` process sends (internal)
     #[command(name = VERB, hide = true)]
     Worker,
@@ -93,6 +99,9 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     let runs_code =
         matches!(arguments.verb, Verb::Run(_) | Verb::Replay(_) | Verb::Why(_) | Verb::Shrink(_) | Verb::Diff(_));
     let done = match arguments.verb {
+        Verb::Watch(watch) => watch.execute(),
+        Verb::Next(next) => next.execute(),
+        Verb::Round(round) => round.execute(registry),
         Verb::List(list) => with_own_code().and_then(|()| list.execute(registry)),
         Verb::Run(run) => with_own_code().and_then(|()| run.execute(registry)),
         Verb::Report(report) => check_course().and_then(|()| report.execute(registry)),

@@ -80,6 +80,11 @@ impl Difference {
         self.files.len()
     }
 
+    /// Returns the paths of the source files that differ from the compiled ones.
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        self.files.iter().map(|file| self.root.join(file)).collect()
+    }
+
     /// Formats the changed source files for a message, as in `raft/src/lib.rs and 2 more files`.
     pub fn files(&self) -> String {
         match &self.files[..] {
@@ -210,6 +215,11 @@ pub fn version() -> &'static str {
 pub fn digest() -> &'static str {
     static DIGEST: LazyLock<String> = LazyLock::new(|| format!("{:016x}", digest_of_files(compiled_packages().iter())));
     &DIGEST
+}
+
+/// Returns a hash of all sources that can affect a run, except for those of the crates in these folders.
+pub(crate) fn digest_without(crates: &[&str]) -> String {
+    format!("{:016x}", digest_of_files(compiled_packages().iter().filter(|package| !crates.contains(&package.name))))
 }
 
 fn digest_of_files<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {

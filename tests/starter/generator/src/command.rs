@@ -43,8 +43,7 @@ impl StarterArguments {
         let (shown, count) = (shell_word(&self.folder), starter.files().len());
         let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
         print(&format!(
-            "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown}{then} cargo lab run {}\n",
-            starter.parts()[0].name
+            "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown}{then} cargo lab watch\n"
         ))
     }
 

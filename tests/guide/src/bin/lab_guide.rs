@@ -1,0 +1,24 @@
+//! `lab watch` and `lab next` as a program of their own, which starts even while a student's crate does not compile.
+
+use std::process::ExitCode;
+
+use clap::Parser;
+
+/// Lead a student through the course.
+#[derive(Parser)]
+#[command(name = "lab", bin_name = "lab")]
+enum Verb {
+    Watch(guide::Watch),
+    Next(guide::Next),
+}
+
+fn main() -> ExitCode {
+    let done = match Verb::parse() {
+        Verb::Watch(watch) => watch.execute(),
+        Verb::Next(next) => next.execute(),
+    };
+    done.unwrap_or_else(|message| {
+        eprintln!("error: {message}");
+        ExitCode::from(guide::USAGE)
+    })
+}

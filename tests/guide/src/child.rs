@@ -1,0 +1,91 @@
+//! Runs a child process whose output is read without waiting, and which never outlives its owner.
+
+use std::io::{self, BufRead, BufReader};
+use std::process::{self, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, Receiver, TryRecvError};
+
+/// A child process. Dropping it ends the process, and all processes that it has started.
+pub(crate) struct Child {
+    process: process::Child,
+    lines: Receiver<String>,
+    has_exited: bool,
+}
+
+/// What a child process has done.
+pub(crate) enum Output {
+    /// It has written a line to standard output or standard error.
+    Line(String),
+    /// It has exited, and all its lines were read.
+    Exit(ExitStatus),
+}
+
+impl Child {
+    pub(crate) fn spawn(mut command: Command) -> io::Result<Self> {
+        let (reader, writer) = io::pipe()?;
+        // The child gets no key of the terminal. It sees the end of its input if this process is killed.
+        command.stdin(Stdio::piped()).stdout(writer.try_clone()?).stderr(writer);
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        let (process, (sender, lines)) = (command.spawn()?, mpsc::channel());
+        std::thread::spawn(move || {
+            let mut lines = BufReader::new(reader).split(b'\n').map_while(Result::ok);
+            lines.try_for_each(|line| sender.send(String::from_utf8_lossy(&line).trim_end().to_owned()))
+        });
+        Ok(Self { process, lines, has_exited: false })
+    }
+
+    /// Returns the next line or the exit of the process, if there is one yet.
+    pub(crate) fn poll(&mut self) -> Option<Output> {
+        match self.lines.try_recv() {
+            Ok(line) => Some(Output::Line(line)),
+            Err(TryRecvError::Empty) => None,
+            Err(TryRecvError::Disconnected) => {
+                let status = self.process.try_wait().ok()??;
+                self.has_exited = true;
+                Some(Output::Exit(status))
+            }
+        }
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        if self.has_exited {
+            return; // Another process may have its id by now.
+        }
+        // On Windows, cargo's children are in a job that ends with it, and the workers of `lab` end with their input.
+        #[cfg(unix)]
+        {
+            use rustix::process::{Pid, Signal, kill_process_group};
+            let _ = kill_process_group(Pid::from_child(&self.process), Signal::KILL);
+        }
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+/// The signals that ask this process to end. They are only noted, so that it can end its children first.
+pub(crate) struct Signals(Arc<AtomicUsize>);
+
+impl Signals {
+    pub(crate) fn note() -> Result<Self, String> {
+        use signal_hook::consts;
+        #[cfg(unix)]
+        let signals = [consts::SIGINT, consts::SIGTERM, consts::SIGHUP, consts::SIGQUIT];
+        #[cfg(not(unix))]
+        let signals = [consts::SIGINT, consts::SIGTERM];
+        let code = Arc::default();
+        for signal in signals {
+            let noted = signal_hook::flag::register_usize(signal, Arc::clone(&code), 128 + signal as usize);
+            noted.map_err(|error| format!("signals cannot be handled: {error}"))?;
+        }
+        Ok(Self(code))
+    }
+
+    /// Returns the exit code with which a shell reports the signal that has arrived, if one has.
+    pub(crate) fn exit_code(&self) -> Option<u8> {
+        u8::try_from(self.0.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
+    }
+}

@@ -1,0 +1,37 @@
+//! Leads a student through the course: `lab watch` and `lab next`.
+//!
+//! A *round* builds the workspace, and finds the first test that the student's program fails. `lab` contains the
+//! program that it was built with, so each round starts a new `lab`. That process follows the [`route`], and writes
+//! [`message`]s. The process of `watch` or `next` only shows them, so no mistake in a student's code can stop it.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`message`] | defines what a round reports |
+//! | [`route`], [`memory`] | decide which tests a round runs, by what earlier rounds have found |
+//! | `child`, `round` | run cargo and the new `lab` |
+//! | `saves` | notices that a source file has changed |
+//! | `text`, `screen`, `terminal` | turn a result into lines, and show them |
+//! | `watch`, `next` | are the two commands |
+//!
+//! Boundary: depends on no student's crate and on no test, so it builds even if they do not.
+
+mod child;
+pub mod memory;
+pub mod message;
+mod next;
+mod round;
+pub mod route;
+mod saves;
+mod screen;
+mod terminal;
+mod text;
+mod watch;
+
+pub use self::next::Next;
+pub use self::watch::Watch;
+
+/// The hidden subcommand of `lab` that runs the tests of one round.
+pub const ROUND_VERB: &str = "round";
+
+/// The exit code for an invalid command line or unreadable input, as in all commands of the labs.
+pub const USAGE: u8 = 2;

@@ -1,0 +1,79 @@
+//! Stores what earlier rounds have found, so that a round late in the course need not grade all parts again.
+//!
+//! The file only saves time. If it is missing, damaged or of another version, the parts are graded again.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+const VERSION: u32 = 1;
+
+/// What is known about each part, by the part's name.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Memory {
+    version: u32,
+    parts: BTreeMap<String, PartMemory>,
+    #[serde(skip)]
+    path: Option<PathBuf>,
+}
+
+/// What is known about one part.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct PartMemory {
+    /// The digest of the sources with which the part last passed a graded run. It is `None` unless the part is done.
+    pub(crate) graded: Option<String>,
+    /// The digest of the sources with which the part last passed a sample of its runs.
+    pub(crate) sampled: Option<String>,
+    /// True if the graded run had warnings.
+    pub(crate) has_warnings: bool,
+    /// The test and the seed of the run that failed last, which the next round tries first.
+    pub(crate) failed: Option<(String, u64)>,
+}
+
+impl Memory {
+    /// Reads the file at `path`, to which each change is written too.
+    pub fn at(path: &Path) -> Self {
+        let stored = fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Self>(&bytes).ok());
+        let parts = stored.filter(|stored| stored.version == VERSION).unwrap_or_default().parts;
+        Self { version: VERSION, parts, path: Some(path.to_owned()) }
+    }
+
+    /// Forgets that a part is done, so that it is graded again.
+    pub fn reopen(&mut self, part: &str) {
+        self.change(part, |part| part.graded = None);
+    }
+
+    pub(crate) fn of(&self, part: &str) -> PartMemory {
+        self.parts.get(part).cloned().unwrap_or_default()
+    }
+
+    /// Changes what is known about a part, and stores it at once, since a save may end the round at any moment.
+    pub(crate) fn change(&mut self, part: &str, change: impl FnOnce(&mut PartMemory)) {
+        change(self.parts.entry(part.to_owned()).or_default());
+        let Some(path) = &self.path else { return };
+        let (new, json) = (path.with_extension("new"), serde_json::to_vec(self).expect("plain data is valid JSON"));
+        let _ = path.parent().map(fs::create_dir_all);
+        let _ = fs::write(&new, json).and_then(|()| fs::rename(&new, path));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_is_stored_and_a_file_that_is_not_understood_is_ignored() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("lab/progress.json");
+        Memory::at(&path).change("2a", |part| part.graded = Some("digest".to_owned()));
+        assert_eq!(Memory::at(&path).of("2a").graded.as_deref(), Some("digest"));
+
+        let stored = fs::read_to_string(&path).unwrap();
+        for other in [&stored.replace("\"version\":1", "\"version\":2"), &stored[..20]] {
+            fs::write(&path, other).unwrap();
+            assert_eq!(Memory::at(&path).of("2a"), PartMemory::default());
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! Defines the messages that the `lab` of a round writes to its standard output, as one line of JSON each.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+/// What the `lab` of a round reports.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Message {
+    /// The round is doing what the text says.
+    Activity(String),
+    /// The round has a result. A later message of the same round may replace it.
+    Standing(Box<Standing>),
+    /// The program was not built from what these files now contain.
+    Stale(Vec<PathBuf>),
+}
+
+/// Where a student is in the course.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Standing {
+    /// The name and the state of each part of the workspace, in the course's order.
+    pub parts: Vec<(String, PartState)>,
+    /// Sentences about the route, such as how to skip the current part.
+    pub notes: Vec<String>,
+    /// The first test that fails, or `None` if no test does.
+    pub obstacle: Option<Obstacle>,
+    /// True if no run has failed so far, but the current part is still being graded.
+    pub is_grading: bool,
+    /// Warnings about the student's sources, which no run has caused. They have the form of a report.
+    pub warnings: String,
+}
+
+/// How far a student is with one part.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum PartState {
+    /// The part has passed a graded run.
+    Done,
+    /// The student works on this part.
+    Current,
+    /// The student has gone on to a later part, and this part has not passed a graded run.
+    Skipped,
+    /// The part is a bonus that the student has not begun.
+    Bonus,
+    /// The part comes after the current part.
+    Ahead,
+}
+
+/// A step or a graded test that fails, with all that helps to get past it.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Obstacle {
+    /// The name of the step or the test.
+    pub test: String,
+    /// The part, the number of the step, and what the test shows.
+    pub headline: String,
+    /// How many steps of the part pass.
+    pub steps_passed: usize,
+    /// How many steps the part has.
+    pub steps: usize,
+    /// The place in the handout, such as `raft/docs/2a.md:21`.
+    pub place: String,
+    /// The text at that place, in Markdown.
+    pub task: String,
+    /// The hints, in the order in which they are given.
+    pub hints: Vec<String>,
+    /// The report of the failed run, without colours.
+    pub report: String,
+    /// True if the run has reached a stub of the skeleton.
+    pub is_unwritten: bool,
+    /// The page that shows the run, relative to the root of the workspace.
+    pub page: Option<String>,
+    /// The exit code that `cargo lab run` has for this failure.
+    pub exit_code: u8,
+}

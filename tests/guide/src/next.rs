@@ -1,0 +1,87 @@
+//! Implements `lab next`, which makes one round and prints its result. It needs no terminal.
+
+use std::io::{IsTerminal, Write};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::{ArgAction, Args};
+use console::Term;
+
+use crate::child::Signals;
+use crate::message::Standing;
+use crate::round::{Event, Request, Round, Trouble};
+use crate::text;
+
+/// The width of the output, which reports have too.
+const COLUMNS: usize = 80;
+/// The exit code if the workspace does not compile, which is cargo's.
+const NOT_BUILT: u8 = 101;
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Print the first step or test that fails, with its task: one round of `watch`, without a terminal.
+#[derive(Args)]
+pub struct Next {
+    /// The part to begin with, such as 2a [default: the first part that is not done]
+    part: Option<String>,
+    /// Print a hint too; repeat the flag for each further hint
+    #[arg(long, action = ArgAction::Count)]
+    hint: u8,
+}
+
+impl Next {
+    /// Makes one round. The exit code is 0 if all parts are done, and otherwise that of the failed run.
+    ///
+    /// # Errors
+    ///
+    /// If there is no workspace or no such part, or the tests cannot be run.
+    pub fn execute(self) -> Result<ExitCode, String> {
+        let (request, signals) = (Request::new(self.part)?, Signals::note()?);
+        let result = last_standing(&request, &signals);
+        show_activity("");
+        let (lines, code) = match result {
+            Ok(Some(standing)) => {
+                (lines(&standing, self.hint.into()), standing.obstacle.map_or(0, |obstacle| obstacle.exit_code))
+            }
+            Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests have no result".to_owned()),
+            Err(Trouble::Build(errors)) => (text::report(&errors, usize::MAX), NOT_BUILT),
+            Err(Trouble::Other(message)) => return Err(message),
+        };
+        // A reader such as `head` may close the pipe.
+        let _ = writeln!(std::io::stdout(), "{}", lines.join("\n"));
+        Ok(code.into())
+    }
+}
+
+/// Makes a round, and returns its last result. Returns `None` after a signal.
+fn last_standing(request: &Request, signals: &Signals) -> Result<Option<Standing>, Trouble> {
+    let (mut round, mut last) = (Round::begin(request)?, None);
+    while signals.exit_code().is_none() {
+        match round.poll() {
+            None => std::thread::sleep(POLL_INTERVAL),
+            Some(Event::Activity(activity)) => show_activity(&activity),
+            Some(Event::Standing(standing)) => last = Some(*standing),
+            Some(Event::End(result)) => return result.map(|()| last),
+        }
+    }
+    Ok(None)
+}
+
+/// Replaces the last line of standard error, if that is a terminal.
+fn show_activity(activity: &str) {
+    if std::io::stderr().is_terminal() {
+        let term = Term::stderr();
+        let line = text::prose(activity, usize::from(term.size().1).max(2) - 1).swap_remove(0);
+        let _ = term.clear_line().and_then(|()| term.write_str(&line));
+    }
+}
+
+fn lines(standing: &Standing, hints: usize) -> Vec<String> {
+    let header = text::header(standing, COLUMNS);
+    let warnings = text::report(&standing.warnings, usize::MAX);
+    let Some(obstacle) = &standing.obstacle else { return text::joined([header, warnings]) };
+    let offer = if hints == 0 { "For a hint, add --hint." } else { "For another hint, add one more --hint." };
+    let offer = (hints < obstacle.hints.len()).then(|| offer.to_owned());
+    // A command in the report has to stay on one line, to be copied.
+    let (task, report) = (text::task(obstacle, COLUMNS), text::report(&obstacle.report, usize::MAX));
+    text::joined([header, task, report, warnings, text::hints(obstacle, hints, COLUMNS), Vec::from_iter(offer)])
+}

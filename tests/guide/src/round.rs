@@ -1,0 +1,226 @@
+//! Runs one round: has cargo build `lab`, starts that program, and passes on what both report.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus};
+use std::time::{Duration, SystemTime};
+
+use course_config::{Course, Metadata, workspace_around};
+use serde_json::Value;
+
+use crate::ROUND_VERB;
+use crate::child::{Child, Output};
+use crate::message::{Message, Standing};
+
+/// How many of the compiler's errors are shown. Later errors often follow from the first.
+const ERRORS_SHOWN: usize = 3;
+/// How often a round builds again because cargo has overlooked a change.
+const REBUILDS_MAX: u32 = 3;
+/// The coarsest resolution of a file's time, which FAT has.
+const FILE_TIME_STEP: Duration = Duration::from_secs(2);
+
+/// What the rounds of one command are to do.
+#[derive(Clone)]
+pub(crate) struct Request {
+    pub(crate) root: PathBuf,
+    /// The part that the command line names.
+    part: Option<String>,
+    /// True if that part is graded again even if it is done. That holds until a round has had a result.
+    pub(crate) reopens: bool,
+}
+
+impl Request {
+    /// Finds the workspace around the working folder, and checks that it has the part `part`.
+    pub(crate) fn new(part: Option<String>) -> Result<Self, String> {
+        let root = workspace_around(&std::env::current_dir().unwrap_or_default());
+        let root = root.ok_or("this folder is not in a Raftlab workspace; change into it first")?;
+        let part = part.map(|part| part.to_lowercase());
+        if let Some(part) = &part {
+            let all = Course::read(&root)?.parts.into_iter().map(|part| part.name).collect();
+            let own: Vec<String> = Metadata::read(&root)?.parts.unwrap_or(all);
+            if !own.iter().any(|own| own.eq_ignore_ascii_case(part)) {
+                return Err(format!("this workspace has no part `{part}`; name one of {}, or none", own.join(", ")));
+            }
+        }
+        Ok(Self { root, reopens: part.is_some(), part })
+    }
+}
+
+/// What a round reports.
+pub(crate) enum Event {
+    /// The round is doing what the text says.
+    Activity(String),
+    /// The round has a result, which a later event may replace.
+    Standing(Box<Standing>),
+    /// The round is over.
+    End(Result<(), Trouble>),
+}
+
+/// Why a round could not run the tests.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Trouble {
+    /// The workspace does not compile. The text has the first errors.
+    Build(String),
+    /// Something else went wrong, as the text says.
+    Other(String),
+}
+
+/// A round in progress. Dropping it ends its processes.
+pub(crate) struct Round {
+    request: Request,
+    child: Child,
+    /// What cargo has reported, until the build is over.
+    build: Option<Build>,
+    /// The lines of the child process that are no messages.
+    printed: Vec<String>,
+    rebuilds: u32,
+}
+
+/// What cargo has reported of a build.
+#[derive(Default)]
+struct Build {
+    errors: Vec<String>,
+    program: Option<PathBuf>,
+}
+
+impl Round {
+    pub(crate) fn begin(request: &Request) -> Result<Self, Trouble> {
+        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+        cargo.args(["build", "--package", "tests", "--bin", "lab", "--message-format", "json", "--color", "never"]);
+        cargo.arg("--manifest-path").arg(request.root.join("Cargo.toml"));
+        let child = Child::spawn(cargo).map_err(|error| unstarted("cargo", &error))?;
+        Ok(Self { request: request.clone(), child, build: Some(Build::default()), printed: Vec::new(), rebuilds: 0 })
+    }
+
+    pub(crate) fn is_building(&self) -> bool {
+        self.build.is_some()
+    }
+
+    /// Returns the next event, if there is one yet.
+    pub(crate) fn poll(&mut self) -> Option<Event> {
+        loop {
+            let event = match self.child.poll()? {
+                Output::Line(line) => self.read(line),
+                Output::Exit(status) => self.go_on(status),
+            };
+            if let Some(event) = event.unwrap_or_else(|trouble| Some(Event::End(Err(trouble)))) {
+                return Some(event);
+            }
+        }
+    }
+
+    fn read(&mut self, line: String) -> Result<Option<Event>, Trouble> {
+        if !line.starts_with('{') {
+            // Cargo indents the lines that say what it does, such as waiting for another cargo.
+            let is_activity = ["Compiling", "Blocking", "Download", "Updating"].map(|verb| format!(" {verb}"));
+            if self.is_building() && line.starts_with(' ') && is_activity.iter().any(|verb| line.contains(verb)) {
+                return Ok(line.trim().split(" (").next().map(|words| Event::Activity(words.to_owned())));
+            }
+            self.printed.push(line);
+            return Ok(None);
+        }
+        if let Some(build) = &mut self.build {
+            build.read(&serde_json::from_str(&line).unwrap_or_default());
+            return Ok(None);
+        }
+        match serde_json::from_str(&line) {
+            Ok(Message::Activity(activity)) => Ok(Some(Event::Activity(activity))),
+            Ok(Message::Standing(standing)) => Ok(Some(Event::Standing(standing))),
+            Ok(Message::Stale(files)) => self.build_again(&files).map(|()| None),
+            Err(_) => Err(Trouble::Other("the tests have been updated; start this command again".to_owned())),
+        }
+    }
+
+    /// Starts `lab` after cargo has exited, and ends the round after `lab` has.
+    fn go_on(&mut self, status: ExitStatus) -> Result<Option<Event>, Trouble> {
+        let printed = std::mem::take(&mut self.printed).join("\n");
+        match self.build.take() {
+            Some(Build { program: Some(program), .. }) if status.success() => {
+                let mut lab = Command::new(program);
+                lab.arg(ROUND_VERB).args(&self.request.part).args(self.request.reopens.then_some("--reopen"));
+                self.child = Child::spawn(lab).map_err(|error| unstarted("lab", &error))?;
+                Ok(Some(Event::Activity("Testing".to_owned())))
+            }
+            Some(build) => Err(Trouble::Build(build.first_errors().unwrap_or(printed))),
+            None if status.success() => Ok(Some(Event::End(Ok(())))),
+            None if printed.is_empty() => Err(Trouble::Other(format!("the tests have ended with {status}"))),
+            None => Err(Trouble::Other(printed.trim_start_matches("error: ").to_owned())),
+        }
+    }
+
+    /// Cargo overlooks a change if the file's time is not after the last build, as with the clock of a file server that
+    /// is behind. So the files get a later time.
+    fn build_again(&mut self, files: &[PathBuf]) -> Result<(), Trouble> {
+        if self.rebuilds == REBUILDS_MAX {
+            let file = files.first().map_or(Path::new("a file"), PathBuf::as_path).display();
+            return Err(Trouble::Other(format!("cargo does not notice that {file} has changed; run `cargo clean`")));
+        }
+        let time = SystemTime::now() + FILE_TIME_STEP * self.rebuilds;
+        for file in files {
+            let _ = File::options().write(true).open(file).and_then(|file| file.set_modified(time));
+        }
+        *self = Self { rebuilds: self.rebuilds + 1, ..Self::begin(&self.request)? };
+        Ok(())
+    }
+}
+
+impl Build {
+    /// Takes note of one of cargo's JSON messages.
+    fn read(&mut self, message: &Value) {
+        if let Some(program) = message["executable"].as_str() {
+            self.program = Some(program.into());
+        }
+        let is_error = message["message"]["level"].as_str().is_some_and(|level| level.starts_with("error"));
+        self.errors.extend(message["message"]["rendered"].as_str().filter(|_| is_error).map(str::to_owned));
+    }
+
+    fn first_errors(&self) -> Option<String> {
+        let (shown, others) = self.errors.split_at(self.errors.len().min(ERRORS_SHOWN));
+        let more = (!others.is_empty()).then(|| format!("`cargo build` shows all {} errors.", self.errors.len()));
+        (!shown.is_empty()).then(|| shown.concat() + &more.unwrap_or_default())
+    }
+}
+
+fn unstarted(program: &str, error: &io::Error) -> Trouble {
+    Trouble::Other(format!("{program} cannot be started: {error}"))
+}
+
+/// Renames the file of this process if it is `lab`, and the same file's link in cargo's folder `deps`.
+///
+/// Windows cannot replace the file of a running program, so no round could build `lab`. But it can rename such a file.
+pub(crate) fn move_program_aside() {
+    const ASIDE: &str = "watched";
+    let Ok(own) = std::env::current_exe() else { return };
+    let Some(folder) = own.parent().filter(|_| own.file_stem().is_some_and(|stem| stem == "lab")) else { return };
+    let entries = [folder.to_owned(), folder.join("deps")].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    for path in Vec::from_iter(entries.map(|entry| entry.path())) {
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let hash = stem.strip_prefix("lab-").filter(|hash| hash.chars().all(|char| char.is_ascii_hexdigit()));
+        if path.extension().is_some_and(|extension| extension == ASIDE) {
+            let _ = std::fs::remove_file(&path); // An earlier command has left it.
+        } else if (stem == "lab" || hash.is_some()) && path.extension() == own.extension() {
+            let _ = std::fs::rename(&path, path.with_extension(format!("{}.{ASIDE}", std::process::id())));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_first_errors_are_shown_and_no_warnings() {
+        let mut build = Build::default();
+        let mut add = |level: &str, text: &str| {
+            build.read(&json!({"message": {"level": level, "rendered": text}}));
+            build.first_errors()
+        };
+        assert_eq!(add("warning", "unused\n"), None);
+        assert_eq!(add("error", "a\n").as_deref(), Some("a\n"));
+        let last = ["b\n", "c\n", "d\n"].map(|text| add("error", text))[2].clone();
+        assert_eq!(last.as_deref(), Some("a\nb\nc\n`cargo build` shows all 4 errors."));
+    }
+}

@@ -1,0 +1,256 @@
+//! Decides which tests a round runs, and in which order, to find the place where a student is.
+//!
+//! That place is the first part that is not done. A part is done once it has passed its steps and a graded run. Grading
+//! all earlier parts after each save would take minutes, so a round does less:
+//!
+//! 1. It runs a sample of the steps of the parts that are done.
+//! 2. It runs the steps and then the tests of the current part, and reports the first failure.
+//! 3. It runs a sample of the tests of the parts that are done. A failure there replaces the report.
+//!
+//! Whenever a part is finished, and before the student is told that all is done, the earlier parts are graded again. No
+//! part is run again while the crates that it uses are unchanged.
+
+use crate::memory::Memory;
+use crate::message::PartState;
+
+/// A part of the workspace, with all that the route needs to know about it.
+#[derive(Clone, Debug)]
+pub struct Stage {
+    /// The part's name, such as `2b`.
+    pub name: String,
+    /// The names of all parts that this part builds on, directly or not.
+    pub needs: Vec<String>,
+    /// True if the part is a bonus.
+    pub is_bonus: bool,
+    /// A digest of the sources that can affect the part's runs.
+    pub digest: String,
+}
+
+/// How many seeds of each test are run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Depth {
+    /// Only the first seeds are run.
+    Sample,
+    /// All seeds of a graded run are run.
+    Graded,
+}
+
+/// A failed run.
+#[derive(Debug)]
+pub struct Failed<R> {
+    /// The name of the step or the test.
+    pub test: String,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The result from which the report is made.
+    pub run: R,
+}
+
+/// Runs tests for the route, and shows its results.
+pub trait Examiner {
+    /// The result of a failed run.
+    type Run;
+
+    /// True if the student has begun to write this part.
+    fn is_begun(&mut self, stage: &Stage) -> bool;
+
+    /// Runs the part's steps in their order.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first run that fails.
+    fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Self::Run>>;
+
+    /// Runs the part's tests, beginning with the test and seed `first`. Returns true if a run had warnings.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first run that fails.
+    fn run_tests(
+        &mut self,
+        stage: &Stage,
+        depth: Depth,
+        first: Option<(String, u64)>,
+    ) -> Result<bool, Failed<Self::Run>>;
+
+    /// Says that the current part of `parts` is about to be graded, which may take minutes.
+    fn announce_grading(&mut self, parts: Vec<(String, PartState)>);
+
+    /// Shows a result: the state of each part, notes about the route, and the failed run unless all is done.
+    fn show(&mut self, parts: Vec<(String, PartState)>, notes: Vec<String>, failed: Option<Self::Run>);
+}
+
+/// Runs the tests of one round. It begins at the part named `chosen`, or else at the first part.
+pub fn follow(stages: &[Stage], chosen: Option<&str>, memory: &mut Memory, examiner: &mut impl Examiner) {
+    let chosen = stages.iter().position(|stage| Some(&*stage.name) == chosen);
+    let mut walk = Walk { stages, chosen, memory, examiner, passed: Vec::new(), skipped: Vec::new() };
+    match walk.advance() {
+        Ok(()) => walk.show(None),
+        Err(stop) => {
+            let at = stop.at;
+            walk.show(Some(stop));
+            walk.passed.retain(|passed| *passed < at);
+            if let Err(earlier) = walk.check_again(Depth::Sample) {
+                walk.show(Some(earlier));
+            }
+        }
+    }
+}
+
+/// The place at which a round has found a failure.
+struct Stop<R> {
+    /// The index of the part.
+    at: usize,
+    was_done: bool,
+    run: R,
+}
+
+struct Walk<'a, E> {
+    stages: &'a [Stage],
+    chosen: Option<usize>,
+    memory: &'a mut Memory,
+    examiner: &'a mut E,
+    /// The parts behind the student that have to go on passing.
+    passed: Vec<usize>,
+    /// The parts that the round has left out, since the student has gone on without them.
+    skipped: Vec<usize>,
+}
+
+impl<E: Examiner> Walk<'_, E> {
+    /// Goes from part to part, until a run fails.
+    fn advance(&mut self) -> Result<(), Stop<E::Run>> {
+        for (at, stage) in self.stages.iter().enumerate() {
+            let known = self.memory.of(&stage.name);
+            if self.is_left_out(at) {
+                self.skipped.push(at);
+            } else if known.graded.is_some() || self.is_before_chosen(at) {
+                if known.sampled.as_ref() != Some(&stage.digest) {
+                    self.run_steps(at, Depth::Sample)?;
+                }
+                self.passed.push(at);
+            } else {
+                self.run_steps(at, Depth::Graded)?;
+                self.run_tests(at, Depth::Graded)?;
+                self.check_again(Depth::Graded)?;
+                self.passed.push(at);
+            }
+        }
+        self.check_again(Depth::Sample)?;
+        self.check_again(Depth::Graded)
+    }
+
+    fn is_before_chosen(&self, at: usize) -> bool {
+        self.chosen.is_some_and(|chosen| at < chosen)
+    }
+
+    fn is_left_out(&mut self, at: usize) -> bool {
+        let stage = &self.stages[at];
+        match self.chosen {
+            Some(chosen) if at <= chosen => at < chosen && !self.stages[chosen].needs.contains(&stage.name),
+            _ if self.memory.of(&stage.name).graded.is_some() && !stage.is_bonus => false,
+            _ if stage.is_bonus => !self.examiner.is_begun(stage),
+            // A student who has chosen a part also wants the parts that continue it.
+            Some(chosen) if stage.needs.contains(&self.stages[chosen].name) => false,
+            _ => self.alternative(at).is_some_and(|later| self.examiner.is_begun(&self.stages[later])),
+        }
+    }
+
+    /// Returns the next part that does not need the part `at`, and is no bonus.
+    fn alternative(&self, at: usize) -> Option<usize> {
+        let is_independent = |later: &Stage| !later.is_bonus && !later.needs.contains(&self.stages[at].name);
+        (at + 1..self.stages.len()).find(|later| is_independent(&self.stages[*later]))
+    }
+
+    /// Runs the tests of the parts behind the student, unless they have passed with the same sources.
+    fn check_again(&mut self, depth: Depth) -> Result<(), Stop<E::Run>> {
+        for at in self.passed.clone() {
+            let (stage, depth) = (&self.stages[at], if self.is_before_chosen(at) { Depth::Sample } else { depth });
+            let known = self.memory.of(&stage.name);
+            let passed_with = if depth == Depth::Graded { known.graded } else { known.sampled };
+            if passed_with.as_ref() != Some(&stage.digest) {
+                self.run_tests(at, depth)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A part that fails a step stays done. Each round runs its steps, so a slip costs no graded run.
+    fn run_steps(&mut self, at: usize, depth: Depth) -> Result<(), Stop<E::Run>> {
+        let stage = &self.stages[at];
+        let was_done = self.memory.of(&stage.name).graded.is_some();
+        self.examiner.run_steps(stage, depth).map_err(|failed| Stop { at, was_done, run: failed.run })
+    }
+
+    fn run_tests(&mut self, at: usize, depth: Depth) -> Result<(), Stop<E::Run>> {
+        let stage = &self.stages[at];
+        let known = self.memory.of(&stage.name);
+        if depth == Depth::Graded {
+            self.examiner.announce_grading(self.named(self.states(at)));
+        }
+        let result = self.examiner.run_tests(stage, depth, known.failed);
+        self.memory.change(&stage.name, |part| match &result {
+            Ok(has_warnings) => {
+                part.sampled = Some(stage.digest.clone());
+                if depth == Depth::Graded {
+                    (part.graded, part.has_warnings, part.failed) = (part.sampled.clone(), *has_warnings, None);
+                }
+            }
+            Err(failed) => {
+                (part.graded, part.sampled, part.failed) = (None, None, Some((failed.test.clone(), failed.seed)))
+            }
+        });
+        result.map(drop).map_err(|failed| Stop { at, was_done: known.graded.is_some(), run: failed.run })
+    }
+
+    fn show(&mut self, stop: Option<Stop<E::Run>>) {
+        let states = self.states(stop.as_ref().map_or(self.stages.len(), |stop| stop.at));
+        let notes = self.notes(&states, stop.as_ref());
+        self.examiner.show(self.named(states), notes, stop.map(|stop| stop.run));
+    }
+
+    /// Returns the state of each part, if the student is at the part `current`.
+    fn states(&self, current: usize) -> Vec<PartState> {
+        let state = |(at, stage): (usize, &Stage)| match self.memory.of(&stage.name).graded {
+            _ if at == current => PartState::Current,
+            _ if stage.is_bonus && (at > current || self.skipped.contains(&at)) => PartState::Bonus,
+            _ if at > current => PartState::Ahead,
+            Some(_) => PartState::Done,
+            None => PartState::Skipped,
+        };
+        self.stages.iter().enumerate().map(state).collect()
+    }
+
+    fn named(&self, states: Vec<PartState>) -> Vec<(String, PartState)> {
+        self.stages.iter().map(|stage| stage.name.clone()).zip(states).collect()
+    }
+
+    fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>) -> Vec<String> {
+        let (name, title) = (|at: usize| &*self.stages[at].name, |at: usize| self.stages[at].name.to_uppercase());
+        let with = |state| (0..states.len()).filter(move |at| states[*at] == state);
+        let mut notes = Vec::new();
+        if let Some(&Stop { at, was_done, .. }) = stop {
+            notes.extend(match (self.chosen.filter(|chosen| at < *chosen), self.alternative(at)) {
+                _ if was_done => Some(format!("{} has passed before: a later change has broken it.", title(at))),
+                (Some(chosen), _) => Some(format!("{} needs {}, which fails.", title(chosen), title(at))),
+                (None, Some(later)) => Some(format!(
+                    "You may skip {}: begin {}, or run `cargo lab watch {}`.",
+                    title(at),
+                    title(later),
+                    name(later)
+                )),
+                (None, None) => None,
+            });
+        } else {
+            let open = with(PartState::Skipped).take(1).chain(with(PartState::Bonus));
+            notes.extend(open.map(|at| format!("To do {} too, run `cargo lab watch {}`.", title(at), name(at))));
+        }
+        let warned = Vec::from_iter(with(PartState::Done).map(name).filter(|name| self.memory.of(name).has_warnings));
+        if !warned.is_empty() {
+            notes.push(format!("Warnings may cost points: `cargo lab run {}` shows them.", warned.join(" ")));
+        }
+        notes
+    }
+}
+
+#[cfg(test)]
+mod tests;

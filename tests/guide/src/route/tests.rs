@@ -1,0 +1,155 @@
+//! Tests the route with a student whose program is a list of the checks that it fails.
+
+use super::*;
+
+/// The parts, each with its crate and with all parts that it needs.
+const COURSE: [(&str, &str, &str); 6] = [
+    ("1a", "single", ""),
+    ("1b", "single", "1a"),
+    ("2a", "raft", ""),
+    ("2b", "raft", "2a"),
+    ("2e", "raft", "2a 2b"),
+    ("3a", "kvraft", "2a 2b"),
+];
+
+#[derive(Default)]
+struct Student {
+    /// The parts that are written. All others fail their first step.
+    written: &'static str,
+    /// The checks that fail although their part is written, such as `tests 2a Graded`.
+    failing: &'static str,
+    /// The crate of each save so far.
+    saves: Vec<&'static str>,
+    memory: Option<Memory>,
+    /// The checks and the results of the last round.
+    log: Vec<String>,
+    notes: String,
+    states: Vec<PartState>,
+}
+
+impl Student {
+    /// Saves a change in one crate, makes a round, and returns its log.
+    fn round(&mut self, saved: &'static str, chosen: Option<&str>) -> String {
+        self.saves.push(saved);
+        let stages = COURSE.map(|(name, own, needs)| {
+            let uses = |saved: &&&str| **saved == own || **saved == "raft" && !needs.is_empty() && own != "single";
+            let needs = needs.split_whitespace().map(str::to_owned).collect();
+            let digest = self.saves.iter().filter(uses).count().to_string();
+            Stage { name: name.to_owned(), needs, is_bonus: name == "2e", digest }
+        });
+        let mut memory = self.memory.take().unwrap_or_default();
+        follow(&stages, chosen, &mut memory, self);
+        self.memory = Some(memory);
+        std::mem::take(&mut self.log).join(", ")
+    }
+
+    fn check(&mut self, stage: &Stage, check: String) -> Result<(), Failed<String>> {
+        self.log.push(check.clone());
+        let passes = self.written.contains(&stage.name) && !self.failing.contains(&check);
+        if passes { Ok(()) } else { Err(Failed { test: "test".to_owned(), seed: 17, run: stage.name.clone() }) }
+    }
+}
+
+impl Examiner for Student {
+    type Run = String;
+
+    fn is_begun(&mut self, stage: &Stage) -> bool {
+        self.written.contains(&stage.name)
+    }
+
+    fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<String>> {
+        self.check(stage, format!("steps {} {depth:?}", stage.name))
+    }
+
+    fn run_tests(&mut self, stage: &Stage, depth: Depth, first: Option<(String, u64)>) -> Result<bool, Failed<String>> {
+        self.log.extend(first.map(|(_, seed)| format!("seed {seed}")));
+        self.check(stage, format!("tests {} {depth:?}", stage.name)).map(|()| stage.name == "1a")
+    }
+
+    fn announce_grading(&mut self, _: Vec<(String, PartState)>) {}
+
+    fn show(&mut self, parts: Vec<(String, PartState)>, notes: Vec<String>, failed: Option<String>) {
+        self.log.push(failed.map_or("ALL DONE".to_owned(), |part| format!("RED {part}")));
+        (self.states, self.notes) = (parts.into_iter().map(|(_, state)| state).collect(), notes.join(" "));
+    }
+}
+
+/// Returns a student who has finished these parts in an earlier round.
+fn after(written: &'static str) -> Student {
+    let mut student = Student { written, ..Student::default() };
+    student.round("", None);
+    student
+}
+
+#[test]
+fn a_newcomer_begins_with_the_first_part_and_is_told_how_to_skip_it() {
+    let mut student = Student::default();
+    assert_eq!(student.round("", None), "steps 1a Graded, RED 1a");
+    assert_eq!(student.notes, "You may skip 1A: begin 2A, or run `cargo lab watch 2a`.");
+    student.written = "1a";
+    assert_eq!(student.round("single", None), "steps 1a Graded, tests 1a Graded, steps 1b Graded, RED 1b");
+    assert!(student.notes.ends_with("`cargo lab run 1a` shows them."), "{}", student.notes);
+}
+
+#[test]
+fn parts_that_nothing_needs_are_skipped_by_choice_or_by_beginning_a_later_part() {
+    use PartState::{Ahead, Bonus, Current, Skipped};
+    let mut student = Student::default();
+    assert_eq!(student.round("", Some("2a")), "steps 2a Graded, RED 2a");
+    (student.written, student.failing) = ("2a", "steps 2a Graded");
+    assert_eq!(student.round("raft", None), "steps 2a Graded, RED 2a");
+    assert_eq!((&*student.states, &*student.notes), (&[Skipped, Skipped, Current, Ahead, Bonus, Ahead][..], ""));
+    student.written = "1a 2a";
+    assert!(student.round("single", Some("1a")).ends_with("RED 1b"));
+}
+
+#[test]
+fn a_chosen_part_still_needs_its_earlier_parts_but_does_not_grade_them() {
+    let mut student = Student::default();
+    assert_eq!(student.round("", Some("2b")), "steps 2a Sample, RED 2a");
+    assert_eq!(student.notes, "2B needs 2A, which fails.");
+    student.written = "2a";
+    assert_eq!(student.round("raft", Some("2b")), "steps 2a Sample, steps 2b Graded, RED 2b, tests 2a Sample");
+}
+
+#[test]
+fn a_bonus_is_run_only_if_it_is_begun_or_chosen() {
+    let mut student = after("2a 2b 3a");
+    assert_eq!(student.round("", None), "ALL DONE");
+    assert_eq!(student.notes, "To do 1A too, run `cargo lab watch 1a`. To do 2E too, run `cargo lab watch 2e`.");
+    assert!(student.round("", Some("2e")).ends_with("RED 2e"));
+    (student.written, student.failing) = ("2a 2b 2e 3a", "tests 2e Graded");
+    assert!(student.round("", None).ends_with("RED 2e"));
+}
+
+#[test]
+fn late_in_the_course_the_result_comes_before_the_tests_of_earlier_parts() {
+    let mut student = after("1a 1b 2a 2b");
+    assert_eq!(student.round("kvraft", None), "steps 3a Graded, RED 3a");
+    let expected = "steps 2a Sample, steps 2b Sample, steps 3a Graded, RED 3a, tests 2a Sample, tests 2b Sample";
+    assert_eq!(student.round("raft", None), expected);
+    assert_eq!(student.round("kvraft", None), "steps 3a Graded, RED 3a");
+}
+
+#[test]
+fn a_regression_leads_back_to_its_part() {
+    let mut student = after("2a 2b");
+    student.failing = "steps 2a Sample";
+    assert_eq!(student.round("raft", None), "steps 2a Sample, RED 2a");
+    student.failing = "tests 2a Sample";
+    assert!(student.round("raft", None).ends_with("RED 3a, tests 2a Sample, RED 2a"));
+    assert_eq!(student.notes, "2A has passed before: a later change has broken it.");
+    student.failing = "";
+    assert!(student.round("raft", None).starts_with("steps 2a Graded, seed 17, tests 2a Graded, steps 2b Sample"));
+}
+
+#[test]
+fn a_rare_regression_is_found_when_a_part_is_finished_and_when_all_are() {
+    let mut student = after("2a");
+    (student.written, student.failing) = ("2a 2b", "tests 2a Graded");
+    assert!(student.round("raft", None).ends_with("tests 2b Graded, tests 2a Graded, RED 2a"));
+
+    let mut student = after("2a 2b 3a");
+    student.failing = "tests 2b Graded";
+    assert!(student.round("raft", None).ends_with("tests 3a Sample, tests 2a Graded, tests 2b Graded, RED 2b"));
+}

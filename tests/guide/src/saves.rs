@@ -1,0 +1,128 @@
+//! Notices that a student has saved a file, by reading the sources again and again.
+//!
+//! File events do not arrive from a Windows folder in WSL or from NFS, and a file's time may be coarse or come from
+//! another clock. So only the contents count. A student's crates have a few dozen files.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use course_config::{COURSE_FILE, Course};
+
+/// The least time between two readings.
+const INTERVAL: Duration = Duration::from_millis(100);
+/// On a slow file system, the time between two readings is this many times as long as a reading.
+const INTERVAL_IN_READINGS: u32 = 10;
+
+type Contents = BTreeMap<PathBuf, Vec<u8>>;
+
+/// Watches the sources of the crates that a student writes.
+pub(crate) struct Saves {
+    /// The files and folders that are read.
+    watched: Vec<PathBuf>,
+    /// The contents at the last save that was reported.
+    reported: Contents,
+    /// The contents at the last reading.
+    latest: Contents,
+    due: Instant,
+}
+
+impl Saves {
+    pub(crate) fn new(root: &Path) -> Self {
+        // A round reports a mistake in the course's file.
+        let parts = Course::read(root).unwrap_or_default().parts;
+        let of_parts =
+            parts.iter().flat_map(|part| ["src", "Cargo.toml"].map(|name| root.join(&part.package).join(name)));
+        let mut watched = Vec::from_iter(of_parts.chain(["Cargo.toml", COURSE_FILE].map(|name| root.join(name))));
+        watched.sort();
+        watched.dedup();
+        let latest = read(&watched);
+        Self { watched, reported: latest.clone(), latest, due: Instant::now() }
+    }
+
+    /// True once for each save. It reads the files only if it is time to.
+    pub(crate) fn poll(&mut self) -> bool {
+        let begun = Instant::now();
+        if begun < self.due {
+            return false;
+        }
+        let is_saved = self.look();
+        let is_settling = self.latest != self.reported;
+        self.due = if is_settling { begun } else { begun + INTERVAL.max(begun.elapsed() * INTERVAL_IN_READINGS) };
+        is_saved
+    }
+
+    /// Reads the files. A change counts when two readings agree, since an editor may empty or move a file to save it.
+    fn look(&mut self) -> bool {
+        let before = std::mem::replace(&mut self.latest, read(&self.watched));
+        let is_saved = before == self.latest && before != self.reported;
+        if is_saved {
+            self.reported = before;
+        }
+        is_saved
+    }
+}
+
+/// Reads the Rust and TOML files at or below `paths`, except for hidden files, such as an editor's.
+fn read(paths: &[PathBuf]) -> Contents {
+    let (mut contents, mut paths) = (Contents::new(), paths.to_vec());
+    while let Some(path) = paths.pop() {
+        if path.extension().is_some_and(|extension| extension == "rs" || extension == "toml") {
+            contents.extend(fs::read(&path).map(|bytes| (path, bytes)));
+        } else if let Ok(entries) = fs::read_dir(&path) {
+            let visible = entries.flatten().filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+            paths.extend(visible.map(|entry| entry.path()));
+        }
+    }
+    contents
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn workspace() -> (tempfile::TempDir, PathBuf, Saves) {
+        let root = tempfile::tempdir().unwrap();
+        let file = root.path().join("raft/src/election/mod.rs");
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(&file, "old").unwrap();
+        let saves = Saves::new(root.path());
+        (root, file, saves)
+    }
+
+    fn count(saves: &mut Saves) -> usize {
+        (0..4).filter(|_| saves.look()).count()
+    }
+
+    #[test]
+    fn a_save_is_noticed_once_even_if_size_and_time_stay_the_same() {
+        let (root, file, mut saves) = workspace();
+        let time = fs::metadata(&file).unwrap().modified().unwrap();
+        fs::write(&file, "new").unwrap();
+        fs::File::options().write(true).open(&file).unwrap().set_modified(time).unwrap();
+        assert_eq!(count(&mut saves), 1);
+        fs::write(root.path().join("raft/Cargo.toml"), "").unwrap();
+        assert_eq!(count(&mut saves), 1);
+        fs::remove_file(&file).unwrap();
+        assert_eq!(count(&mut saves), 1);
+    }
+
+    #[test]
+    fn a_save_by_renaming_counts_when_it_is_complete() {
+        let (_root, file, mut saves) = workspace();
+        fs::rename(&file, file.with_extension("rs~")).unwrap();
+        assert!(!saves.look());
+        fs::write(&file, "new").unwrap();
+        assert_eq!(count(&mut saves), 1);
+    }
+
+    #[test]
+    fn the_files_of_editors_and_a_save_without_a_change_are_ignored() {
+        let (_root, file, mut saves) = workspace();
+        for name in [".mod.rs.swp", ".#mod.rs", "#mod.rs#", "mod.rs~", "4913", "mod.rs"] {
+            fs::write(file.with_file_name(name), "old").unwrap();
+        }
+        assert_eq!(count(&mut saves), 0);
+    }
+}

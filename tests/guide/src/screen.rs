@@ -1,0 +1,242 @@
+//! Holds what `watch` shows, and lays it out for a terminal of any size.
+//!
+//! The header says where the student is, and the footer what the round is doing and which keys there are. The lines
+//! between them scroll: the hints that were asked for, the task, and the report.
+
+use console::Style;
+
+use crate::message::{Obstacle, Standing};
+use crate::round::Trouble;
+use crate::text::{self, joined, prose, styled};
+
+/// The most lines that a task takes, with its place, if it does not fit on the screen together with the report.
+const FOLDED_TASK_LINES: usize = 6;
+/// The width beyond which the task and the hints would be hard to read.
+const PROSE_WIDTH_MAX: usize = 100;
+
+const WELCOME: &str = "The workspace is being built, which takes some minutes the first time. Then this screen shows \
+    your first task, and follows each save. README.md says what to read meanwhile.";
+
+/// The contents of the screen.
+#[derive(Default)]
+pub(crate) struct Screen {
+    /// The latest result of the tests.
+    standing: Option<Standing>,
+    /// Why the latest round could not run the tests.
+    trouble: Option<Trouble>,
+    /// What the round is doing, or `None` between rounds.
+    pub(crate) activity: Option<String>,
+    /// The answer to the last key, which takes the place of the activity.
+    pub(crate) answer: Option<String>,
+    /// The test that failed last.
+    last_test: String,
+    hints_shown: usize,
+    is_task_whole: bool,
+    /// How many lines are scrolled out at the top.
+    scrolled: usize,
+    /// How many lines had room between the header and the footer, when the screen was last laid out.
+    room: usize,
+}
+
+impl Screen {
+    pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
+        self.standing.as_ref()?.obstacle.as_ref()
+    }
+
+    /// Shows a new result. The hints stay as long as the same test fails.
+    pub(crate) fn show(&mut self, standing: Standing) {
+        if let Some(new) = standing.obstacle.as_ref().filter(|new| new.test != self.last_test) {
+            (self.last_test, self.hints_shown, self.is_task_whole, self.scrolled) = (new.test.clone(), 0, false, 0);
+        }
+        (self.standing, self.trouble) = (Some(standing), None);
+    }
+
+    pub(crate) fn show_trouble(&mut self, trouble: Trouble) {
+        (self.trouble, self.scrolled) = (Some(trouble), 0);
+    }
+
+    pub(crate) fn give_hint(&mut self) {
+        self.scrolled = 0;
+        match self.obstacle().map_or(0, |obstacle| obstacle.hints.len()) {
+            0 => self.answer = Some("There is no hint here.".to_owned()),
+            all if all <= self.hints_shown => self.answer = Some("That was the last hint.".to_owned()),
+            _ => self.hints_shown += 1,
+        }
+    }
+
+    pub(crate) fn toggle_task(&mut self) {
+        (self.is_task_whole, self.scrolled) = (!self.is_task_whole, 0);
+    }
+
+    /// Scrolls down by a number of lines, or up if it is negative.
+    pub(crate) fn scroll(&mut self, lines: isize) {
+        self.scrolled = self.scrolled.saturating_add_signed(lines);
+    }
+
+    /// Returns the number of lines by which a page key scrolls.
+    pub(crate) fn page_lines(&self) -> isize {
+        self.room.saturating_sub(1).max(1) as isize
+    }
+
+    /// Returns the lines of a terminal with this many rows and columns.
+    pub(crate) fn lines(&mut self, rows: usize, columns: usize) -> Vec<String> {
+        let width = columns.max(2); // A wide character takes two columns.
+        let keys = styled(&Style::new().dim(), prose(&self.keys(), width));
+        let mut lines = self.standing.as_ref().map_or(Vec::new(), |standing| text::header(standing, width));
+        lines.truncate(rows / 3);
+        lines.extend((!lines.is_empty()).then(String::new));
+        self.room = rows.saturating_sub(lines.len() + 1 + keys.len());
+
+        let body = self.body(width);
+        self.scrolled = self.scrolled.min(body.len().saturating_sub(self.room));
+        let below = body.len().saturating_sub(self.scrolled + self.room);
+        lines.extend(body.into_iter().skip(self.scrolled).chain(std::iter::repeat(String::new())).take(self.room));
+        lines.push(self.status(below, width));
+        lines.extend(keys);
+        lines.truncate(rows);
+        lines
+    }
+
+    fn body(&self, width: usize) -> Vec<String> {
+        let prose_width = width.min(PROSE_WIDTH_MAX);
+        let trouble = self.trouble.as_ref().map(|trouble| match trouble {
+            Trouble::Build(errors) => text::report(errors, width),
+            Trouble::Other(message) => text::report(&format!("error: {message}"), width),
+        });
+        let Some(standing) = &self.standing else { return trouble.unwrap_or_else(|| prose(WELCOME, prose_width)) };
+        let warnings = text::report(&standing.warnings, width);
+        let Some(obstacle) = &standing.obstacle else { return trouble.unwrap_or(warnings) };
+        let (hints, mut task) =
+            (text::hints(obstacle, self.hints_shown, prose_width), text::task(obstacle, prose_width));
+        // The last report is of other code, so the compiler's errors take its place.
+        if let Some(trouble) = trouble {
+            return joined([trouble, hints, task]);
+        }
+        let report = text::report(&obstacle.report, width);
+        // The report of a stub says no more than that the task is still to be done.
+        let is_folded = !self.is_task_whole && !obstacle.is_unwritten;
+        if is_folded && task.len() > FOLDED_TASK_LINES && hints.len() + task.len() + report.len() + 2 > self.room {
+            task.truncate(FOLDED_TASK_LINES - 1);
+            task.extend(styled(&Style::new().dim(), prose(".. (t shows the whole task)", width)));
+        }
+        joined([hints, task, report, warnings])
+    }
+
+    /// Returns the line that says what the round is doing, and how many lines are `below` the screen.
+    fn status(&self, below: usize, width: usize) -> String {
+        let state = match (self.answer.as_ref().or(self.activity.as_ref()), &self.trouble, self.obstacle()) {
+            (Some(words), ..) => words,
+            (None, Some(Trouble::Build(_)), _) => "The code does not compile. Waiting for a save",
+            (None, None, Some(_)) => "The test fails. Waiting for a save",
+            (None, ..) => "Waiting for a save",
+        };
+        let more = match (self.scrolled, below) {
+            (0, 0) => String::new(),
+            (_, 0) => " (end)".to_owned(),
+            (_, 1) => " (1 more line below)".to_owned(),
+            (_, below) => format!(" ({below} more lines below)"),
+        };
+        let line = prose(state, width.saturating_sub(more.len()).max(2)).swap_remove(0) + &more;
+        let line = prose(&line, width).swap_remove(0);
+        Style::new().reverse().apply_to(console::pad_str(&line, width, console::Alignment::Left, None)).to_string()
+    }
+
+    fn keys(&self) -> String {
+        let hint = self.obstacle().filter(|obstacle| self.hints_shown < obstacle.hints.len()).map(|_| "h hint");
+        let task = self.obstacle().filter(|obstacle| !obstacle.task.is_empty()).map(|_| "t task");
+        let page = self.obstacle().and_then(|obstacle| obstacle.page.as_ref()).map(|_| "o open page");
+        let keys = [hint, task, page].into_iter().flatten().chain(["r run again", "arrows/space scroll", "q quit"]);
+        Vec::from_iter(keys).join("   ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::message::PartState;
+
+    fn standing(test: &str, text: impl Fn(&str) -> String) -> Standing {
+        let obstacle = Obstacle {
+            test: test.to_owned(),
+            headline: text("headline"),
+            steps_passed: 2,
+            steps: 5,
+            place: text("place"),
+            task: text("task"),
+            hints: vec![text("first"), text("second")],
+            report: text("report"),
+            ..Obstacle::default()
+        };
+        let parts = vec![("2a".to_owned(), PartState::Done), ("2b".to_owned(), PartState::Current)];
+        Standing { parts, obstacle: Some(obstacle), ..Standing::default() }
+    }
+
+    fn shown(screen: &mut Screen) -> String {
+        console::strip_ansi_codes(&screen.lines(24, 80).join("\n")).into_owned()
+    }
+
+    #[test]
+    fn each_press_gives_one_more_hint_until_another_test_fails() {
+        let mut screen = Screen::default();
+        screen.show(standing("one", str::to_owned));
+        assert!(shown(&mut screen).starts_with("2A done  2B [##---]\nheadline\n\nplace\ntask\n\nreport\n"));
+        screen.give_hint();
+        screen.show(standing("one", str::to_owned));
+        assert!(shown(&mut screen).contains("Hint 1 of 2: first\n\nplace"));
+        (0..2).for_each(|_| screen.give_hint());
+        assert!(shown(&mut screen).contains("first\nHint 2 of 2: second") && shown(&mut screen).contains("last hint"));
+        screen.show(standing("two", str::to_owned));
+        assert!(!shown(&mut screen).contains("Hint"));
+    }
+
+    #[test]
+    fn a_long_task_leaves_room_for_the_report_and_every_line_can_be_reached() {
+        let mut screen = Screen::default();
+        let long = |word: &str| (1..=30).map(|number| format!("- {word} {number}.\n")).collect();
+        screen.show(standing("one", |word| if ["task", "report"].contains(&word) { long(word) } else { word.into() }));
+        let first = shown(&mut screen);
+        assert!(
+            first.contains("report 1.") && !first.contains("task 5.") && first.contains("18 more lines"),
+            "{first}"
+        );
+        screen.scroll(isize::MAX);
+        assert!(shown(&mut screen).contains("report 30."));
+        screen.scroll(-1);
+        assert!(shown(&mut screen).contains("1 more line below"));
+        screen.toggle_task();
+        assert!(shown(&mut screen).contains("task 5."));
+    }
+
+    #[test]
+    fn errors_of_the_compiler_replace_the_report_until_the_next_result() {
+        let mut screen = Screen::default();
+        screen.show(standing("one", str::to_owned));
+        screen.show_trouble(Trouble::Build("error: expected `;`".to_owned()));
+        assert!(shown(&mut screen).contains("expected `;`\n\nplace") && !shown(&mut screen).contains("report"));
+        screen.show(standing("one", str::to_owned));
+        assert!(!shown(&mut screen).contains("expected"));
+    }
+
+    proptest! {
+        #[test]
+        fn any_text_stays_text_and_fits_any_terminal(
+            text in r"(\x1b\[2J|\x07|\x{9b}|\r|\n|\t|```|\]\(|[\[)| -]|1\. |[a-z]{1,30}|\x{e9}|\x{4e16}){0,80}",
+            rows in 0..50_usize,
+            columns in 2..130_usize,
+            scrolled in 0..60_isize,
+        ) {
+            let mut screen = Screen { activity: Some(text.clone()), ..Screen::default() };
+            screen.show(Standing { notes: vec![text.clone()], ..standing("one", |_| text.clone()) });
+            screen.give_hint();
+            screen.scroll(scrolled);
+            console::set_colors_enabled(false);
+            let lines = screen.lines(rows, columns);
+            prop_assert_eq!(lines.len(), rows);
+            for line in lines {
+                prop_assert!(!line.contains(char::is_control) && console::measure_text_width(&line) <= columns, "{line:?}");
+            }
+        }
+    }
+}

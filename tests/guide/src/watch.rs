@@ -1,0 +1,129 @@
+//! Implements `lab watch`, which makes a round after each save, and shows its result on one screen.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Args;
+use console::Key;
+
+use crate::child::Signals;
+use crate::round::{self, Event, Request, Round};
+use crate::saves::Saves;
+use crate::screen::Screen;
+use crate::terminal::{Terminal, quits};
+
+/// How long the loop waits for a key, before it looks at the round, the files and the terminal's size again.
+const TICK: Duration = Duration::from_millis(25);
+
+/// The exit code after Ctrl-C, as a shell reports it.
+const INTERRUPTED: u8 = 130;
+
+/// Lead you through the course: after each save, show the first step or test that fails, with its task and hints.
+#[derive(Args)]
+pub struct Watch {
+    /// The part to begin with, such as 2a [default: the first part that is not done]
+    part: Option<String>,
+}
+
+impl Watch {
+    /// Runs the command until a key or a signal ends it.
+    ///
+    /// # Errors
+    ///
+    /// If there is no workspace, no such part, or no terminal.
+    pub fn execute(self) -> Result<ExitCode, String> {
+        let request = Request::new(self.part)?;
+        if !Terminal::exists() {
+            return Err("`watch` needs a terminal; without one, run `cargo lab next` after each save".to_owned());
+        }
+        if cfg!(windows) {
+            round::move_program_aside();
+        }
+        let (signals, saves) = (Signals::note()?, Saves::new(&request.root));
+        let failed = |error| format!("the terminal cannot be used ({error}); run `cargo lab next` after each save");
+        let mut terminal = Terminal::enter().map_err(failed)?;
+        let mut session = Session { request, saves, screen: Screen::default(), round: None, is_due: true };
+        let (mut size, mut has_changed) = ((0, 0), true);
+        loop {
+            has_changed |= session.advance();
+            if std::mem::replace(&mut size, terminal.size()) != size || has_changed {
+                terminal.draw(session.screen.lines(size.0, size.1), size.1).map_err(failed)?;
+            }
+            let key = terminal.key(TICK);
+            has_changed = key.is_some();
+            match (signals.exit_code(), key) {
+                (Some(code), _) => return Ok(code.into()),
+                (_, Some(Key::CtrlC)) => return Ok(INTERRUPTED.into()),
+                (_, Some(key)) if quits(&key) => return Ok(ExitCode::SUCCESS),
+                (_, Some(key)) => session.press(&key),
+                (_, None) => {}
+            }
+        }
+    }
+}
+
+/// The state of `watch`, apart from the terminal.
+struct Session {
+    request: Request,
+    saves: Saves,
+    screen: Screen,
+    round: Option<Round>,
+    /// True if a new round is to begin as soon as possible.
+    is_due: bool,
+}
+
+impl Session {
+    /// Takes the news of the round, and begins a new round after a save. Returns true if the screen may have changed.
+    fn advance(&mut self) -> bool {
+        self.is_due |= self.saves.poll();
+        let mut has_changed = false;
+        while let Some(event) = self.round.as_mut().and_then(Round::poll) {
+            has_changed = true;
+            match event {
+                Event::Activity(activity) => self.screen.activity = Some(activity),
+                Event::Standing(standing) => {
+                    self.request.reopens = false;
+                    self.screen.show(*standing);
+                }
+                Event::End(result) => {
+                    (self.round, self.screen.activity) = (None, None);
+                    result.unwrap_or_else(|trouble| self.screen.show_trouble(trouble));
+                }
+            }
+        }
+        // Tests of old code are ended at once. A build is not, since the next build reuses its work.
+        if self.is_due && !self.round.as_ref().is_some_and(Round::is_building) {
+            (self.round, self.is_due, has_changed) = (None, false, true);
+            self.round = Round::begin(&self.request).map_err(|trouble| self.screen.show_trouble(trouble)).ok();
+            (self.screen.activity, self.screen.answer) = (self.round.as_ref().map(|_| "Building".to_owned()), None);
+            self.screen.scroll(isize::MIN);
+        }
+        has_changed
+    }
+
+    fn press(&mut self, key: &Key) {
+        self.screen.answer = None;
+        match key {
+            Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
+            Key::Char('t' | 'T') => self.screen.toggle_task(),
+            Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
+            Key::Char('r' | 'R') => self.is_due = true,
+            Key::ArrowDown | Key::Enter | Key::Char('j') => self.screen.scroll(1),
+            Key::ArrowUp | Key::Char('k') => self.screen.scroll(-1),
+            Key::PageDown | Key::Char(' ') => self.screen.scroll(self.screen.page_lines()),
+            Key::PageUp | Key::Char('b') => self.screen.scroll(-self.screen.page_lines()),
+            Key::Home | Key::Char('g') => self.screen.scroll(isize::MIN),
+            Key::End | Key::Char('G') => self.screen.scroll(isize::MAX),
+            _ => {}
+        }
+    }
+
+    /// Shows the page of the failed run in a browser, and returns the answer for the screen.
+    fn open_page(&self) -> String {
+        match self.screen.obstacle().and_then(|obstacle| obstacle.page.as_ref()) {
+            None => "There is no page of a run yet.".to_owned(),
+            Some(page) if open::that_detached(self.request.root.join(page)).is_ok() => format!("Opening {page}"),
+            Some(page) => format!("No browser starts; open {page}"),
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! Implements the hidden `lab round`, which runs the tests of one round of `lab watch` or `lab next`.
+//!
+//! `guide::route` says which tests to run. This file runs them, and writes the results as `guide::message`s.
+
+use std::io::Read;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use course_config::Course;
+use grading::suites::{LabTest, Registry, check_course};
+use grading::watch::Strictness;
+use guide::memory::Memory;
+use guide::message::{Message, PartState, Standing};
+use guide::route::{self, Depth, Examiner, Failed, Stage};
+
+use super::obstacle::{is_unwritten, obstacle};
+use super::{USAGE, print, processors, workspace};
+use crate::report::{self, Style};
+use crate::run::paths::lab_folder;
+use crate::run::{
+    FailFast, Jobs, Pool, Report, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
+};
+
+/// How many seeds a sample has of each step. It has one seed of each graded test.
+const SAMPLED_STEP_SEEDS: u64 = 2;
+/// How often a round says how many runs have passed.
+const ACTIVITY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Run the tests of one round of `watch` or `next` (internal)
+#[derive(Args)]
+pub(super) struct Round {
+    part: Option<String>,
+    /// Grade the part again, even if it is done
+    #[arg(long)]
+    reopen: bool,
+}
+
+impl Round {
+    pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        check_course()?;
+        if let Some(difference) = sources::difference() {
+            send(&Message::Stale(difference.paths()));
+            return Ok(ExitCode::from(USAGE));
+        }
+        // The input ends when the process that has started this round does.
+        std::thread::spawn(|| {
+            let _ = std::io::stdin().read_to_end(&mut Vec::new());
+            std::process::exit(USAGE.into());
+        });
+        let root = workspace()?;
+        let (course, strictness) = (Course::read(&root)?, strictness::from_environment()?);
+        let stages = Vec::from_iter(registry.parts.iter().map(|part| stage(&course, part.name, strictness)));
+        let mut memory = Memory::at(&root.join(lab_folder()).join("progress.json"));
+        self.part.iter().filter(|_| self.reopen).for_each(|part| memory.reopen(part));
+        let (pool, saved) =
+            (Pool::new(&Setting::of(processors())), Saved::all().into_iter().collect::<Result<_, _>>()?);
+        let mut tests = Tests { registry, course, root, strictness, saved, pool, grading: None };
+        route::follow(&stages, self.part.as_deref(), &mut memory, &mut tests);
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn stage(course: &Course, name: &str, strictness: Strictness) -> Stage {
+    // A part needs only parts above it, so one pass upwards finds all of them.
+    let (mut used, mut crates) = (vec![name.to_owned()], Vec::new());
+    for part in course.parts.iter().rev() {
+        if used.contains(&part.name) {
+            used.extend(part.needs.iter().cloned());
+            crates.push(&*part.package);
+        }
+    }
+    let unused = course.parts.iter().map(|part| &*part.package).filter(|package| !crates.contains(package));
+    let digest = sources::digest_without(&Vec::from_iter(unused)) + strictness::suffix(strictness);
+    let is_bonus = course.part(name).is_some_and(|part| part.bonus);
+    Stage { name: name.to_owned(), needs: used.split_off(1), is_bonus, digest }
+}
+
+fn send(message: &Message) {
+    print(&(serde_json::to_string(message).expect("plain data is valid JSON") + "\n"));
+}
+
+/// The tests of the workspace, and the workers that run them.
+struct Tests<'a> {
+    registry: &'a Registry,
+    course: Course,
+    root: PathBuf,
+    strictness: Strictness,
+    /// The runs that the student has saved, which `cargo lab run` replays too.
+    saved: Vec<Saved>,
+    pool: Pool,
+    /// What to show in place of the last failure, if the current graded run goes on for a while.
+    grading: Option<Standing>,
+}
+
+impl Tests<'_> {
+    fn steps(&self, stage: &Stage) -> Vec<&'static LabTest> {
+        self.registry.steps().map(|step| &step.test).filter(|test| test.part.name == stage.name).collect()
+    }
+
+    fn graded(&self, stage: &Stage) -> Vec<&'static LabTest> {
+        self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
+    }
+
+    /// Makes the runs in their order, until one fails. Returns true if a run had warnings.
+    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<bool, Failed<Report>> {
+        let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
+        let jobs = Jobs::new(ranges, self.strictness);
+        let (mut passed, mut has_warnings, mut last, mut told) = (0, false, None, Instant::now());
+        send(&Message::Activity(format!("Running {what}")));
+        let mut grading = self.grading.take();
+        let each = |report: Report| {
+            if report.run.failure().is_some() || report.run.is_unknown() {
+                last = Some(report);
+                return ControlFlow::Break(());
+            }
+            (passed, has_warnings) = (passed + 1, has_warnings || !report.run.warnings.is_empty());
+            if told.elapsed() >= ACTIVITY_INTERVAL {
+                told = Instant::now();
+                grading.take().into_iter().for_each(|standing| send(&Message::Standing(Box::new(standing))));
+                send(&Message::Activity(format!("Running {what}: {passed} of {} runs have passed", jobs.len())));
+            }
+            ControlFlow::Continue(())
+        };
+        let fault = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, each).err();
+        let unknown = last.as_ref().filter(|last| last.run.is_unknown()).map(|last| last.run.remarks.join("\n"));
+        if let Some(fault) = fault.or(unknown) {
+            // Neither a pass nor a failure may be remembered.
+            eprintln!("error: {fault}\nthis is a fault of the tests or of the machine; run again");
+            std::process::exit(USAGE.into());
+        }
+        last.map_or(Ok(has_warnings), |report| Err(failed(report)))
+    }
+}
+
+fn failed(report: Report) -> Failed<Report> {
+    Failed { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed, run: report }
+}
+
+impl Examiner for Tests<'_> {
+    type Run = Report;
+
+    /// A bonus has no stubs, so it is begun if `cargo lab run` runs it. Any other part is begun if its first step or
+    /// test reaches no stub.
+    fn is_begun(&mut self, stage: &Stage) -> bool {
+        let graded = self.graded(stage);
+        if stage.is_bonus {
+            return graded.iter().any(|test| test.is_expected());
+        }
+        let first = self.steps(stage).into_iter().chain(graded).take(1).map(|test| (test, 0)).collect();
+        !self.run("the tests", first).is_err_and(|failed| is_unwritten(&failed.run))
+    }
+
+    fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Report>> {
+        let seeds = |step: &LabTest| if depth == Depth::Sample { SAMPLED_STEP_SEEDS } else { step.seeds() };
+        let runs = self.steps(stage).into_iter().flat_map(|step| (0..seeds(step)).map(move |seed| (step, seed)));
+        self.run(&format!("the steps of {}", stage.name.to_uppercase()), runs.collect()).map(drop)
+    }
+
+    fn run_tests(&mut self, stage: &Stage, depth: Depth, first: Option<(String, u64)>) -> Result<bool, Failed<Report>> {
+        let tests = self.graded(stage);
+        let seeds = |test: &LabTest| if depth == Depth::Sample { 1 } else { test.seeds() };
+        let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
+        // Most mistakes show under the first seed of some test, and above all in the run that failed last time.
+        let first = first.and_then(|(name, seed)| Some((*tests.iter().find(|test| test.name == name)?, seed)));
+        runs.sort_by_key(|(test, seed)| {
+            (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
+        });
+        let has_warnings = self.run(&format!("the tests of {}", stage.name.to_uppercase()), runs)?;
+        for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
+            let job = saved.find_job(self.registry, self.strictness).ok();
+            let replayed = job.and_then(|job| self.pool.replay(job, saved));
+            replayed.filter(|report| report.run.failure().is_some()).map_or(Ok(()), |report| Err(failed(report)))?;
+        }
+        Ok(has_warnings)
+    }
+
+    fn announce_grading(&mut self, parts: Vec<(String, PartState)>) {
+        self.grading = Some(Standing { parts, is_grading: true, ..Standing::default() });
+    }
+
+    fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Report>) {
+        let warnings = report::std_use_warnings(Style::default());
+        if !warnings.is_empty() {
+            notes.push("Your code uses std where it needs labsim: see the warnings at the end.".to_owned());
+        }
+        let standing = Standing { parts, notes, warnings, ..Standing::default() };
+        let show = |report: Option<&Report>| {
+            let obstacle = report.map(|report| obstacle(report, self.registry, &self.course, &self.root));
+            send(&Message::Standing(Box::new(Standing { obstacle, ..standing.clone() })));
+        };
+        let Some(failed) = failed.as_ref().filter(|failed| failed.saved.is_none()) else {
+            return show(failed.as_ref());
+        };
+        // Shrinking the run of a graded test may take seconds, so the whole run is shown meanwhile.
+        if failed.run.job.case.test.handout_step().is_none() {
+            show(Some(failed));
+        }
+        send(&Message::Activity("The test fails. Looking for a smaller run".to_owned()));
+        let mut pool = Pool::new(&Setting::of(1));
+        let mut report =
+            pool.shrink(&failed.run).map_or_else(|| pool.explain(failed.run.clone()), |shrunk| shrunk.report);
+        pool.add_scenario(&mut report, &failed.run, ShrinkBudget::REPORT);
+        show(Some(&report));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stage_needs_what_its_needs_need() {
+        let stage = |name| stage(&Course::default(), name, Strictness::Lenient);
+        assert_eq!(stage("3a").needs, ["2d", "2c", "2b", "2a"]);
+        assert!(stage("2a").needs.is_empty() && stage("2e").is_bonus && !stage("3a").is_bonus);
+    }
+}
