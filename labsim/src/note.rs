@@ -14,6 +14,7 @@ use crate::sim::Core;
 use crate::{dispatch, record};
 
 pub use crate::base::note::Note;
+pub use crate::sim::PRINTED;
 
 /// How many notes a run keeps; older ones are dropped.
 const NOTES_KEPT: usize = 1000;
@@ -53,14 +54,20 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     if dispatch::in_simulation(Core::is_dying) == Some(true) {
         return; // A note by a destructor of a dead thread would mislead.
     }
+    // A note in a direct call into a node's code belongs to that node, and not to the caller's.
+    let host = dispatch::direct_node_calls::host().map(|host| host.node);
     let note = Note {
         at: dispatch::elapsed(),
-        node: dispatch::node_name(),
+        node: host.map_or_else(dispatch::node_name, |host| dispatch::with_world(|world| world.name_if_free(host))),
         thread: dispatch::thread_name(),
         topic: topic.to_owned(),
         text,
     };
-    record::emit("note", || vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())]);
+    record::emit("note", || {
+        let mut fields = vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())];
+        fields.extend(host.map(|host| ("server", host.into())));
+        fields
+    });
     match mode() {
         Mode::Outside => {
             let note = Note { at: UNIX_EPOCH.elapsed().unwrap_or_default(), ..note };
@@ -78,4 +85,25 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
             notes.push_back(note);
         }),
     }
+}
+
+/// Adds the lines that the program prints to the [record](crate::record) of this run, as notes with the topic
+/// [`PRINTED`]. Does nothing if the run is not recorded.
+///
+/// `new_lines` returns the lines that were printed since its last call, and must not call into labsim. It is called
+/// before each event and at the end of each thread's turn, which takes no step.
+///
+/// ```
+/// use labsim::{Config, node::Node, note, simulate};
+/// let (print, printed) = std::sync::mpsc::channel();
+/// let outcome = simulate(Config::seed(1).record(true), move || {
+///     note::record_printed(move || printed.try_iter().collect());
+///     Node::new("S1").spawn("voter", move || print.send("granted".to_owned())).join().unwrap().unwrap();
+/// });
+/// let line = outcome.record.events.iter().find(|event| event.kind == "note").unwrap();
+/// assert_eq!(line.text_of("text"), Some("granted"));
+/// assert_eq!(outcome.record.threads[line.thread as usize].name, "voter");
+/// ```
+pub fn record_printed(new_lines: impl FnMut() -> Vec<String> + 'static) {
+    dispatch::in_simulation(|core| core.printed.replace(Some(Box::new(new_lines))));
 }

@@ -24,7 +24,7 @@
 //! | `crash`, `restart`, `pause`, `resume` | `target`, if it is not the thread's own node | |
 //! | `cut`, `heal` | `from`, `to` | a link was cut or healed, and not changed otherwise |
 //! | `link` | `from`, `to`, and all of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other change |
-//! | `note` | `topic`, `text` | see [`note!`](crate::note!) |
+//! | `note` | `topic`, `text`; `server`, in a direct call into that node | see [`note!`](crate::note!) and [`record_printed`](crate::note::record_printed) |
 //! | `fail` | `failure`, `message`, `place`, `node_name`; `threads`; `cycle` | the run has failed |
 //!
 //! **Locks and threads.** A lock has one number throughout a run. `threads` lists the thread that fails, those that hold

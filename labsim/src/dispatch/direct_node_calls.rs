@@ -62,11 +62,16 @@ pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, C
 /// whose code it calls, and the result is `Err(Down)` if that node has crashed since. Otherwise it is the thread's own
 /// node, if any.
 pub(crate) fn acting_life() -> Result<Option<Life>, Down> {
-    match super::in_simulation(Core::host).unwrap_or_else(|| HOST.get()) {
+    match host() {
         Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
         Some(_) => Err(Down),
         None => Ok(super::life()),
     }
+}
+
+/// Returns the node incarnation whose code the calling thread calls, if it is inside `Node::visit`.
+pub(crate) fn host() -> Option<Life> {
+    super::in_simulation(Core::host).unwrap_or_else(|| HOST.get())
 }
 
 fn set_host(host: Option<Life>) -> Option<Life> {

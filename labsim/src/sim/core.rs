@@ -15,6 +15,7 @@ use std::time::Duration;
 use cpu_time::ThreadTime;
 
 use super::lock_graph::LockOrder;
+use super::printed_lines::LineSource;
 use super::random_streams::Draws;
 use super::ready_queue::Ready;
 use super::signals::OsThread;
@@ -136,6 +137,8 @@ pub(crate) struct Core {
     pub(crate) has_used_time: Cell<bool>,
     pub(crate) has_used_atomics: Cell<bool>,
     pub(super) trace: RefCell<Trace>,
+    /// The source of the lines that the program prints, if they are recorded.
+    pub(crate) printed: RefCell<Option<LineSource>>,
 }
 
 impl Core {
@@ -197,6 +200,7 @@ impl Core {
             has_used_atomics: Cell::default(),
             has_used_time: Cell::default(),
             trace: RefCell::default(),
+            printed: RefCell::default(),
             config,
         }
     }

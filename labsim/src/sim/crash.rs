@@ -98,6 +98,7 @@ impl Core {
         let Some(mut fiber) = fiber else {
             return; // It is being unwound already: this call is nested in that.
         };
+        self.record_printed();
         let outer = (self.current.get(), self.dying.get(), self.next_due.get(), self.draws.get());
         self.current.set(slot);
         self.draws.set(self.schedule.borrow().slots[slot as usize].draws);
@@ -106,6 +107,7 @@ impl Core {
         self.unwinding_steps.set(0);
         self.revivals.set(0);
         let ended = fiber.resume();
+        self.record_printed();
         assert!(ended, "a dying thread was suspended again");
         self.finish(slot, fiber);
         self.current.set(outer.0);
@@ -193,6 +195,7 @@ impl Core {
     /// Sets the node incarnation whose code the running thread is calling directly (`Node::visit`), so that the threads
     /// it spawns belong to that node. Returns the previous value.
     pub(crate) fn set_host(&self, host: Option<Life>) -> Option<Life> {
+        self.record_printed();
         std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
     }
 

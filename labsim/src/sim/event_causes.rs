@@ -29,6 +29,11 @@ impl Core {
     /// Adds an event of the running thread to the run's event log, and returns its number. Records nothing and returns
     /// 0 if the scheduler's state is borrowed, as it may be during a panic.
     pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
+        self.record_printed();
+        self.add_event(class, kind, causes, fields)
+    }
+
+    pub(super) fn add_event(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
         let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
         let node = thread.life.map(|life| life.node);

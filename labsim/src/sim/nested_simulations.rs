@@ -25,7 +25,9 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
         if core.obey_watchdog(Some(place)) {
             core.stop_here(place);
         }
+        core.record_printed();
         let inner = core.wait_for_another(|| run([&core.outer[..], &[core.id]].concat()));
+        core.take_printed(); // No thread of the outer run has printed these lines.
         core.pulse.account(&inner);
         inner
     })

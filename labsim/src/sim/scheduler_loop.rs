@@ -113,7 +113,9 @@ impl Core {
             let mut fiber = fiber.expect("a thread that is not running has its fiber in its slot");
             unwinding::forget_nesting();
             self.some_thread_unwinds.set(std::thread::panicking());
-            if fiber.resume() {
+            let has_ended = fiber.resume();
+            self.record_printed();
+            if has_ended {
                 self.finish(slot, fiber);
                 self.unwind_dying_threads();
                 return true;

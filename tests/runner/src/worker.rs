@@ -18,7 +18,8 @@ use labsim::record::Record;
 
 use crate::report::store_page;
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
-use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, once, trace_diff};
+use crate::run::printed_lines::with_printed_lines;
+use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, logger, once, trace_diff};
 
 /// How long a worker waits for the lock of stdout after a run, to check that it can still print. If the lock is still
 /// held then, a dead or stuck thread of that run has it, and the worker exits.
@@ -35,6 +36,7 @@ pub fn serve(registry: &Registry) -> ExitCode {
             std::process::exit(0); // The pool is gone.
         }
     };
+    logger::install(); // A warning about `RUST_LOG` is not the output of the first run.
     reply(&WorkerReply::Ready);
     for line in lines {
         let request: WorkerRequest = serde_json::from_str(&line).expect("the pool sends requests");
@@ -81,6 +83,7 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
         }
         Task::Describe(saved) => saved.describe(job),
         Task::Replay(saved) => with_page(saved.record(job)),
+        Task::WithPrintedLines(task) => with_printed_lines(|| execute(job, mode, task)),
     }
 }
 

@@ -14,8 +14,9 @@ use labsim::shrink::RunFile;
 use super::run_selector::RunSelector;
 use super::{exit_code, print, workspace};
 use crate::report::{self, Style};
+use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
-use crate::run::{Report, ScenarioFile};
+use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
 use story::events::{LogFormat, read_ndjson, why, write_log};
 
@@ -189,9 +190,13 @@ impl Replay {
             eprint!("{}", describe(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
+            Log::Short.print(&own_output(&record))?;
             print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
         note_dropped_events(&record);
+        if let (Logging::OwnLogger(logger), Some(_)) = (logger::install(), variable("RUST_LOG")) {
+            eprintln!("note: the records of `log` are no notes, since {logger} may install a logger of its own");
+        }
         written.into_iter().flatten().collect::<Result<(), _>>()?;
         shown.iter().for_each(|page| show(page));
         Ok(exit(&result))
@@ -247,6 +252,14 @@ impl Why {
         note_dropped_events(&record);
         Ok(exit(&result))
     }
+}
+
+/// Returns a record with only the lines that the program has printed, and its records of the `log` crate.
+fn own_output(record: &Record) -> Record {
+    let is_own = |topic: &str| topic == labsim::note::PRINTED || logger::is_topic_of_record(topic);
+    let mut own = record.clone();
+    own.events.retain(|event| event.kind == "note" && event.text_of("topic").is_some_and(is_own));
+    own
 }
 
 fn without_record(result: &Report, is_verbose: bool) -> ExitCode {

@@ -17,7 +17,8 @@ use super::test_selector::select_cases;
 use super::{print, processors, workspace};
 use crate::report::{Mistakes, Style};
 use crate::run::{
-    HarmSearch, Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, note_signals, parse_seed, path_in, sources,
+    HarmSearch, Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, logger, note_signals, parse_seed, path_in,
+    sources,
 };
 use grading::suites::{self, Registry, Scoring};
 use grading::watch::Strictness;
@@ -98,6 +99,7 @@ impl RunCommand {
         {
             eprintln!("note: Ctrl-C will end this at once, without a card: {error}");
         }
+        logger::install(); // It warns of a mistake in `RUST_LOG`, which a worker cannot do.
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
         let style = Style::for_stdout(self.verbose);
         if self.strict.harm {

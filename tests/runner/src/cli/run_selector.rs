@@ -11,6 +11,7 @@ use labsim::shrink::RunFile;
 
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
+use crate::run::printed_lines::with_printed_lines;
 use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use grading::suites::Registry;
@@ -100,8 +101,9 @@ impl SelectedRun {
         match isolated {
             Some(report) if !report.run.can_be_recorded() => (report, None),
             isolated => {
-                let (report, record) =
-                    self.saved.as_ref().map_or_else(|| once::record(job, None), |saved| saved.record(job));
+                let record = || self.saved.as_ref().map_or_else(|| once::record(job, None), |saved| saved.record(job));
+                let prints = isolated.as_ref().is_some_and(|isolated| !isolated.run.output.is_empty());
+                let (report, record) = if prints { with_printed_lines(record) } else { record() };
                 (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))
             }
         }

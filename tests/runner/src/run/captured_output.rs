@@ -30,14 +30,14 @@ impl Output {
     pub fn add(&mut self, line: &[u8]) {
         self.bytes += line.len() as u64 + 1;
         if self.first.len() < FIRST_LINES {
-            self.first.push(printable(line));
+            self.first.push(printable(line, LINE_CHARS_MAX));
             return;
         }
         if self.last.len() == LAST_LINES {
             self.last.pop_front();
             self.left_out += 1;
         }
-        self.last.push_back(printable(line));
+        self.last.push_back(printable(line, LINE_CHARS_MAX));
     }
 
     /// True if nothing was printed.
@@ -56,16 +56,20 @@ impl Output {
     }
 }
 
-/// Shortens a line, and replaces the characters that could move the cursor of the reader's terminal.
-fn printable(line: &[u8]) -> String {
+/// Shortens a line to `chars_max` characters, and makes it [safe for a terminal](without_controls).
+pub(super) fn printable(line: &[u8], chars_max: usize) -> String {
     // A character has at most four bytes, so the part that is cut need not be decoded.
-    let text = String::from_utf8_lossy(&line[..line.len().min(4 * LINE_CHARS_MAX)]);
-    let mut shown: String =
-        text.chars().take(LINE_CHARS_MAX).map(|c| if c.is_control() && c != '\t' { '?' } else { c }).collect();
-    if text.chars().nth(LINE_CHARS_MAX).is_some() || line.len() > 4 * LINE_CHARS_MAX {
+    let text = String::from_utf8_lossy(&line[..line.len().min(4 * chars_max)]);
+    let mut shown = without_controls(&String::from_iter(text.chars().take(chars_max)));
+    if text.chars().nth(chars_max).is_some() || line.len() > 4 * chars_max {
         shown.push_str(" ..");
     }
     shown
+}
+
+/// Replaces the characters that could move the cursor of the reader's terminal.
+pub(super) fn without_controls(text: &str) -> String {
+    text.replace(|c: char| c.is_control() && c != '\t', "?")
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use story::Story;
 
 use super::job::{Job, Mode};
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
-use super::{determinism, machine_delay, variable};
+use super::{determinism, logger, machine_delay, printed_lines, variable};
 
 /// The CPU time that a run may use. The reference solution needs about a second, but a correct Raft that writes its
 /// whole log at each save has used more than 8 s on a slow or busy machine.
@@ -120,7 +120,10 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let (artifacts, log) = (RunArtifacts::default(), FindingLog::new(job.strictness));
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
     let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
+    logger::install();
+    let printed = printed_lines::source();
     let body = move || {
+        printed.into_iter().for_each(labsim::note::record_printed);
         their_decider.iter().for_each(Decider::install);
         their_log.install();
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));

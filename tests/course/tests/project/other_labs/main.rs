@@ -2,13 +2,14 @@
 
 mod erased_disk_example;
 mod failing_examples;
+mod output_examples;
 mod ticket_server_example;
 mod two_groups_example;
 
 use tests::suites::Registry;
 
 fn main() -> std::process::ExitCode {
-    let tests = vec![
+    let mut tests = vec![
         &ticket_server_example::TEST,
         &failing_examples::UNSYNCED_TICKETS,
         &two_groups_example::TEST,
@@ -18,6 +19,7 @@ fn main() -> std::process::ExitCode {
         &erased_disk_example::ERASED_AND_PANICS,
         &erased_disk_example::UNWRITTEN,
     ];
+    tests.extend(&output_examples::TESTS);
     tests::cli::main_with(&Registry {
         parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part, erased_disk_example::UNWRITTEN.part],
         tests,

@@ -2,6 +2,8 @@
 //! and HTML pages.
 
 mod failing_examples;
+mod output_examples;
+mod own_output;
 mod ticket_server_example;
 mod two_groups_example;
 

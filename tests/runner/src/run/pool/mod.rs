@@ -70,6 +70,8 @@ pub struct Pool {
     launcher: Launcher,
     slots: Vec<WorkerSlot>,
     events: Receiver<WorkerEvent>,
+    /// True once the output of a run has been passed to standard error.
+    has_shown_output: bool,
 }
 
 /// A job that is handed to a worker, with its position in the order of the results.
@@ -110,7 +112,8 @@ impl Pool {
     fn of_kind(setting: &Setting, kind: WorkerKind) -> Self {
         let (sender, events) = mpsc::channel();
         let launcher = Launcher { setting: setting.clone(), kind, rehearses: false, events: sender };
-        Self { launcher, slots: (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect(), events }
+        let slots = (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect();
+        Self { launcher, slots, events, has_shown_output: false }
     }
 
     /// Sets whether each worker process makes a warm-up run of each test, and discards its result.
@@ -162,8 +165,17 @@ impl Pool {
     /// Runs a job in a new worker process, so that no state of an earlier run can affect it. `task` says how to run it.
     /// Returns `None` after a signal such as Ctrl-C, or if the run gets no verdict.
     pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
-        self.slots.fill_with(WorkerSlot::default);
-        self.run_batch(job, vec![task])?.pop()
+        let alone = |pool: &mut Self, task| {
+            pool.slots.fill_with(WorkerSlot::default);
+            pool.run_batch(job, vec![task])?.pop()
+        };
+        let report = alone(self, task.clone())?;
+        // Only now is it known that the run prints within its limit, and that its process survives it.
+        let has_printed = self.has_shown_output || !report.run.output.is_empty();
+        if cfg!(unix) && has_printed && report.page.is_some() && report.run.has_ended_cleanly() {
+            alone(self, Task::WithPrintedLines(Box::new(task)));
+        }
+        Some(report)
     }
 
     /// Runs one job several times in parallel, once for each of `tasks`, and returns the results in order. Returns
@@ -232,7 +244,10 @@ impl Pool {
                     break;
                 }
                 match events.recv_timeout(POLL_INTERVAL) {
-                    Ok(WorkerEvent::Printed(text)) => _ = std::io::stderr().write_all(&text),
+                    Ok(WorkerEvent::Printed(text)) => {
+                        self.has_shown_output = true;
+                        let _ = std::io::stderr().write_all(&text);
+                    }
                     Ok(WorkerEvent::Finished { worker, number, report }) => {
                         queue.finished.insert(number, *report);
                         idle.push_back(worker);

@@ -26,7 +26,7 @@ const MORE: u8 = b'+';
 
 /// Generates the random token that marks one worker's reply lines among the test's output. It cannot be guessed, since
 /// std seeds its hash maps from the OS's entropy.
-pub(super) fn draw_token() -> String {
+pub(crate) fn draw_token() -> String {
     let half = || RandomState::new().hash_one(0_u8);
     format!("{:016x}{:016x}", half(), half())
 }
@@ -77,6 +77,8 @@ pub(crate) enum Task {
     Describe(Saved),
     /// Replays a `.run` file, and stores the HTML page if the run fails.
     Replay(Saved),
+    /// Carries out a task that stores a page, and puts the lines that the run prints on that page.
+    WithPrintedLines(Box<Task>),
 }
 
 /// A message from a worker to its pool.

@@ -1,0 +1,35 @@
+//! Records the lines that a run prints, each as a note of the thread that has printed it.
+//!
+//! labsim does not see a `println!`. It asks a source for new lines before each event, and whenever another thread or
+//! another node's code is about to run. So a line has its thread and its place among the events, and its time is that
+//! of the thread's next event or wait. Asking is no step.
+
+use super::core::Core;
+use super::event_causes::Causes;
+use crate::base::event::Class;
+
+/// The topic of the notes that are printed lines.
+pub const PRINTED: &str = "printed";
+
+/// A function that returns the lines that were printed since its last call.
+pub(crate) type LineSource = Box<dyn FnMut() -> Vec<String>>;
+
+impl Core {
+    /// Records the lines that the running thread has printed since the last call.
+    #[inline]
+    pub(super) fn record_printed(&self) {
+        if self.config.record {
+            for line in self.take_printed() {
+                let mut fields = vec![("topic", PRINTED.into()), ("text", line.into())];
+                fields.extend(self.host().map(|host| ("server", host.node.into())));
+                self.add_event(Class::Detail, "note", Causes::Aside, fields);
+            }
+        }
+    }
+
+    /// Returns the lines that were printed since the last call, without recording them.
+    pub(super) fn take_printed(&self) -> Vec<String> {
+        let source = self.printed.try_borrow_mut().ok();
+        source.and_then(|mut source| source.as_mut().map(|source| source())).unwrap_or_default()
+    }
+}

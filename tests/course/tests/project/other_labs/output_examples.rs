@@ -1,0 +1,107 @@
+//! Programs that print and log, as students' programs do. `own_output.rs` runs them.
+
+use std::fmt;
+use std::io::Write;
+
+use labsim::node::Node;
+use labsim::sync::{Arc, Mutex};
+use labsim::time::{Duration, Instant};
+use labsim::{rand, thread};
+use tests::harness::Lab;
+use tests::suites::{LabTest, Part, Setup};
+
+const fn test(name: &'static str, body: fn(&Lab)) -> LabTest {
+    let part = Part { name: "1a", title: "output" };
+    LabTest { name, part, title: "", points: 1, setup: Setup::reliable(0), must_see: &[], body }
+}
+
+pub(crate) static TESTS: [LabTest; 4] = [
+    test("logs_1a", logs),
+    test("own_logger_1a", own_logger),
+    test("prints_1a", prints),
+    test("prints_much_1a", prints_much),
+];
+
+const MS: Duration = Duration::from_millis(1);
+
+/// A value whose formatting takes a lock, draws a number and reads the clock.
+struct Meddler(Arc<Mutex<u64>>);
+
+impl fmt::Display for Meddler {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        *self.0.lock() += rand::next_u64() % 2;
+        write!(f, "{:?}", Instant::now().elapsed())
+    }
+}
+
+fn logs(_: &Lab) {
+    let (server, meddler) = (Node::new("S0"), Meddler(Arc::default()));
+    let voter = server.spawn("voter", move || {
+        thread::sleep(5 * MS);
+        log::trace!(target: "raft::timer", "argument {}, formatting {meddler}", Instant::now().elapsed().as_secs());
+        if log::log_enabled!(target: "raft::timer", log::Level::Trace) {
+            drop(meddler.0.lock());
+        }
+        log::debug!(target: "raft::log", "{:?}", vec![0_u8; 1 << 20]);
+        log::info!(target: "raft::election", "\x1b[2Jvotes\nfor S1");
+    });
+    voter.join().expect("it only logs");
+    server.visit(|| log::warn!(target: "raft", "is called")).expect("it is up");
+    panic!("the end");
+}
+
+/// Installs a logger under seed 2, when the process has already made other runs.
+fn own_logger(_: &Lab) {
+    struct Logger;
+    impl log::Log for Logger {
+        fn enabled(&self, _: &log::Metadata<'_>) -> bool {
+            true
+        }
+        fn log(&self, record: &log::Record<'_>) {
+            eprintln!("[own] {}", record.args());
+        }
+        fn flush(&self) {}
+    }
+    if labsim::seed() == Some(2) {
+        assert_eq!(log::max_level(), log::LevelFilter::Off);
+        log::set_logger(&Logger).expect("no logger is installed");
+        log::set_max_level(log::LevelFilter::Info);
+    }
+    Node::new("S0").spawn("voter", || log::info!("votes")).join().expect("it only logs");
+}
+
+fn prints(_: &Lab) {
+    struct Farewell;
+    impl Drop for Farewell {
+        fn drop(&mut self) {
+            println!("is dropped");
+        }
+    }
+    let [first, second] = ["S0", "S1"].map(Node::new);
+    first.spawn("early", || {
+        let _farewell = Farewell;
+        thread::sleep(MS);
+        print!("half a line");
+        thread::sleep(2 * MS);
+        println!("before");
+        labsim::note!("between", "two lines");
+        eprintln!("after");
+        thread::sleep(100 * MS);
+    });
+    second.spawn("late", || {
+        thread::sleep(2 * MS);
+        let _ = std::io::stdout().write_all(b"\xff\x1b[2J</script><b>\r\n");
+        println!("{}", "x".repeat(5000));
+    });
+    thread::sleep(4 * MS);
+    println!("the test");
+    second.visit(|| println!("is called")).expect("it is up");
+    labsim::simulate(labsim::Config::seed(0), || println!("another run")).result.expect("it only prints");
+    first.crash();
+    panic!("the end");
+}
+
+fn prints_much(_: &Lab) {
+    print!("{}", "x\n".repeat(300_000));
+    println!("the last line");
+}

@@ -1,0 +1,87 @@
+//! Captures what a recorded run prints, so that each line becomes a note in the run's record.
+//!
+//! Standard output and standard error of the whole process lead into one file meanwhile, and labsim asks for the file's
+//! new lines before each event. So only a process that makes one run at a time may do this. Nothing limits the file, so
+//! the run has to be one that a worker has already made within its limit on output.
+//!
+//! On Windows nothing is captured, and the lines are printed as in any other run.
+
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::captured_output::printable;
+
+/// How much of a line is kept, in characters.
+const LINE_CHARS_MAX: usize = 500;
+
+/// The reading end of the file, while output is captured.
+static CAPTURED: Mutex<Option<Arc<File>>> = Mutex::new(None);
+
+/// Calls `record`, which makes a recorded run, and adds the lines that the run prints to its record.
+pub(crate) fn with_printed_lines<T>(record: impl FnOnce() -> T) -> T {
+    let _redirection = Redirection::begin().inspect_err(|error| {
+        eprintln!("note: printed lines get no server and no time ({error}); labsim::note! and log::info! have both");
+    });
+    record()
+}
+
+/// Returns the function with which labsim reads the newly printed lines, if output is being captured.
+pub(super) fn source() -> Option<impl FnMut() -> Vec<String> + Send + 'static> {
+    let (file, mut stdout) = (CAPTURED.lock().clone()?, io::stdout());
+    Some(move || {
+        // Half a line would otherwise wait in std's buffer, and come out with the line of another thread.
+        let _ = stdout.flush();
+        let (mut bytes, mut first) = (Vec::new(), [0]);
+        // Usually nothing is new, and one call of the system shows it.
+        if (&*file).read(&mut first).is_ok_and(|count| count > 0) {
+            let _ = first.chain(&*file).read_to_end(&mut bytes);
+        }
+        let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty());
+        lines.map(|line| printable(line, LINE_CHARS_MAX)).collect()
+    })
+}
+
+/// Leads standard output and standard error into a file, until it is dropped.
+struct Redirection {
+    #[cfg(unix)]
+    originals: [std::os::fd::OwnedFd; 2],
+}
+
+impl Redirection {
+    #[cfg(unix)]
+    fn begin() -> io::Result<Self> {
+        use std::os::fd::AsFd;
+
+        let path = std::env::temp_dir().join(format!("raftlab-printed-{}", super::pool::protocol::draw_token()));
+        let writer = File::options().append(true).create_new(true).open(&path)?;
+        let reader = File::open(&path);
+        std::fs::remove_file(&path)?;
+        io::stdout().flush()?;
+        let originals = [io::stdout().as_fd().try_clone_to_owned()?, io::stderr().as_fd().try_clone_to_owned()?];
+        let redirection = Self { originals };
+        *CAPTURED.lock() = Some(Arc::new(reader?));
+        rustix::stdio::dup2_stdout(&writer)?;
+        rustix::stdio::dup2_stderr(&writer)?;
+        Ok(redirection)
+    }
+
+    #[cfg(not(unix))]
+    fn begin() -> io::Result<Self> {
+        Err(io::Error::other("this needs Linux, macOS or WSL"))
+    }
+}
+
+#[cfg(unix)]
+impl Drop for Redirection {
+    fn drop(&mut self) {
+        let [stdout, stderr] = &self.originals;
+        let _ = (rustix::stdio::dup2_stdout(stdout), rustix::stdio::dup2_stderr(stderr));
+        // No thread of the run has printed the rest. It may be the message of a panic in the tests themselves.
+        if let Some(file) = CAPTURED.lock().take() {
+            let _ = io::copy(&mut &*file, &mut io::stderr());
+        }
+    }
+}
