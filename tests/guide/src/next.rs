@@ -4,7 +4,7 @@ use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::{ArgAction, Args};
+use clap::Args;
 use console::Term;
 
 use crate::child::Signals;
@@ -23,9 +23,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Next {
     /// The part to begin with, such as 2a [default: the first part that is not done]
     part: Option<String>,
-    /// Print a hint too; repeat the flag for each further hint
-    #[arg(long, action = ArgAction::Count)]
-    hint: u8,
+    /// Print the first hint too, or the first N hints
+    #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
+    hint: Option<usize>,
 }
 
 impl Next {
@@ -40,7 +40,7 @@ impl Next {
         show_activity("");
         let (lines, code) = match result {
             Ok(Some(standing)) => {
-                (lines(&standing, self.hint.into()), standing.obstacle.map_or(0, |obstacle| obstacle.exit_code))
+                (lines(&standing, self.hint.unwrap_or(0)), standing.obstacle.map_or(0, |obstacle| obstacle.exit_code))
             }
             Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests have no result".to_owned()),
             Err(Trouble::Build(errors)) => (text::report(&errors, usize::MAX), NOT_BUILT),
@@ -79,8 +79,10 @@ fn lines(standing: &Standing, hints: usize) -> Vec<String> {
     let header = text::header(standing, COLUMNS);
     let warnings = text::report(&standing.warnings, usize::MAX);
     let Some(obstacle) = &standing.obstacle else { return text::joined([header, warnings]) };
-    let offer = if hints == 0 { "For a hint, add --hint." } else { "For another hint, add one more --hint." };
-    let offer = (hints < obstacle.hints.len()).then(|| offer.to_owned());
+    let offer = (hints < obstacle.hints.len()).then(|| match hints {
+        0 => "For a hint, add --hint.".to_owned(),
+        _ => format!("For another hint, write --hint={}.", hints + 1),
+    });
     // A command in the report has to stay on one line, to be copied.
     let (task, report) = (text::task(obstacle, COLUMNS), text::report(&obstacle.report, usize::MAX));
     text::joined([header, task, report, warnings, text::hints(obstacle, hints, COLUMNS), Vec::from_iter(offer)])
