@@ -12,7 +12,7 @@ const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The other packages whose lists of source files are compiled into the `tests` crate, beside its own list. The `lab`
 /// command uses the lists to detect a stale build.
-const OTHERS: [&str; 4] = ["raft", "kvraft", "tests/grading", "tests/runner"];
+const OTHERS: [&str; 5] = ["raft", "kvraft", "kvraft/single", "tests/grading", "tests/runner"];
 /// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
 /// produce a list of their own with this build script.
 const OTHERS_OF: [(&str, &[&str]); 2] = [
@@ -28,7 +28,8 @@ fn main() {
     let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().replace('\\', "/");
     let mut sources = vec![list(root, &package)];
     if package == "tests" {
-        for other in OTHERS {
+        // A workspace need not have the crate of an optional part.
+        for other in OTHERS.into_iter().filter(|other| root.join(other).join("Cargo.toml").is_file()) {
             let name = other.rsplit('/').next().unwrap_or(other);
             let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase()));
             // The manifest of a crate may be older than this script. Then it is listed as it is now.

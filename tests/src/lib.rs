@@ -11,6 +11,8 @@
 mod compat;
 mod observed_events;
 mod parts;
+#[cfg(feature = "single")]
+mod single_server;
 mod student_adapter;
 
 pub mod linear {
@@ -65,8 +67,8 @@ pub mod suites {
     pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
     pub use grading::suites::{
-        HandoutStep, LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service,
-        Setup, all, find, handout_steps,
+        HandoutStep, LabTest, PART_1A, PART_1B, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part,
+        Registry, Service, Setup, all, find, handout_steps,
     };
 }
 

@@ -8,6 +8,8 @@ use grading::suites::Part;
 /// The parts of this workspace, in the order in which they are solved.
 #[rustfmt::skip]
 pub const PARTS: &[Part] = &[
+    Part { name: "1a", title: "one server" },
+    Part { name: "1b", title: "a lock" },
     Part { name: "2a", title: "leader election" },
     Part { name: "2b", title: "log agreement" },
     Part { name: "2c", title: "persistence" },

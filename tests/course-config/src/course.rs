@@ -83,6 +83,10 @@ pub struct Part {
     /// of one source file contains them all.
     #[serde(default)]
     pub begun_with: Vec<String>,
+    /// Whether students may skip this lab part. Its tests then run only on request, or once no stub of its skeleton is
+    /// left, and its points stand apart from the course's total.
+    #[serde(default)]
+    pub optional: bool,
     /// The points of each test, by its name.
     pub tests: BTreeMap<String, u16>,
 }
@@ -101,6 +105,13 @@ pub struct StarterFiles {
     pub untested: Vec<String>,
     /// The crates that students may get already solved, if their course begins with a later lab.
     pub given_solved: Vec<String>,
+}
+
+impl Part {
+    /// Returns the name that cargo has for the part's crate, which is that of the crate's folder.
+    pub fn package_name(&self) -> &str {
+        self.package.rsplit('/').next().unwrap_or_default()
+    }
 }
 
 impl Default for Weights {

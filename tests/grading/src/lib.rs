@@ -13,6 +13,7 @@
 //! | [`events`] | the events that a recorded run gets for Raft; the crate `story` reads them |
 //! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
 //! | [`testbed`] | groups of servers that run any program: links, crashes, clients, decisions and verdicts |
+//! | `single_server` | one key-value server without Raft on a testbed: its clerks, its locks, and their faults |
 //! | [`harness`] | a group of Raft servers on a testbed: leaders, agreement, and the key-value service |
 //! | [`adversary`] | runs that look for the bug: scenarios, triggers, and a heal test |
 //! | [`suites`] | the tests, and the registry of them |
@@ -25,6 +26,7 @@ mod compat;
 pub mod events;
 pub mod harness;
 pub mod model;
+mod single_server;
 pub mod student;
 pub mod suites;
 pub mod testbed;

@@ -20,6 +20,7 @@ use raft_interface::{
 
 #[cfg(test)]
 mod idle;
+pub mod single_server;
 
 /// The registered implementations under test. The crate `tests` adds exactly one at link time.
 #[linkme::distributed_slice]

@@ -30,6 +30,11 @@ impl GroupLayout {
         Self { name: None, first: 0, servers: u32::try_from(servers).unwrap_or(u32::MAX), is_raft: true }
     }
 
+    /// True for the Raft group that a test's setup asks for, and false for a group that the test adds itself.
+    pub fn is_of_setup(&self) -> bool {
+        self.name.is_none() && self.is_raft
+    }
+
     /// The server that runs on `node`. None if the node is not in this group.
     pub fn server(&self, node: NodeId) -> Option<ServerId> {
         node.0.checked_sub(self.first).filter(|server| *server < self.servers).map(ServerId)

@@ -19,6 +19,66 @@ fn every_lab_test_is_here() {
 }
 
 #[test]
+fn adversary_1a() {
+    cargo_test("adversary_1a");
+}
+
+#[test]
+fn lossy_put_1a() {
+    cargo_test("lossy_put_1a");
+}
+
+#[test]
+fn memory_1a() {
+    cargo_test("memory_1a");
+}
+
+#[test]
+fn racing_puts_1a() {
+    cargo_test("racing_puts_1a");
+}
+
+#[test]
+fn reliable_put_1a() {
+    cargo_test("reliable_put_1a");
+}
+
+#[test]
+fn adversary_1b() {
+    cargo_test("adversary_1b");
+}
+
+#[test]
+fn lone_client_1b() {
+    cargo_test("lone_client_1b");
+}
+
+#[test]
+fn lossy_lone_client_1b() {
+    cargo_test("lossy_lone_client_1b");
+}
+
+#[test]
+fn lossy_rival_clients_1b() {
+    cargo_test("lossy_rival_clients_1b");
+}
+
+#[test]
+fn one_lock_1b() {
+    cargo_test("one_lock_1b");
+}
+
+#[test]
+fn rival_clients_1b() {
+    cargo_test("rival_clients_1b");
+}
+
+#[test]
+fn two_locks_1b() {
+    cargo_test("two_locks_1b");
+}
+
+#[test]
 fn adversary_2a() {
     cargo_test("adversary_2a");
 }
@@ -376,6 +436,81 @@ fn speed_3b() {
 #[test]
 fn swarm_3b() {
     cargo_test("swarm_3b");
+}
+
+#[test]
+fn step_get_1a() {
+    cargo_test("step_get_1a");
+}
+
+#[test]
+fn step_create_1a() {
+    cargo_test("step_create_1a");
+}
+
+#[test]
+fn step_versions_1a() {
+    cargo_test("step_versions_1a");
+}
+
+#[test]
+fn step_race_1a() {
+    cargo_test("step_race_1a");
+}
+
+#[test]
+fn step_retry_1a() {
+    cargo_test("step_retry_1a");
+}
+
+#[test]
+fn step_maybe_1a() {
+    cargo_test("step_maybe_1a");
+}
+
+#[test]
+fn step_certain_1a() {
+    cargo_test("step_certain_1a");
+}
+
+#[test]
+fn step_acquire_1b() {
+    cargo_test("step_acquire_1b");
+}
+
+#[test]
+fn step_wait_1b() {
+    cargo_test("step_wait_1b");
+}
+
+#[test]
+fn step_release_1b() {
+    cargo_test("step_release_1b");
+}
+
+#[test]
+fn step_names_1b() {
+    cargo_test("step_names_1b");
+}
+
+#[test]
+fn step_rivals_1b() {
+    cargo_test("step_rivals_1b");
+}
+
+#[test]
+fn step_maybe_won_1b() {
+    cargo_test("step_maybe_won_1b");
+}
+
+#[test]
+fn step_maybe_lost_1b() {
+    cargo_test("step_maybe_lost_1b");
+}
+
+#[test]
+fn step_maybe_freed_1b() {
+    cargo_test("step_maybe_freed_1b");
 }
 
 #[test]

@@ -31,10 +31,12 @@
 //! operations that could be placed up to there, and describes two operations that contradict each
 //! other.
 //!
+//! A store whose puts name a version needs no search. The module [`versioned`] checks its histories.
+//!
 //! The crate `history-reader` reads histories from files. It is apart from this crate because no lab test needs it, so
 //! it need not be optimised as much.
 //!
-//! Left out: models other than registers, mutexes and texts by key; and operations that read one
+//! Left out: further models besides registers, mutexes and texts by key; and operations that read one
 //! key and write another.
 //!
 //! Sources: M. Herlihy and J. Wing, *Linearizability: a correctness condition for
@@ -55,6 +57,7 @@ mod search;
 mod search_tables;
 #[cfg(test)]
 mod tests;
+pub mod versioned;
 mod visited_states;
 
 pub use checker::{Breach, BreachKind, Judgement, Limits, Verdict, check};

@@ -3,10 +3,10 @@
 //! Each function knows one course of events, and returns None unless the record shows it.
 
 use super::{
-    FailedRun, Story, apply_failures, client_calls, custom_state_failures, election_timer_failures, fallback_explainer,
-    ignored_terms, index_failures, log_failures, membership_failures, persistence_failures, role_failures,
-    snapshot_failures, stale_replies, thread_failures, timed_out_waits, traffic_failures, voting_failures,
-    wrong_commits, wrong_replies,
+    FailedRun, Story, apply_failures, cited_calls, client_calls, custom_state_failures, election_timer_failures,
+    fallback_explainer, ignored_terms, index_failures, log_failures, membership_failures, persistence_failures,
+    role_failures, snapshot_failures, stale_replies, thread_failures, timed_out_waits, traffic_failures,
+    voting_failures, wrong_commits, wrong_replies,
 };
 use grading::check::Code;
 
@@ -115,7 +115,11 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Thrift => &[traffic_failures::too_much, timed_out_waits::wasted],
         TooSlow => &[client_calls::slowest, log_failures::offered],
         MessageStorm | MachineLimit => &[traffic_failures::too_much, traffic_failures::storm],
-        NotLinearizable | MinorityAnswers | ExecutedTwice => &[client_calls::calls],
+        NotLinearizable | MinorityAnswers | ExecutedTwice => &[cited_calls::with_their_messages, client_calls::calls],
+        WrongAnswer | ReturnsWithoutReply | CallNeverReturns | RefusedPutTookEffect | NeedlessMaybe | MaybeMissing
+        | ServerGrows | ServerStateHidden | TwoHolders | LockNotStored | LockStuck => {
+            &[cited_calls::with_their_messages]
+        }
         WrongMajority
         | MemberNeglected
         | NonMemberCampaigns

@@ -59,6 +59,17 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
     all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
 }
 
+/// Lists the first call of each client. They are the highlights of servers without Raft, and give each client a column
+/// on the page.
+pub(super) fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
+    let mut clients = BTreeSet::new();
+    let first = |event: &TypedEvent<'_>| {
+        let RaftEvent::Invoke { client, what } = event.what else { return None };
+        clients.insert(client).then(|| step(event, format!("C{client} begins with {what}")))
+    };
+    trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
+}
+
 fn partition(cluster: &ClusterState) -> String {
     let groups: Vec<String> = cluster.groups().iter().map(|group| names(group, " ")).collect();
     if groups.len() == 1 { "All links are up".to_owned() } else { format!("A partition: {}", groups.join(" | ")) }

@@ -16,6 +16,7 @@
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `client_calls.rs` | how the servers handled a client's call |
+//! | `cited_calls.rs` | the calls of a service without Raft, and their lost messages |
 //! | `snapshot_failures.rs` | what a server did with its snapshots |
 //! | `index_failures.rs` | how a term or an index changed, and impossible states |
 //! | `ignored_terms.rs` | a message that a server should have followed |
@@ -44,6 +45,7 @@ macro_rules! is {
 }
 
 mod apply_failures;
+mod cited_calls;
 mod client_calls;
 mod compat;
 mod custom_state_failures;
@@ -229,7 +231,11 @@ impl Story {
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         let Some(finding) = finding else {
             let of_group = |group: &GroupRecord<'_>| {
-                let chapters = highlights::chapters(&Trace::new(&group.record), group.servers());
+                let trace = Trace::new(&group.record);
+                let mut chapters = highlights::chapters(&trace, group.servers());
+                if group.layout.name.is_none() && !group.layout.is_raft {
+                    chapters.extend(highlights::first_calls(&trace));
+                }
                 Self { steps: chapters, ..Self::default() }.in_group(group).steps
             };
             let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();

@@ -33,7 +33,7 @@ pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
     let line = |server| {
         let state = custom_state_failures::of_server(failed, server)
-            .or_else(|| (!is_raft).then(|| no_state(cluster, server)))?;
+            .or_else(|| (!is_raft && failed.group.name.is_some()).then(|| no_state(cluster, server)))?;
         let links = links(cluster, server).filter(|_| !is_raft && cluster.ids().count() > 1);
         Some(format!(
             "{}  {state}{}",

@@ -12,7 +12,7 @@ use super::root;
 
 /// Returns the solution's file with `edit` applied. Fails if the edit does not apply or changes a unit test.
 fn edited(name: &str, edit: &Edit) -> Result<String, String> {
-    let is_solution = edit.file.starts_with("raft/src/") || edit.file.starts_with("kvraft/src/");
+    let is_solution = ["raft/src/", "kvraft/src/", "kvraft/single/src/"].iter().any(|src| edit.file.starts_with(src));
     if !is_solution {
         return Err(format!("{name}: {} is not of the solution", edit.file));
     }

@@ -53,7 +53,7 @@ fn every_crate_wants_what_all_of_them_want() {
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();
     let names: Vec<_> = packages.iter().map(|(name, _)| *name).collect();
-    assert_eq!(names, ["tests", "raft", "kvraft", "tests/grading", "tests/runner"]);
+    assert_eq!(names, ["tests", "raft", "kvraft", "kvraft/single", "tests/grading", "tests/runner"]);
     let count: usize = packages.iter().map(|(_, files)| files).sum();
     assert!(packages.iter().all(|(_, files)| *files > 3) && count > 200, "{packages:?}");
     // The files may be edited while this test runs.

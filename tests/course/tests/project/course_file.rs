@@ -63,6 +63,28 @@ fn the_file_decides_parts_points_and_seeds() {
 }
 
 #[test]
+fn an_optional_part_stands_apart_from_the_total_and_runs_once_it_is_written() {
+    let warm_up = "[[part]]\nname = \"1b\"\ntitle = \"t\"\ncrate = \"own\"\npage = \"p\"\noptional = true\n";
+    let seeds = "version = 1\nseeds = { default = 1, adversary = 1 }\n";
+    let raft = &COURSE[COURSE.find("[[part]]").unwrap()..COURSE.rfind("[[part]]").unwrap()];
+    write(COURSE_FILE, format!("{seeds}{warm_up}tests = {{ adversary_1b = 4 }}\n{raft}"));
+    write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3");
+    fs::create_dir_all(own_workspace().join("own/src")).expect("there is room");
+    let summary = |words: &str| {
+        let runs = lab(&format!("run {words} --json")).1;
+        let summary: Value = serde_json::from_str(runs.lines().last().unwrap_or_default()).expect(&runs);
+        (summary["of"].as_u64(), summary["parts"].as_array().map(Vec::len))
+    };
+    write("own/src/lib.rs", "panic!(\"1B: not implemented yet: p\")");
+    assert_eq!([summary("adversary"), summary("adversary_1b")], [(Some(1), Some(1)), (Some(4), Some(1))]);
+    write("own/src/lib.rs", "");
+    assert_eq!(summary("adversary"), (Some(1), Some(2)));
+    let (_, card) = lab("run adversary");
+    assert!(card.lines().any(|line| line.starts_with("part 1b") && line.ends_with("not in the total")), "{card}");
+    assert!(!lab("run one_lock").1.contains("shows its state"));
+}
+
+#[test]
 fn a_mistake_in_the_file_stops_a_command() {
     let utf16: Vec<u8> = "\u{feff}version = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (text, advice) in [

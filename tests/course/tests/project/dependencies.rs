@@ -15,6 +15,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("raft/config", &["labsim", "labrpc"]),
     ("raft", &["labsim", "labrpc", "raft-config"]),
     ("kvraft", &["labsim", "labrpc", "raft-config", "raft"]),
+    ("kvraft/single", &["labsim", "labrpc"]),
     ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
     ("tests/linear", &[]),
     ("tests/history-reader", &["linear"]),
@@ -44,13 +45,16 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
             "guide",
         ],
     ),
-    ("tests", &["labsim", "labrpc", "raft", "kvraft", "linear", "history-reader", "grading", "story", "runner"]),
+    (
+        "tests",
+        &["labsim", "labrpc", "raft", "kvraft", "single", "linear", "history-reader", "grading", "story", "runner"],
+    ),
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),
 ];
 
 /// The top-level modules of the grading and runner crates, in layer order. Each may use only those before it.
 const MODULES: &[(&str, &[&str])] = &[
-    ("tests/grading/src", &["check", "events", "watch", "testbed", "harness", "adversary", "suites"]),
+    ("tests/grading/src", &["check", "events", "watch", "testbed", "single_server", "harness", "adversary", "suites"]),
     ("tests/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 

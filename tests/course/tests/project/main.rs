@@ -29,6 +29,7 @@ mod scenario_command;
 mod scenario_manual;
 mod scenario_steps;
 mod shrunk_runs;
+mod single_server;
 mod stale_read_example;
 mod starter;
 mod testbed;

@@ -11,7 +11,7 @@ use std::path::{Component, Path, PathBuf};
 use course_config::Course;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeStream};
 use starter::{Files, collect};
-use tests::suites::{PARTS, all};
+use tests::suites::{PARTS, Registry};
 
 use super::lab_command::{lab, stdout};
 use super::root;
@@ -103,7 +103,7 @@ fn normalized(path: &Path) -> PathBuf {
 #[test]
 fn links_lead_somewhere() {
     check_links(&repository(), "the repository");
-    for parts in ["", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"] {
+    for parts in ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"] {
         let starter = starter(parts);
         check_links(starter.files(), &format!("the starter {parts}"));
         assert!(!starter.files()[Path::new("README.md")].contains(&b'{'), "{parts}: something is not filled in");
@@ -229,7 +229,8 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
                     || TO_BE_WRITTEN.contains(word)
                     || word.ends_with(".scenario") && (!word.starts_with("raft/") || root().join(word).is_file())
                     || PARTS.iter().any(|part| part.name == **word)
-                    || all().any(|test| test.name.contains(**word))
+                    || PARTS.iter().any(|part| word.strip_prefix("steps_") == Some(part.name))
+                    || Registry::labs().with_steps().any(|test| test.name.contains(**word))
             };
             named.filter(|word| !is_there(word)).map(|word| format!("no test is called {word}"))
         }
@@ -272,8 +273,11 @@ fn the_commands_on_the_pages_exist() {
     let (mut count, mut wrong) = (0, Vec::new());
     for (page, text) in pages_in(&repository()) {
         // A starter's page is filled in when the starter is made; its Raft is given, or not.
-        let filled = [("2a", "reelection", "reelection_2a"), ("3a", "basic", "basic_3a")]
-            .map(|(first, word, test)| text.replace("{first}", first).replace("{word}", word).replace("{test}", test));
+        let filled =
+            [("1a", "lossy_put", "lossy_put_1a"), ("2a", "reelection", "reelection_2a"), ("3a", "basic", "basic_3a")]
+                .map(|(first, word, test)| {
+                    text.replace("{first}", first).replace("{word}", word).replace("{test}", test)
+                });
         let all: BTreeSet<String> = filled.iter().flat_map(|text| commands(text)).collect();
         for command in all {
             count += 1;

@@ -58,7 +58,9 @@ fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
 #[test]
 fn no_passage_of_the_solution_is_given_away() {
     let sources = sources();
-    for (parts, secret, least) in [("", &["raft/src", "kvraft/src"][..], 1500), ("3a", &["kvraft/src"], 300)] {
+    for (parts, secret, least) in
+        [("", &["raft/src", "kvraft/src", "kvraft/single/src"][..], 1500), ("3a", &["kvraft/src"], 300)]
+    {
         let starter = starter(parts);
         let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
         let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
@@ -114,6 +116,30 @@ fn a_starter_of_some_parts_is_about_them() {
 }
 
 #[test]
+fn the_warm_up_is_there_only_with_one_of_its_parts() {
+    let has_warm_up = |starter: &Starter| {
+        let files = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "README.md"].map(|file| text(starter, file));
+        let words = ["kvraft/single", "\"single\"", "\"single\"", "kvraft/single"];
+        let has_files = starter.files().keys().any(|path| path.starts_with("kvraft/single"));
+        let is_named = Vec::from_iter(files.iter().zip(words).map(|(file, word)| file.contains(word)));
+        assert_eq!(is_named, [has_files; 4]);
+        has_files
+    };
+    let [all, first, raft] = ["", "1a", "2a,2b,2c,2d,2e,3a,3b"].map(starter);
+    assert_eq!([&all, &first, &raft].map(has_warm_up), [true, true, false]);
+    assert!(text(&all, "README.md").contains("You may skip labs 1A and 1B, and begin with [2A](raft/docs/2a.md)"));
+    assert!(text(&first, "kvraft/single/src/clerk.rs").contains("1A: not implemented yet"));
+    assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
+    assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | not in your course"));
+
+    // An instructor's file that has never heard of the warm-up hands out neither its skeleton nor its solution.
+    let mut sources = sources();
+    sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
+    let parts = Vec::from_iter(sources.course().unwrap().parts.into_iter().map(|part| part.name));
+    assert!(!has_warm_up(&Starter::new(&sources, &parts).unwrap()));
+}
+
+#[test]
 fn marks_are_refused_with_their_line() {
     for (file, mark) in [("raft/src/log.rs", "    // BEGIN 2B"), ("kvraft/README.md", "<!-- BEGIN 3A -->")] {
         let mut sources = sources();
@@ -145,7 +171,7 @@ fn the_course_says_which_solutions_leave_the_repository() {
     let mut sources = sources();
     let has = |sources: &Sources, folder: &str| sources.files.keys().any(|path| path.starts_with(folder));
     sources.remove_secret_solutions(&sources.course().unwrap());
-    assert!(has(&sources, "raft/src") && !has(&sources, "kvraft/src"));
+    assert!(has(&sources, "raft/src") && !has(&sources, "kvraft/src") && !has(&sources, "kvraft/single/src"));
 
     let secret = b"[starter]\ncopied = []\nleft_out = []\ngiven_solved = []";
     sources.files.insert(COURSE_FILE.into(), secret.into());
@@ -245,7 +271,7 @@ fn a_wrong_folder_is_refused() {
         (&[&format!("../{name}/target/inside")], "name a folder outside of it"),
         (&[&file.path().to_string_lossy()], "Not a directory"),
         (&["/proc/nothing/here"], "/proc/nothing"),
-        (&["x", "--parts", "2f"], "there are 2a, 2b, "),
+        (&["x", "--parts", "2f"], "there are 1a, 1b, 2a, 2b, "),
         (&["x", "--parts", "2b"], "name that part too"),
     ] {
         refuses(lab_starter(root()).args(arguments), message);

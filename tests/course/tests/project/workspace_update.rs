@@ -139,6 +139,31 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     }
 }
 
+#[test]
+fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
+    let workspace = Workspace::empty();
+    succeeds(workspace.command().args(["--parts", "2a,2b,2c,2d,2e,3a,3b"]));
+    let update = || {
+        workspace.commit();
+        succeeds(&mut workspace.update());
+        let is_linked = ["Cargo.toml", "tests/Cargo.toml"].map(|file| workspace.read(file).contains("\nsingle = {"));
+        assert_eq!(is_linked, [workspace.has("kvraft/single/Cargo.toml"); 2]);
+        is_linked[0]
+    };
+    // The oldest workspaces name no parts, and have all parts of their time.
+    workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
+    assert!(
+        !update() && workspace.read("Cargo.toml").contains(r#"parts = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"]"#)
+    );
+
+    workspace.replace("Cargo.toml", r#"parts = ["2a""#, r#"parts = ["1a", "1b", "2a""#);
+    assert!(update() && workspace.read("tests/Cargo.toml").contains(r#"default = ["single"]"#));
+    assert!(workspace.read("kvraft/single/src/lock.rs").contains("1B: not implemented yet"));
+
+    workspace.replace("Cargo.toml", r#""1a", "1b", "#, "");
+    assert!(!update() && workspace.has("kvraft/single/src/lock.rs"), "the student's files stay");
+}
+
 /// An update refuses to replace files whose changes git could not restore.
 #[test]
 fn changes_that_are_not_committed_stop_an_update() {

@@ -389,6 +389,30 @@ codes! {
         "{subject}";
     SnapshotHasOtherConfiguration = "snapshot-has-other-configuration", Some(Rule::Membership7), Safety, Safety,
         "{node}'s snapshot up to index {index} has another configuration than its last entry";
+    WrongAnswer = "wrong-answer", Some(Rule::Versions), Safety, NotLinearizable,
+        "a call has another result than the key's version demands";
+    ReturnsWithoutReply = "returns-without-reply", Some(Rule::Retry), Failure, Liveness,
+        "a call returns without a reply of the server";
+    CallNeverReturns = "call-never-returns", Some(Rule::Retry), Failure, Liveness,
+        "a call of a clerk does not return";
+    RefusedPutTookEffect = "refused-put-took-effect", Some(Rule::Maybe), Safety, NotLinearizable,
+        "a put that reports a refusal has taken effect";
+    NeedlessMaybe = "needless-maybe", Some(Rule::Maybe), Failure, Safety,
+        "a put returns Maybe, although its outcome is certain";
+    MaybeMissing = "maybe-missing", Some(Rule::Maybe), Failure, Safety,
+        "a put claims to know its outcome after a lost reply";
+    ServerGrows = "server-grows", Some(Rule::NoClientState), Failure, Limit,
+        "the server grows with the number of its clients";
+    ServerStateHidden = "server-state-hidden", Some(Rule::NoClientState), Failure, Limit,
+        "the server's `Debug` text does not show its keys";
+    TwoHolders = "two-holders", Some(Rule::MutualExclusion), Safety, Safety,
+        "two clients hold one lock";
+    LockNotStored = "lock-not-stored", Some(Rule::MutualExclusion), Failure, Safety,
+        "a client acquires a lock, and the server does not know it";
+    LockStuck = "lock-stuck", Some(Rule::LockProgress), Failure, Liveness,
+        "a call of a lock does not return";
+    UnknownMethod = "unknown-method", None, Failure, Panic,
+        "a clerk calls a method that the server lacks";
     Panic = "panic", None, Failure, Panic,
         "thread `{thread}` panics";
     CallFromOtherNode = "call-from-other-node", None, Failure, Panic,

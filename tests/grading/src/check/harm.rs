@@ -31,6 +31,7 @@ impl Harm {
             // A snapshot of the state that the service already has takes nothing back.
             Code::SnapshotBehindService if finding.index < finding.expected => Some(Self::LostCommand),
             Code::NotLinearizable | Code::ExecutedTwice => Some(Self::WrongAnswer),
+            Code::WrongAnswer | Code::RefusedPutTookEffect | Code::TwoHolders => Some(Self::WrongAnswer),
             _ => None,
         }
     }

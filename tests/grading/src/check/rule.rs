@@ -20,6 +20,8 @@ pub(crate) enum Group {
     Property,
     /// The rules for membership changes in section 6.
     Membership,
+    /// The rules of the single server and its lock, which the paper does not have.
+    SingleServer,
 }
 
 macro_rules! rules {
@@ -99,6 +101,12 @@ rules! {
     Membership5 = "Membership.5", Membership, "sec. 6";
     Membership6 = "Membership.6", Membership, "sec. 6";
     Membership7 = "Membership.7", Membership, "sec. 7";
+    Versions = "Versions", SingleServer, "";
+    Retry = "Retry", SingleServer, "";
+    Maybe = "Maybe", SingleServer, "";
+    NoClientState = "NoClientState", SingleServer, "";
+    MutualExclusion = "MutualExclusion", SingleServer, "";
+    LockProgress = "LockProgress", SingleServer, "";
 }
 
 impl Rule {

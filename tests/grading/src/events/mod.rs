@@ -10,7 +10,7 @@
 //!
 //! | kind | fields | when |
 //! |---|---|---|
-//! | `group` | `name`, `first`, `servers`, `is_raft`: a [`GroupLayout`](crate::topology::GroupLayout) | the test adds a named group |
+//! | `group` | `name`, `first`, `servers`, `is_raft`: a [`GroupLayout`](crate::topology::GroupLayout) | the test adds a group |
 //! | `values` | `names` and `values`, as lists of texts; `changes`, in words | a value has changed that a watcher of the test's own judges |
 //! | `boot` | all of a server's state; `first_members`, if the first configuration has fewer than all servers | it publishes its first view after a start |
 //! | `state` | all of a server's state, and `saved`, `saved_term`, `saved_vote` | now and then, so that a fold can begin in the middle |

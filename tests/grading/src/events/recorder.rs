@@ -301,11 +301,13 @@ pub(crate) fn members(node: NodeId, index: Index, configuration: &Configuration)
     shows(Class::Milestone, "members", node, fields);
 }
 
-/// Records that the test adds a named group of servers. The size of the unnamed group is in the record's header.
+/// Records that the test adds a group of servers. The size of the Raft group of its setup is in the record's header.
 pub(crate) fn group(layout: &GroupLayout) {
-    let Some(name) = layout.name.clone() else { return };
+    if layout.is_of_setup() {
+        return;
+    }
     let size = [("first", layout.first.into()), ("servers", layout.servers.into()), ("is_raft", layout.is_raft.into())];
-    record::emit_as(Class::Milestone, "group", || [&[("name", name.into())], &size[..]].concat());
+    record::emit_as(Class::Milestone, "group", || [&[("name", layout.name.clone().into())], &size[..]].concat());
 }
 
 /// Records a change in the custom values that a server publishes for a check that the test itself defines.

@@ -9,6 +9,8 @@ mod adversary;
 mod bonus_detection;
 mod cluster_startup;
 mod key_value_workload;
+mod part_1a;
+mod part_1b;
 mod part_2a;
 mod part_2b;
 mod part_2c;
@@ -40,6 +42,19 @@ pub struct Part {
     /// The part's title, such as `leader election`.
     pub title: &'static str,
 }
+
+impl Part {
+    /// Returns true if the course lets students skip this part. Its points then stand apart from the course's total.
+    pub fn is_optional(&self) -> bool {
+        workspace().course.part(self.name).is_some_and(|part| part.optional)
+    }
+}
+
+/// Lab part 1A, a warm-up that covers one server with versioned puts.
+pub const PART_1A: Part = Part { name: "1a", title: "one server" };
+
+/// Lab part 1B, a warm-up that covers a lock on that server.
+pub const PART_1B: Part = Part { name: "1b", title: "a lock" };
 
 /// Lab part 2A, which covers leader election and heartbeats.
 pub const PART_2A: Part = Part { name: "2a", title: "leader election" };
@@ -97,10 +112,16 @@ impl LabTest {
         Self { must_see, ..self }
     }
 
-    /// Returns whether the test runs by default. A test of a bonus lab part that the student has not started runs only
-    /// when named.
+    /// Returns whether the test runs by default. A test runs only when it is named if its part is a bonus that the
+    /// student has not begun, or an optional part that the student has not written.
     pub fn is_expected(&self) -> bool {
-        !parts_and_points::is_untouched_bonus(self.part.name) && self.unbegun_other_part().is_none()
+        self.why_only_named().is_none() && self.unbegun_other_part().is_none()
+    }
+
+    /// Returns the reason why the tests of this test's part run only when they are named, as a clause.
+    #[doc(hidden)]
+    pub fn why_only_named(&self) -> Option<&'static str> {
+        parts_and_points::why_only_named(self.part.name)
     }
 
     /// Returns the name of another lab part that this test needs and the student has not begun, if there is such a part.
@@ -127,6 +148,8 @@ pub fn all() -> impl Iterator<Item = &'static LabTest> {
 /// Returns the tests of all lab parts, before the course configuration has assigned their points.
 fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
     let lists = [
+        part_1a::TESTS,
+        part_1b::TESTS,
         part_2a::TESTS,
         part_2b::TESTS,
         part_2c::TESTS,
@@ -143,6 +166,13 @@ fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
 /// The test or the step with this full name.
 pub fn find(name: &str) -> Option<&'static LabTest> {
     all().chain(handout_steps().map(|step| &step.test)).find(|test| test.name == name)
+}
+
+/// Returns the name of the part that has this test or step, whether or not the workspace has that part.
+#[doc(hidden)]
+pub fn part_of_compiled(name: &str) -> Option<&'static str> {
+    let mut all = compiled_tests().chain(steps::compiled_steps().map(|step| &step.test));
+    all.find(|test| test.name == name).map(|test| test.part.name)
 }
 
 /// The tests that one `cargo lab` command runs, and the lab parts that they belong to.

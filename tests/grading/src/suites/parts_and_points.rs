@@ -58,15 +58,27 @@ pub fn points_digest() -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// Returns true if the lab part with this name is optional (a bonus) and the student has not begun it.
-pub(super) fn is_untouched_bonus(name: &str) -> bool {
-    static UNTOUCHED: LazyLock<Vec<&str>> = LazyLock::new(|| {
+/// Returns the reason why the tests of the lab part with this name run only when they are named, if they do.
+pub(super) fn why_only_named(name: &str) -> Option<&'static str> {
+    static REASONS: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
-        let is_begun =
-            |part: &course_config::Part| bonus_detection::uses(&root.join(&part.package).join("src"), &part.begun_with);
-        course.parts.iter().filter(|part| part.bonus && !is_begun(part)).map(|part| part.name.as_str()).collect()
+        let reason = |part: &'static course_config::Part| Some((&*part.name, why_left_out(course, root, part)?));
+        course.parts.iter().filter_map(reason).collect()
     });
-    UNTOUCHED.contains(&name)
+    REASONS.iter().find(|(part, _)| *part == name).map(|(_, reason)| reason.as_str())
+}
+
+/// A bonus is left out until the student has begun it. An optional part is left out while it has a stub of the skeleton,
+/// since a student may turn away from it at any time.
+fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
+    let sources = |part: &course_config::Part| root.join(&part.package).join("src");
+    if part.bonus && !bonus_detection::uses(&sources(part), &part.begun_with) {
+        return Some(format!("it is a bonus that you have not begun ({})", part.page));
+    }
+    let mut needed = part.needs.iter().filter_map(|name| course.part(name)).chain([part]);
+    let has_stub = |part: &course_config::Part| bonus_detection::has_stub(&sources(part), &part.name.to_uppercase());
+    (part.optional && needed.any(has_stub))
+        .then(|| format!("it is optional, and you have not written it ({})", part.page))
 }
 
 /// Returns true if the workspace has part 3A, and its key-value service has none of the skeleton's stubs left.
@@ -87,7 +99,8 @@ fn points_of(test: &LabTest, listed: &course_config::Part, handout: Option<i64>)
     let [adversary, swarm] = ["adversary", "swarm"].map(|kind| format!("{kind}_{}", listed.name));
     let get = |name: &str| listed.tests.get(name).copied().map(u32::from);
     let both = get(&adversary).unwrap_or(0) + get(&swarm).unwrap_or(0);
-    let of_swarm = if handout >= Some(3) { get(&swarm).unwrap_or(both / 2) } else { 0 };
+    let has_swarm = compiled_tests().any(|test| test.name == swarm);
+    let of_swarm = if has_swarm && handout >= Some(3) { get(&swarm).unwrap_or(both / 2) } else { 0 };
     match test.name {
         name if name == swarm => of_swarm,
         name if name == adversary => both - of_swarm,

@@ -93,6 +93,20 @@ impl Testbed {
         group
     }
 
+    /// Starts the only servers of a test without Raft. They need no name for their group, so they are `S0`, `S1` and so
+    /// on. Their threads start at once.
+    pub(crate) fn only_group(
+        &self,
+        servers: usize,
+        constructor: impl Fn(&Host) -> Service + Send + Sync + 'static,
+    ) -> Group {
+        assert_eq!(self.next_group(), 0, "the test has other servers");
+        let program = |_: &GroupLayout| Arc::new(Constructor(Box::new(constructor)));
+        let (group, _) = self.add_group(None, servers, false, Duration::ZERO, program);
+        group.start_all();
+        group
+    }
+
     /// The number that the next group gets.
     pub(crate) fn next_group(&self) -> u64 {
         self.state.groups.lock().len() as u64

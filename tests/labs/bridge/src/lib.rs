@@ -2,7 +2,7 @@
 //!
 //! The lab tests are the `#[test]`s of `tests/labs/tests/labs.rs`. Cargo finds them only if it tests the package `labs`,
 //! and only by their names in lower case. So `cargo test 2A`, or `cargo test 2a` in the folder `raft`, would run no
-//! test and print `ok`. Therefore `labs`, `raft` and `kvraft` each have the test program `bridge`, which calls this
+//! test and print `ok`. Therefore `labs` and each crate that students write have the test program `bridge`, which calls this
 //! library. It reads the filters, and has cargo run the lab tests that are asked for and that no other program runs.
 //!
 //! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
@@ -22,9 +22,13 @@ const FAILED: u8 = 101;
 /// Starts cargo to run the lab tests that this `cargo test` command asks for and would otherwise miss. `package` is the
 /// calling package; tests that another package runs are left to it.
 pub fn forward(package: &str) -> ExitCode {
-    // Cargo turns on a feature of this library for each of the three packages that it tests.
-    let features =
-        [(LABS, cfg!(feature = "labs")), ("raft", cfg!(feature = "raft")), ("kvraft", cfg!(feature = "kvraft"))];
+    // Cargo turns on a feature of this library for each of these packages that it tests.
+    let features = [
+        (LABS, cfg!(feature = "labs")),
+        ("raft", cfg!(feature = "raft")),
+        ("kvraft", cfg!(feature = "kvraft")),
+        ("single", cfg!(feature = "single")),
+    ];
     let selected: Vec<&str> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();

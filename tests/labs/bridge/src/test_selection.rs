@@ -73,14 +73,14 @@ impl Request {
         // finds nothing else.
         let tests_of = |is_meant: &dyn Fn(&str) -> bool| -> Vec<&str> {
             let part = |test| course.part(part_of(test)?);
-            tests.iter().copied().filter(|test| part(test).is_some_and(|part| is_meant(&part.package))).collect()
+            tests.iter().copied().filter(|test| part(test).is_some_and(|part| is_meant(part.package_name()))).collect()
         };
         let (own, others) = (tests_of(&|owner| owner == package), tests_of(&|owner| !selected.contains(&owner)));
         let needs_others = |filter: &str| finds(filter, &others) && !finds(filter, &own);
         filters.retain(|filter| finds(filter, &own) || needs_others(filter));
         let mut arguments = self.options.clone();
         if !filters.iter().any(|filter| needs_others(filter)) {
-            let foreign = course.parts.iter().filter(|part| part.package != package);
+            let foreign = course.parts.iter().filter(|part| part.package_name() != package);
             arguments.extend(foreign.flat_map(|part| ["--skip".to_owned(), format!("_{}", part.name)]));
         }
         let has_tests = if self.filters.is_empty() { !own.is_empty() } else { !filters.is_empty() };

@@ -4,3 +4,4 @@ mod brute_force;
 mod examples;
 mod limits;
 mod random_histories;
+mod versioned_puts;

@@ -41,9 +41,11 @@ const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// If the test fails under any seed. The report of the first failure is printed.
 pub fn cargo_test(name: &str) {
-    cargo_test_of(
-        suites::find(name).unwrap_or_else(|| panic!("{name} is not in the registry of tests/grading/src/suites")),
-    );
+    match (suites::find(name), suites::part_of_compiled(name)) {
+        (Some(test), _) => cargo_test_of(test),
+        (None, Some(part)) => report::to_stderr(&format!("{name} is not run: this course has no part {part}\n")),
+        (None, None) => panic!("{name} is not in the registry of tests/grading/src/suites"),
+    }
 }
 
 /// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`].
@@ -60,17 +62,14 @@ pub fn cargo_test_of(test: &'static LabTest) {
     if let Some(missed) = &*MISSED {
         panic!("{}", missed.refusal_of_tests());
     }
-    // A filter that finds only tests of the bonus asks for them.
+    // A filter that finds only tests of a bonus or of an optional part asks for them.
     let finds_others = |word: &str| suites::all().any(|other| other.is_expected() && other.name.contains(word));
     let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
     if let Some(part) = test.unbegun_other_part().filter(|_| !std::env::args().any(|word| word == test.name)) {
         return report::to_stderr(&format!("{} is not run: it needs part {part} too\n", test.name));
     }
-    if !test.is_expected() && !std::env::args().any(is_named) {
-        let (name, part) = (test.name, test.part.name);
-        return report::to_stderr(&format!(
-            "{name} is not run: it is a bonus that you have not begun (raft/docs/{part}.md)\n"
-        ));
+    if let Some(reason) = test.why_only_named().filter(|_| !std::env::args().any(is_named)) {
+        return report::to_stderr(&format!("{} is not run: {reason}\n", test.name));
     }
     static WARNED: Once = Once::new();
     WARNED.call_once(|| report::to_stderr(&report::std_use_warnings(Style::for_stderr(false))));

@@ -26,7 +26,8 @@ impl List {
                 continue;
             }
             let points: u32 = tests.iter().map(|test| test.points).sum();
-            text += &format!("{}  {} ({points} points)\n", part.name, part.title);
+            let optional = if part.is_optional() { ", optional" } else { "" };
+            text += &format!("{}  {} ({points} points{optional})\n", part.name, part.title);
             for test in tests {
                 text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);
             }

@@ -139,7 +139,7 @@ mod tests {
         assert!(ask("reelecton").contains("did you mean reelection_2a?"));
         assert!(ask("2z").contains("did you mean 2"));
         assert!(ask("3C").contains("`3C` here. 3c is persistence"), "{}", ask("3C"));
-        assert!(ask("qqqqqq").contains("parts are 2a, 2b, 2c, 2d"));
+        assert!(ask("qqqqqq").contains("parts are 1a, 1b, 2a, 2b"));
         assert!(!ask("qqqqqq").contains("did you mean"));
         assert!(ask("").contains("no part or test"));
     }

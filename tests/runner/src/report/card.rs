@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::diagnostic::{COLUMNS, wrapped};
-use super::points::{PartPoints, Points};
+use super::points::{self, PartPoints, Points};
 use super::run_json::{RunLine, RunSummary, Verdict};
 use crate::run::{TestCase, sources};
 use crate::units::seconds;
@@ -219,8 +219,8 @@ impl Card {
 
     /// Builds the rows of the card's table: the tests for which `is_shown` is true, their lab parts, and the total.
     fn table(&self, registry: &Registry, scoring: Scoring, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
-        let (rows, mut table, mut total) = (self.rows(registry), Vec::new(), Points::default());
-        for part in self.points(registry, scoring) {
+        let (rows, parts, mut table) = (self.rows(registry), self.points(registry, scoring), Vec::new());
+        for part in &parts {
             let tests = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.part.name));
             let (mut tally, mut hidden_failures, mut is_sum_needed) = (Tally::default(), 0, tests.len() > 1);
             for (case, row) in &tests {
@@ -233,13 +233,14 @@ impl Card {
                     hidden_failures += usize::from(row.tally.failed > 0);
                 }
             }
-            if is_sum_needed {
+            if is_sum_needed || part.stands_apart(&parts) {
                 let name = format!("part {}: {}", part.part.name, part.part.title);
                 let remark = (hidden_failures > 0).then(|| format!("{hidden_failures} of {} tests fail", tests.len()));
+                let remark = remark.or_else(|| part.stands_apart(&parts).then(|| "not in the total".to_owned()));
                 table.push(TableRow { name, points: part.points(), tally, remark });
             }
-            total = total.and(part.points());
         }
+        let total = points::total(&parts);
         table.push(TableRow { name: "total".to_owned(), points: total, tally: self.total.clone(), remark: None });
         table
     }
@@ -268,7 +269,7 @@ impl Card {
                 &columns(&row.name, &row.points.to_string(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
         }
         let mut remarks = self.costs(registry, scoring);
-        remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views()));
+        remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views(registry)));
         let runs = if self.total.runs == 1 { "1 run".to_owned() } else { format!("{} runs", self.total.runs) };
         remarks.push(format!("{runs} in {}; tests {}", seconds(wall), sources::version()));
         text + &remarks.iter().map(|remark| wrapped(remark, COLUMNS, 2).join("\n") + "\n").collect::<String>()
@@ -296,7 +297,7 @@ impl Card {
                 lines.push(format!("{name}: {failed} of {runs} seeds failed; the shortest is --seed {seed}, {time}"));
             }
         }
-        lines.extend(self.lack_of_views());
+        lines.extend(self.lack_of_views(registry));
         for (case, Row { tally, goals, .. }) in &rows {
             if tally.passed() < tally.runs || self.lacks_goals || !goals.contains(&Goal::View) || !case.is_whole() {
                 continue; // A failed run ended before it could reach its goals, and a single scenario has none.
@@ -383,12 +384,14 @@ impl Card {
         .collect()
     }
 
-    /// Returns a note for the card if no server published its state to the tests. There is none if all runs failed, as
+    /// Returns a note for the card if no Raft published its state to the tests. There is none if all its runs failed, as
     /// they may have had no time to publish it.
-    fn lack_of_views(&self) -> Option<String> {
+    fn lack_of_views(&self, registry: &Registry) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
         let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";
-        (self.total.passed() > 0 && !has_views && !self.lacks_goals).then(|| note.to_owned())
+        let has_passed =
+            self.rows(registry).iter().any(|(case, row)| case.test.setup.servers > 0 && row.tally.passed() > 0);
+        (has_passed && !has_views && !self.lacks_goals).then(|| note.to_owned())
     }
 }
 
@@ -509,7 +512,7 @@ mod tests {
         // A strict run that a warning has ended is no safety violation, whatever its exit code is.
         card.count(&run("adversary_2d", Some(Code::MatchIndexFalls), &[]));
         let tenths = Vec::from_iter(card.points(&registry, by_harm()).iter().map(|part| part.tenths));
-        assert_eq!(tenths, [192, 150, 299, 199, 0, 600, 400]);
+        assert_eq!(tenths, [100, 100, 192, 150, 299, 199, 0, 600, 400]);
         let text = card.short(&registry, by_harm(), Duration::ZERO);
         for part in [
             "2a: 0.8 points lost for warnings of Leaders.1, LockHeld\n",
@@ -522,7 +525,7 @@ mod tests {
 
         registry.all().for_each(|test| card.count(&run(test.name, Some(Code::Panic), &[])));
         let text = card.short(&registry, by_harm(), Duration::ZERO);
-        assert!(text.contains("5 of 5 tests fail") && text.lines().count() <= 13, "{text}");
+        assert!(text.contains("5 of 5 tests fail") && text.lines().count() <= 15, "{text}");
         assert!(text.lines().all(|line| line.len() <= COLUMNS), "{text}");
     }
 }

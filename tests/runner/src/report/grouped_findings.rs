@@ -325,7 +325,7 @@ mod tests {
     }
 
     fn run(test: usize, seed: u64, fatal: Option<Finding>, warnings: Vec<Finding>) -> Report {
-        let test = grading::suites::all().nth(test).expect("there are many");
+        let test = grading::suites::all().filter(|test| !test.part.is_optional()).nth(test).expect("there are many");
         Run { warnings, ..Run::sample(test.name, seed, fatal) }.into()
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::card::Card;
-use super::points::PartPoints;
+use super::points::{self, PartPoints};
 use crate::run::{sources, strictness};
 use crate::units::micros;
 use grading::suites::{LabTest, Registry, Scoring, points_digest};
@@ -41,6 +41,8 @@ struct PartLine<'a> {
     lost: LostPoints,
     warned_rules: &'a BTreeSet<String>,
     safety_violation: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    optional: bool,
 }
 
 #[derive(Serialize)]
@@ -61,6 +63,7 @@ impl<'a> PartLine<'a> {
             lost: LostPoints { failures, warnings, safety_cap },
             warned_rules: &part.warned_rules,
             safety_violation: part.has_safety_violation,
+            optional: part.part.is_optional(),
         }
     }
 }
@@ -78,9 +81,10 @@ pub(crate) fn sweep_summary(
     made_from: Option<&str>,
 ) -> String {
     let (total, parts) = (card.total(), card.points(registry, scoring));
+    let earned = points::total(&parts);
     line(&SummaryLine {
-        points: points(parts.iter().map(|part| part.tenths).sum()),
-        of: parts.iter().map(|part| part.of).sum(),
+        points: points(earned.tenths),
+        of: earned.of,
         parts: parts.iter().map(PartLine::of).collect(),
         strict: strictness::value(strictness),
         summary: true,

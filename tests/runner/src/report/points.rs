@@ -49,7 +49,18 @@ pub struct PartPoints {
     pub has_safety_violation: bool,
 }
 
+/// Returns the total of the parts that were run. Optional parts count only if no other part was run.
+pub(super) fn total(parts: &[PartPoints]) -> Points {
+    let counted = parts.iter().filter(|part| !part.stands_apart(parts));
+    counted.fold(Points::default(), |total, part| total.and(part.points()))
+}
+
 impl PartPoints {
+    /// Returns true if this part's points are not in the total of `all` parts that were run.
+    pub(super) fn stands_apart(&self, all: &[Self]) -> bool {
+        self.part.is_optional() && all.iter().any(|other| !other.part.is_optional())
+    }
+
     /// Computes a lab part's score, with the deductions for warnings and the cap for a safety violation. `passed` is
     /// the points for the seeds that passed, and `earned` is those points minus the penalty for wasted resources.
     pub(super) fn new(

@@ -140,7 +140,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
     let groups = topology(record, header.servers).groups;
     RunHeader {
         header,
-        groups: if groups.iter().any(|group| group.name.is_some()) { groups } else { Vec::new() },
+        groups: if groups.iter().any(|group| !group.is_of_setup()) { groups } else { Vec::new() },
         finding: run.finding().map(FindingFields::of).unwrap_or_default(),
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
         strict: strictness::value(run.job.strictness),

@@ -19,7 +19,7 @@ pub struct StarterArguments {
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// The parts that the student writes, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives
-    /// Raft [default: all]
+    /// Raft [default: all, with the optional warm-up 1a,1b]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
     /// Update an existing workspace to the current tests. The student's own files stay

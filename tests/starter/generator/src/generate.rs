@@ -21,11 +21,14 @@ const DEBUGGER: &str = "labsim/docs/debugger.md";
 pub struct Starter {
     files: Files,
     parts: Vec<Part>,
+    /// The names of the optional crates that this workspace lacks.
+    pub(crate) absent_crates: Vec<String>,
 }
 
 impl Starter {
     /// Assembles a workspace in which the student writes the lab parts in `names`, such as `2a`. A crate that these
-    /// parts only depend on is included with its solution.
+    /// parts only depend on is included with its solution. A crate that they do not need is left out, if the tests can be
+    /// built without it.
     ///
     /// # Errors
     ///
@@ -36,8 +39,17 @@ impl Starter {
         let course = sources.course()?;
         let parts = course.select(names)?;
         let solved = solved_crates(&course, &parts)?;
-        let mut starter = Self { files: sources.files.clone(), parts: parts.iter().copied().cloned().collect() };
+        let (files, absent_crates) = (sources.files.clone(), Vec::new());
+        let mut starter = Self { files, parts: parts.iter().copied().cloned().collect(), absent_crates };
         for package in &sources.student_crates(&course) {
+            let is_used = solved.contains(package.as_str()) || parts.iter().any(|part| part.package == *package);
+            if let Some(name) = manifest_trimming::optional_crate(&starter.files, package)?.filter(|_| !is_used) {
+                drop(starter.take(package));
+                manifest_trimming::unlink(&mut starter.files, &name)?;
+                starter.edit(&format!("{TEMPLATES}/README.md"), |text| markdown_docs::without_row(text, package))?;
+                starter.absent_crates.push(name);
+                continue;
+            }
             starter.place_skeleton(package, solved.contains(package.as_str()))?;
             starter.fit_pages(&course, package, solved.contains(package.as_str()))?;
         }
@@ -48,7 +60,7 @@ impl Starter {
         let templates = starter.take(TEMPLATES);
         let labs = String::from_utf8_lossy(sources.files.get(Path::new(LABS_FILE)).map_or(&[], Vec::as_slice));
         starter.files.extend(templates.into_iter().chain(rust_files(&parts, &step_names(&labs))));
-        starter.edit("README.md", |text| markdown_docs::fill(text, &parts))?;
+        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, !solved.is_empty()))?;
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());

@@ -15,6 +15,36 @@ const HANDOUT: i64 = 3;
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
+/// The manifest of the crate that links the tests with the crates of students.
+const TESTS_MANIFEST: &str = "tests/Cargo.toml";
+
+/// Returns the name of the crate in `folder`, if it is an optional dependency of the tests.
+pub(crate) fn optional_crate(files: &Files, folder: &str) -> Result<Option<String>, String> {
+    let name = folder.rsplit('/').next().unwrap_or_default();
+    let manifest = read(files, Path::new(TESTS_MANIFEST))?;
+    let optional = manifest.get("dependencies").and_then(|all| all.get(name)?.get("optional")?.as_bool());
+    Ok((optional == Some(true)).then(|| name.to_owned()))
+}
+
+/// Removes the optional dependency `name` from the tests. Its feature stays, since their code names it, and is off.
+pub(crate) fn unlink(files: &mut Files, name: &str) -> Result<(), String> {
+    let is_other = |word: &Value| word.as_str().is_none_or(|word| word.trim_start_matches("dep:") != name);
+    let mut manifest = read(files, Path::new(TESTS_MANIFEST))?;
+    table(&mut manifest, "dependencies")?.remove(name);
+    for enabled in table(&mut manifest, "features")?.iter_mut().filter_map(|(_, list)| list.as_array_mut()) {
+        enabled.retain(is_other);
+    }
+    write(files, Path::new(TESTS_MANIFEST), &manifest);
+
+    let mut lock = read(files, Path::new("Cargo.lock"))?;
+    let packages = lock.get_mut("package").and_then(Item::as_array_of_tables_mut).into_iter();
+    for package in packages.flat_map(ArrayOfTables::iter_mut) {
+        package.get_mut("dependencies").and_then(Item::as_array_mut).into_iter().for_each(|all| all.retain(is_other));
+    }
+    write(files, Path::new("Cargo.lock"), &lock);
+    Ok(())
+}
+
 /// Rewrites the manifests and the lock file in `files`, so that they name only packages and targets that are present.
 pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
     let has = |folder: &str| files.contains_key(&Path::new(folder).join("Cargo.toml"));

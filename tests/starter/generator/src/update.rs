@@ -82,7 +82,9 @@ impl Update {
             let package = path.parent().unwrap_or(Path::new(""));
             let serves_student = crates().chain(["", "tests", "tests/labs"].map(Path::new)).any(|own| own == package);
             let is_ours = |key: &str| {
-                keys.is_some_and(|keys| keys.contains(key)) && !(serves_student && key.contains("dependencies."))
+                let needed = key.split_once("dependencies.").map(|(_, name)| name.to_owned());
+                let may_be_used = serves_student && needed.is_some_and(|name| !starter.absent_crates.contains(&name));
+                keys.is_some_and(|keys| keys.contains(key)) && !may_be_used
             };
             let has = |file: &Path| stays(&manifest_trimming::within(package, file));
             let now = joined(path, newer, &older, &is_ours, &has).map_err(|error| in_file(&error))?;
@@ -173,8 +175,8 @@ fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
     let text =
         text.ok_or_else(|| format!("{shown} is no workspace of the labs: it has no {}", FORMER_PARTS_FILES[0]))?;
-    // Without such a line the workspace has all parts, as it has for its tests.
+    // Without such a line the workspace has all parts, as it has for its tests. It is older than the optional parts.
     let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
     let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));
-    Ok(course.parts.iter().map(|part| part.name.clone()).filter(is_named).collect())
+    Ok(course.parts.iter().filter(|part| !part.optional).map(|part| part.name.clone()).filter(is_named).collect())
 }

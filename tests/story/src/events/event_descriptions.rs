@@ -89,6 +89,7 @@ fn fields_in_words(event: &Event) -> String {
             None => "not taken".to_owned(),
         },
         "order" => format!("one order explains {} calls of clients, and no order more", numbers(event, "calls").len()),
+        "group" if text("name").is_empty() => "the test adds its servers".to_owned(),
         "group" => format!("the test adds group {}", text("name")),
         "check" => text("what").to_owned(),
         "decision" => text("text").to_owned(),

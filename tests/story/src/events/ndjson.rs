@@ -21,7 +21,7 @@ use grading::check::{Finding, Violation};
 ///
 /// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
 /// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, and what
-/// [`complete`](super::complete()) adds. Only a run with named groups has `groups` in its header, and `group` events.
+/// [`complete`](super::complete()) adds. Only a run whose test adds groups has `groups` in its header, and `group` events.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.

@@ -24,7 +24,7 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
         let free = topology.groups.last().map_or(0, |last| last.first + last.servers);
         if first >= free.into() && first.saturating_add(count) <= record.nodes.len() as u64 {
             let mut group = GroupLayout::unnamed(count as usize);
-            group.name = Some(event.text_of("name").unwrap_or_default().to_owned());
+            group.name = event.text_of("name").map(str::to_owned);
             (group.first, group.is_raft) = (first as u32, is(event, "is_raft"));
             topology.groups.push(group);
         }

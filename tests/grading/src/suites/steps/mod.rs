@@ -5,6 +5,7 @@
 
 mod election;
 mod passage;
+mod single_server;
 
 pub use self::passage::Passage;
 use super::parts_and_points::workspace;
@@ -41,7 +42,7 @@ impl HandoutStep {
 
 /// Returns the steps of all parts, whether or not the workspace has these parts.
 pub(super) fn compiled_steps() -> impl Iterator<Item = &'static HandoutStep> {
-    [election::STEPS].into_iter().flatten()
+    [single_server::STEPS, election::STEPS].into_iter().flatten()
 }
 
 /// Returns the steps of this workspace's parts, in the order in which a student takes them.

@@ -1,0 +1,28 @@
+//! The RPCs between the clerk and the server. No message says who sends it, or whether it is a retry.
+
+use serde::{Deserialize, Serialize};
+
+use crate::interface::{Version, Versioned};
+use crate::store::Refusal;
+
+/// The name of the method that takes [`GetArgs`] and returns a [`GetReply`].
+pub(crate) const GET: &str = "Get";
+/// The name of the method that takes [`PutArgs`] and returns a [`PutReply`].
+pub(crate) const PUT: &str = "Put";
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct GetArgs {
+    pub(crate) key: String,
+}
+
+pub(crate) type GetReply = Option<Versioned>;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct PutArgs {
+    pub(crate) key: String,
+    pub(crate) value: String,
+    /// The version that the key must have now.
+    pub(crate) version: Version,
+}
+
+pub(crate) type PutReply = Result<(), Refusal>;

@@ -1,0 +1,89 @@
+//! Tests the tests of parts 1A and 1B: they accept another correct design, and name each kind of flaw.
+
+mod flaws;
+mod second_solution;
+
+use grading::check::Code;
+use grading::student::single_server::Answer::{Maybe, NoKey, Stored, WrongVersion};
+use grading::student::single_server::Programs;
+use grading::suites::{LabTest, Registry, find};
+use tests::run::{Job, Mode, Run};
+
+use self::flaws::Flaw;
+
+/// Runs a test on `programs` in place of the solution.
+fn run(test: &'static LabTest, programs: &'static dyn Programs, seed: u64, mode: Mode) -> Run {
+    static TURN: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    static CHOSEN: std::sync::Mutex<Option<(&LabTest, &dyn Programs)>> = std::sync::Mutex::new(None);
+    let _turn = TURN.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+    *CHOSEN.lock().unwrap() = Some((test, programs));
+    let body = |lab: &tests::harness::Lab| {
+        let (test, programs) = CHOSEN.lock().unwrap().expect("it was set");
+        labsim::environment::set(programs);
+        (test.body)(lab);
+    };
+    Run::once(Job { test: Box::leak(Box::new(LabTest { body, ..*test })), seed }, mode, Default::default())
+}
+
+#[test]
+fn a_solution_of_another_design_passes_all_tests_and_steps() {
+    let tests = Vec::from_iter(Registry::labs().with_steps().filter(|test| test.part.name.starts_with('1')));
+    assert!(tests.len() > 20, "{} tests", tests.len());
+    let seeds = std::env::var("LAB_SEEDS").map_or(3, |seeds| seeds.parse().expect("LAB_SEEDS is a number"));
+    for (test, seed) in tests.iter().flat_map(|test| (0..seeds).map(move |seed| (test, seed))) {
+        let run = run(test, second_solution::PROGRAMS, seed, Mode::Simulated);
+        assert_eq!((&run.finding, &run.warnings), (&None, &vec![]), "{} --seed {seed}", test.name);
+    }
+}
+
+#[test]
+fn each_flaw_is_named_by_a_test_and_told_in_its_story() {
+    use Flaw::*;
+    let rows = [
+        (ServerWithoutMethods, "reliable_put_1a", Code::UnknownMethod, "the server lacks"),
+        (ServerHidesState, "memory_1a", Code::ServerStateHidden, "does not show its keys"),
+        (ServerCountsClerks, "memory_1a", Code::ServerGrows, "grows with the number of its clients"),
+        (ClerkConfuses(NoKey, WrongVersion), "reliable_put_1a", Code::WrongAnswer, "\"one\", 1) returns WrongVersion"),
+        (ClerkConfuses(WrongVersion, Maybe), "adversary_1a", Code::NeedlessMaybe, "returns Maybe"),
+        (
+            ClerkConfuses(NoKey, Maybe),
+            "lossy_put_1a",
+            Code::NeedlessMaybe,
+            "answers Err(NoKey) to C0, and this reply is lost",
+        ),
+        (ClerkConfuses(WrongVersion, Stored), "racing_puts_1a", Code::NotLinearizable, ", 0) returns Ok"),
+        (
+            ClerkConfuses(Maybe, Stored),
+            "lossy_put_1a",
+            Code::MaybeMissing,
+            "answers Ok(()) to C0, and this reply is lost",
+        ),
+        (ClerkConfuses(Maybe, WrongVersion), "lossy_put_1a", Code::RefusedPutTookEffect, "and this reply is lost"),
+        (ClerkGuesses, "racing_puts_1a", Code::ReturnsWithoutReply, "get(\"k\") returns None"),
+        (ClerkHangs, "reliable_put_1a", Code::CallNeverReturns, "C0 calls get(\"k\")"),
+        (LockDoesNothing, "two_locks_1b", Code::LockNotStored, "acquire(\"a\") returns"),
+        (LockNeverReleases, "two_locks_1b", Code::LockStuck, "\"still held\", 1) returns Ok"),
+        (
+            LockConfuses(WrongVersion, Stored),
+            "rival_clients_1b",
+            Code::TwoHolders,
+            "returns WrongVersion, and then acquire",
+        ),
+        (LockConfuses(Maybe, Stored), "lossy_rival_clients_1b", Code::TwoHolders, "returns Maybe, and then acquire"),
+        (LockReleasesAgain, "lossy_rival_clients_1b", Code::TwoHolders, "put(\"z\", \"\", 3) returns Ok"),
+    ];
+    let mut wrong = Vec::new();
+    for (flaw, test, code, words) in rows {
+        let flaw: &'static Flaw = Box::leak(Box::new(flaw));
+        let run = run(find(test).expect("it is a test"), flaw, 0, Mode::Recorded);
+        let story =
+            run.story.iter().flat_map(|story| &story.steps).map(|step| &*step.text).collect::<Vec<_>>().join("\n");
+        if run.finding.as_ref().map(|finding| finding.code) != Some(code) || !story.contains(words) {
+            wrong.push(format!(
+                "{flaw:?} in {test}: {:?}\n{story}",
+                run.finding.as_ref().map(|finding| finding.message())
+            ));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+}

@@ -1,0 +1,257 @@
+//! Checks a history of gets and versioned puts for linearizability, without a search.
+//!
+//! A put names the version that its key must have, and raises that version by one. So the versions give the order of the
+//! writes, and only their moments are unknown. Each answer bounds the key's version: by the call's return the version
+//! was *at least* some number, and at the call's start it was *at most* some number. The history is linearizable if
+//!
+//! - no call finds a lower version than an earlier call has shown, and
+//! - each version that is shown has exactly one put that can have written it, in time, and with the value that gets return.
+//!
+//! A put that ends in doubt, or has not returned, takes effect once at any time after its start, or never.
+//!
+//! A refused put shows that the key has passed the put's version only if an earlier call had shown that version. Otherwise
+//! the version may be still to come, and the refusal shows only that the key exists. So every breach is real, and none is
+//! missed if puts name only versions that have been shown.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::history::quoted;
+
+/// A request of a client.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names of the fields say it")]
+pub enum Call {
+    /// Reads the value and the version of a key.
+    Get { key: String },
+    /// Stores a value, if the key has this version. A key that does not exist has version 0.
+    Put { key: String, value: String, version: u64 },
+}
+
+/// The result of a call.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Answer {
+    /// A get has found this value and this version.
+    Found(String, u64),
+    /// A get has found no key.
+    Missing,
+    /// A put has taken effect.
+    Stored,
+    /// A put is refused, because its key does not exist.
+    NoKey,
+    /// A put is refused, because its key has another version.
+    WrongVersion,
+    /// A put has taken effect once or never.
+    Maybe,
+}
+
+/// One call, with its times in nanoseconds.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Operation {
+    /// The number of the client.
+    pub client: u64,
+    /// The request.
+    pub call: Call,
+    /// When the client made the call.
+    pub called_at: u64,
+    /// The result and its time, once the call has returned.
+    pub returned: Option<(Answer, u64)>,
+}
+
+/// A violation of linearizability. Operations are given by their indexes in the history.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Breach {
+    /// The operation whose answer is impossible.
+    pub bad: usize,
+    /// The operation that `bad` contradicts, if there is a single such operation.
+    pub other: Option<usize>,
+    /// The puts that would explain `bad`, had they not been refused.
+    pub refused_writers: Vec<usize>,
+    /// A sentence that describes the violation.
+    pub message: String,
+}
+
+impl Call {
+    /// The key that the call is about.
+    pub fn key(&self) -> &str {
+        let (Self::Get { key } | Self::Put { key, .. }) = self;
+        key
+    }
+}
+
+/// Formats the call as a student would write it.
+impl fmt::Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Get { key } => write!(f, "get({})", quoted(key)),
+            Self::Put { key, value, version } => write!(f, "put({}, {}, {version})", quoted(key), quoted(value)),
+        }
+    }
+}
+
+impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Found(value, version) => write!(f, "{} at version {version}", quoted(value)),
+            Self::Missing => f.write_str("None"),
+            Self::Stored => f.write_str("Ok"),
+            Self::NoKey | Self::WrongVersion | Self::Maybe => write!(f, "{self:?}"),
+        }
+    }
+}
+
+/// Formats the operation as a clause, such as `C1's get("k") returned None`.
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.answer() {
+            Some(answer) => write!(f, "C{}'s {} returned {answer}", self.client, self.call),
+            None => write!(f, "C{}'s {} has not returned", self.client, self.call),
+        }
+    }
+}
+
+impl Operation {
+    /// The result, if the call has returned.
+    pub fn answer(&self) -> Option<&Answer> {
+        self.returned.as_ref().map(|(answer, _)| answer)
+    }
+
+    /// True for a put that has taken effect, or may have.
+    pub fn may_write(&self) -> bool {
+        matches!((&self.call, self.answer()), (Call::Put { .. }, None | Some(Answer::Stored | Answer::Maybe)))
+    }
+
+    fn end(&self) -> u64 {
+        self.returned.as_ref().map_or(u64::MAX, |(_, at)| *at)
+    }
+
+    /// The version that a put writes if it takes effect, or that a get has found, with the value.
+    fn contents(&self) -> Option<(u64, &str)> {
+        match (&self.call, self.answer()) {
+            (Call::Put { value, version, .. }, _) => Some((version.saturating_add(1), value)),
+            (Call::Get { .. }, Some(Answer::Found(value, version))) => Some((*version, value)),
+            (Call::Get { .. }, _) => None,
+        }
+    }
+}
+
+/// Returns the earliest violation of linearizability that is found in `history`, or `None` if there is no violation.
+pub fn check(history: &[Operation]) -> Option<Breach> {
+    let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, operation) in history.iter().enumerate() {
+        keys.entry(operation.call.key()).or_default().push(index);
+    }
+    let of_key = |mut indexes: Vec<usize>| {
+        indexes.sort_by_key(|index| history[*index].end());
+        let mut key = KeyHistory { history, indexes, records: Vec::new() };
+        [key.find_records(), key.check_writers()]
+    };
+    keys.into_values().flat_map(of_key).flatten().min_by_key(|breach| history[breach.bad].end())
+}
+
+/// The operations on one key.
+struct KeyHistory<'a> {
+    history: &'a [Operation],
+    /// The indexes of the operations, in the order of their returns.
+    indexes: Vec<usize>,
+    /// Each operation that shows a higher version than all that have returned before it, with that version.
+    records: Vec<(usize, u64)>,
+}
+
+impl KeyHistory<'_> {
+    fn breach(&self, bad: usize, other: Option<usize>, reason: impl fmt::Display) -> Breach {
+        Breach { bad, other, refused_writers: Vec::new(), message: format!("{}, {reason}", self.history[bad]) }
+    }
+
+    /// Fills `records`, up to the first operation that finds a version which the key had left before that operation began.
+    fn find_records(&mut self) -> Option<Breach> {
+        for &index in &self.indexes {
+            let operation = &self.history[index];
+            let earlier = self.records.partition_point(|(record, _)| self.history[*record].end() < operation.called_at);
+            let (witness, shown) = self.records[..earlier].last().map_or((index, 0), |record| *record);
+            let (at_least, at_most) = match (&operation.call, operation.answer()) {
+                (_, Some(Answer::Found(_, 0))) => return Some(self.breach(index, None, "but versions begin at 1")),
+                (Call::Put { version: 0, .. }, Some(Answer::NoKey)) => {
+                    return Some(self.breach(index, None, "but version 0 creates a missing key"));
+                }
+                (_, Some(Answer::Found(_, version))) => (*version, *version),
+                (_, Some(Answer::Missing | Answer::NoKey)) => (0, 0),
+                (Call::Put { version, .. }, Some(Answer::Stored)) => (version.saturating_add(1), *version),
+                (Call::Put { version, .. }, Some(Answer::WrongVersion)) => {
+                    (if *version <= shown { version.saturating_add(1) } else { 1 }, u64::MAX)
+                }
+                _ => continue,
+            };
+            if at_most < shown {
+                let reason = format!("but the key had reached version {shown} before: {}", self.history[witness]);
+                return Some(self.breach(index, Some(witness), reason));
+            }
+            if at_least > self.records.last().map_or(0, |(_, version)| *version) {
+                self.records.push((index, at_least));
+            }
+        }
+        None
+    }
+
+    /// Checks that each version up to the highest in `records` has a put that has written it.
+    fn check_writers(&self) -> Option<Breach> {
+        let mut by_version: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
+        for &index in &self.indexes {
+            if let Some((version, _)) = self.history[index].contents() {
+                by_version.entry(version).or_default().push(index);
+            }
+        }
+        let mut version = 0;
+        for &(witness, shown) in &self.records {
+            while version < shown {
+                version += 1;
+                let about = by_version.get(&version).map_or(&[][..], Vec::as_slice);
+                if let Some(breach) = self.check_writer(version, witness, about) {
+                    return Some(breach);
+                }
+            }
+        }
+        None
+    }
+
+    /// Checks one version. `witness` is the first operation to show that the key has reached it, and `about` has the
+    /// gets that found it and the puts that would write it.
+    fn check_writer(&self, version: u64, witness: usize, about: &[usize]) -> Option<Breach> {
+        let history = self.history;
+        let with = |is_meant: fn(&Operation) -> bool| about.iter().copied().filter(move |at| is_meant(&history[*at]));
+        let mut successes = with(|put| put.answer() == Some(&Answer::Stored));
+        let success = successes.next();
+        if let (Some(first), Some(second)) = (success, successes.next()) {
+            let reason = format!("and {} too: only one put can find version {}", history[first], version - 1);
+            return Some(self.breach(second, Some(first), reason));
+        }
+
+        // A successful put, or else the first get, says which value the version has.
+        let mut gets = with(|get| matches!(get.call, Call::Get { .. }));
+        let source = success.or_else(|| gets.next());
+        let has_value =
+            |index: &usize| source.is_none_or(|source| history[source].contents() == history[*index].contents());
+        if let (Some(source), Some(get)) = (source, gets.find(|get| !has_value(get))) {
+            let reason = format!("but that version has another value: {}", history[source]);
+            return Some(self.breach(get, Some(source), reason));
+        }
+
+        let is_in_time = |put: &usize| history[*put].called_at <= history[witness].end();
+        let mut writers = with(Operation::may_write).filter(|put| success.is_none_or(|success| success == *put));
+        if writers.any(|put| has_value(&put) && is_in_time(&put)) {
+            return None;
+        }
+        let refused = with(|put| put.answer() == Some(&Answer::WrongVersion)).filter(has_value).filter(is_in_time);
+        // If some put can have written the version in time, then it is the value that is wrong.
+        let is_value_wrong = success.is_none() && with(Operation::may_write).any(|put| is_in_time(&put));
+        let breach = match source.filter(|_| is_value_wrong) {
+            Some(get) => self.breach(get, None, format!("but no put can have stored that value as version {version}")),
+            None => {
+                let reason = format!("so the key had reached version {version}, which no put can have written by then");
+                self.breach(witness, source.filter(|source| *source != witness), reason)
+            }
+        };
+        Some(Breach { refused_writers: refused.collect(), ..breach })
+    }
+}
