@@ -6,7 +6,7 @@
 //! can install a logger: the sources of the student's crates are searched for the call, and any other package counts as
 //! a logger.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -59,11 +59,12 @@ fn toml(path: &Path) -> Option<DocumentMut> {
     fs::read_to_string(path).ok()?.parse().ok()
 }
 
-/// Returns the packages that depend on `log`, among `packages` and all their dependencies, except for this crate's.
-fn users_of_log(lock: &DocumentMut, mut packages: Vec<String>) -> Option<BTreeSet<String>> {
+/// Returns the packages that depend on `log`, among `packages` and all their dependencies, except for this crate's. A
+/// direct dependency, which a student knows, comes before its own dependencies.
+fn users_of_log(lock: &DocumentMut, mut packages: VecDeque<String>) -> Option<Vec<String>> {
     let locked = lock.get("package")?.as_array_of_tables()?;
-    let (mut seen, mut users) = (BTreeSet::from([env!("CARGO_PKG_NAME").to_owned()]), BTreeSet::new());
-    while let Some(name) = packages.pop() {
+    let (mut seen, mut users) = (BTreeSet::from([env!("CARGO_PKG_NAME").to_owned()]), Vec::new());
+    while let Some(name) = packages.pop_front() {
         if !seen.insert(name.clone()) {
             continue;
         }
@@ -72,8 +73,8 @@ fn users_of_log(lock: &DocumentMut, mut packages: Vec<String>) -> Option<BTreeSe
         // An entry is a name, followed by a version if the lock has several.
         for dependency in entries.filter_map(|entry| entry.as_str()?.split(' ').next()) {
             match dependency {
-                "log" => _ = users.insert(name.clone()),
-                _ => packages.push(dependency.to_owned()),
+                "log" => users.push(name.clone()),
+                _ => packages.push_back(dependency.to_owned()),
             }
         }
     }
@@ -97,8 +98,8 @@ mod tests {
     #[test]
     fn no_dependency_of_the_given_crates_looks_like_a_logger() {
         let lock = toml(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.lock")).expect("it is TOML");
-        let users = |package: &str| users_of_log(&lock, vec![package.to_owned()]).expect("it has packages");
-        assert_eq!(users("tests"), BTreeSet::new());
-        assert_eq!(users("env_filter"), BTreeSet::from(["env_filter".to_owned()]));
+        let users = |package: &str| users_of_log(&lock, [package.to_owned()].into()).expect("it has packages");
+        assert_eq!(users("tests"), [""; 0]);
+        assert_eq!(users("env_filter"), ["env_filter"]);
     }
 }
