@@ -105,7 +105,7 @@ impl Tests<'_> {
     }
 
     /// Makes the runs in their order, until one fails. Returns true if a run had warnings.
-    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<bool, Failed<Report>> {
+    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<bool, Failed<Box<Report>>> {
         let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
         let jobs = Jobs::new(ranges, self.strictness);
         let (mut passed, mut has_warnings, mut last, mut told) = (0, false, None, Instant::now());
@@ -135,12 +135,12 @@ impl Tests<'_> {
     }
 }
 
-fn failed(report: Report) -> Failed<Report> {
-    Failed { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed, run: report }
+fn failed(report: Report) -> Failed<Box<Report>> {
+    Failed { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed, run: Box::new(report) }
 }
 
 impl Examiner for Tests<'_> {
-    type Run = Report;
+    type Run = Box<Report>;
 
     /// A bonus has no stubs, so it is begun if `cargo lab run` runs it. Any other part is begun if its first step or
     /// test reaches no stub.
@@ -153,13 +153,18 @@ impl Examiner for Tests<'_> {
         !self.run("the tests", first).is_err_and(|failed| is_unwritten(&failed.run))
     }
 
-    fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Report>> {
+    fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
         let seeds = |step: &LabTest| if depth == Depth::Sample { SAMPLED_STEP_SEEDS } else { step.seeds() };
         let runs = self.steps(stage).into_iter().flat_map(|step| (0..seeds(step)).map(move |seed| (step, seed)));
         self.run(&format!("the steps of {}", stage.name.to_uppercase()), runs.collect()).map(drop)
     }
 
-    fn run_tests(&mut self, stage: &Stage, depth: Depth, first: Option<(String, u64)>) -> Result<bool, Failed<Report>> {
+    fn run_tests(
+        &mut self,
+        stage: &Stage,
+        depth: Depth,
+        first: Option<(String, u64)>,
+    ) -> Result<bool, Failed<Box<Report>>> {
         let tests = self.graded(stage);
         let seeds = |test: &LabTest| if depth == Depth::Sample { 1 } else { test.seeds() };
         let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
@@ -181,7 +186,7 @@ impl Examiner for Tests<'_> {
         self.grading = Some(Standing { parts, is_grading: true, ..Standing::default() });
     }
 
-    fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Report>) {
+    fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Box<Report>>) {
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {
             notes.push("Your code uses std where it needs labsim: see the warnings at the end.".to_owned());
@@ -191,8 +196,8 @@ impl Examiner for Tests<'_> {
             let obstacle = report.map(|report| obstacle(report, self.registry, &self.course, &self.root));
             send(&Message::Standing(Box::new(Standing { obstacle, ..standing.clone() })));
         };
-        let Some(failed) = failed.as_ref().filter(|failed| failed.saved.is_none()) else {
-            return show(failed.as_ref());
+        let Some(failed) = failed.as_deref().filter(|failed| failed.saved.is_none()) else {
+            return show(failed.as_deref());
         };
         // Shrinking the run of a graded test may take seconds, so the whole run is shown meanwhile.
         if failed.run.job.case.test.handout_step().is_none() {
