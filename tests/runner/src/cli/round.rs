@@ -142,15 +142,18 @@ fn failed(report: Report) -> Failed<Box<Report>> {
 impl Examiner for Tests<'_> {
     type Run = Box<Report>;
 
-    /// A bonus has no stubs, so it is begun if `cargo lab run` runs it. Any other part is begun if its first step or
-    /// test reaches no stub.
+    /// A bonus has no stubs, so it is begun if `cargo lab run` runs it. Any other part is begun if its first step
+    /// passes, or its first test reaches no stub.
     fn is_begun(&mut self, stage: &Stage) -> bool {
         let graded = self.graded(stage);
         if stage.is_bonus {
             return graded.iter().any(|test| test.is_expected());
         }
-        let first = self.steps(stage).into_iter().chain(graded).take(1).map(|test| (test, 0)).collect();
-        !self.run("the tests", first).is_err_and(|failed| is_unwritten(&failed.run))
+        let steps = self.steps(stage);
+        let mut run = |test: Option<&&'static LabTest>| test.map(|test| self.run("the tests", vec![(*test, 0)]));
+        // A first step may fail without reaching a stub, if it only looks at constants.
+        matches!(run(steps.first()), Some(Ok(_)))
+            || !matches!(run(graded.first()), Some(Err(failed)) if is_unwritten(&failed.run))
     }
 
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
