@@ -21,7 +21,8 @@ enum Weight {
     Start,
 }
 
-/// Shows the cited calls. A finding cites a call by the time of its return, or by that of its start if it is still open.
+/// Shows the cited calls. A finding cites a call by the time of its return, or by that of its start if the test has
+/// waited for it in vain.
 pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
     if failed.group.is_raft {
         return None;
@@ -31,7 +32,9 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
     for event in failed.before.iter().filter(|event| failed.finding.moments.contains(&event.at)) {
         let invoke = match event.what {
             RaftEvent::Result { invoke } => failed.trace.event(invoke)?,
-            RaftEvent::Invoke { .. } if !has_result(failed, event) => event,
+            RaftEvent::Invoke { .. } if failed.finding.waited_since == Some(event.at) && !has_result(failed, event) => {
+                event
+            }
             _ => continue,
         };
         let RaftEvent::Invoke { client, what } = invoke.what else { continue };
@@ -82,13 +85,14 @@ fn has_result(failed: &FailedRun<'_>, call: Event<'_>) -> bool {
 fn mishaps(failed: &FailedRun<'_>, invoke: Event<'_>, during: &[TypedEvent<'_>], client: u64) -> Vec<(Weight, Step)> {
     let requests = during.iter().filter_map(TypedEvent::sent).filter(|sent| Some(sent.from) == invoke.node);
     let calls: BTreeSet<u64> = requests.map(|request| request.call).collect();
-    let answered: BTreeSet<u64> = during
-        .iter()
-        .filter_map(TypedEvent::arrived)
-        .filter(|reply| !reply.is_request)
-        .map(|reply| reply.call)
-        .collect();
-    let is_lost = |call: u64| calls.contains(&call) && !answered.contains(&call);
+    let numbers = |events: &[TypedEvent<'_>], number: fn(&TypedEvent<'_>) -> Option<u64>| {
+        BTreeSet::from_iter(events.iter().filter_map(number))
+    };
+    let answered = numbers(during, |event| event.arrived().filter(|reply| !reply.is_request).map(|reply| reply.call));
+    // A message that is still on its way at the end of the run is not lost.
+    let ended =
+        numbers(failed.before, |event| if let RaftEvent::Loss { call, .. } = event.what { Some(call) } else { None });
+    let is_lost = |call: u64| calls.contains(&call) && ended.contains(&call) && !answered.contains(&call);
 
     let lost_reply = during.iter().find_map(|event| {
         let reply = event.sent().filter(|reply| !reply.is_request && is_lost(reply.call))?;

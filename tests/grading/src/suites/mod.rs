@@ -46,7 +46,8 @@ pub struct Part {
 impl Part {
     /// Returns true if the course lets students skip this part. Its points then stand apart from the course's total.
     pub fn is_optional(&self) -> bool {
-        workspace().course.part(self.name).is_some_and(|part| part.optional)
+        // A user's own part may have the same name.
+        workspace().parts.contains(self) && workspace().course.part(self.name).is_some_and(|part| part.optional)
     }
 }
 
@@ -121,7 +122,7 @@ impl LabTest {
     /// Returns the reason why the tests of this test's part run only when they are named, as a clause.
     #[doc(hidden)]
     pub fn why_only_named(&self) -> Option<&'static str> {
-        parts_and_points::why_only_named(self.part.name)
+        parts_and_points::why_only_named(self.part)
     }
 
     /// Returns the name of another lab part that this test needs and the student has not begun, if there is such a part.

@@ -70,6 +70,8 @@ pub(super) fn hand_over(client: &Client, rival: &Client) {
         start_rival();
         client.server().run_for(LONG_HOLD_TIME);
         lock.release();
+        // The rival gets the lock meanwhile. A race for it is the subject of other tests.
+        client.server().run_for(LONG_HOLD_TIME);
         hold(client, lock, HOLD_TIME);
     });
 }

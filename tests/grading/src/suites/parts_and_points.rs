@@ -58,14 +58,14 @@ pub fn points_digest() -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// Returns the reason why the tests of the lab part with this name run only when they are named, if they do.
-pub(super) fn why_only_named(name: &str) -> Option<&'static str> {
-    static REASONS: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
+/// Returns the reason why the tests of a lab part run only when they are named, if they do.
+pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
+    static REASONS: LazyLock<Vec<(&course_config::Part, String)>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
-        let reason = |part: &'static course_config::Part| Some((&*part.name, why_left_out(course, root, part)?));
-        course.parts.iter().filter_map(reason).collect()
+        course.parts.iter().filter_map(|part| Some((part, why_left_out(course, root, part)?))).collect()
     });
-    REASONS.iter().find(|(part, _)| *part == name).map(|(_, reason)| reason.as_str())
+    let (listed, reason) = REASONS.iter().find(|(listed, _)| listed.name == part.name)?;
+    (listed.bonus || part.is_optional()).then_some(reason)
 }
 
 /// A bonus is left out until the student has begun it. An optional part is left out while it has a stub of the skeleton,

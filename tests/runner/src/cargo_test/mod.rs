@@ -63,7 +63,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
         panic!("{}", missed.refusal_of_tests());
     }
     // A filter that finds only tests of a bonus or of an optional part asks for them.
-    let finds_others = |word: &str| suites::all().any(|other| other.is_expected() && other.name.contains(word));
+    let finds_others =
+        |word: &str| Registry::labs().with_steps().any(|other| other.is_expected() && other.name.contains(word));
     let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
     if let Some(part) = test.unbegun_other_part().filter(|_| !std::env::args().any(|word| word == test.name)) {
         return report::to_stderr(&format!("{} is not run: it needs part {part} too\n", test.name));

@@ -3,10 +3,12 @@
 mod flaws;
 mod second_solution;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use grading::check::Code;
 use grading::student::single_server::Answer::{Maybe, NoKey, Stored, WrongVersion};
 use grading::student::single_server::Programs;
-use grading::suites::{LabTest, Registry, find};
+use grading::suites::{LabTest, PART_1A, Part, Registry, find};
 use tests::run::{Job, Mode, Run};
 
 use self::flaws::Flaw;
@@ -34,6 +36,38 @@ fn a_solution_of_another_design_passes_all_tests_and_steps() {
         let run = run(test, second_solution::PROGRAMS, seed, Mode::Simulated);
         assert_eq!((&run.finding, &run.warnings), (&None, &vec![]), "{} --seed {seed}", test.name);
     }
+}
+
+#[test]
+fn the_adversaries_make_each_fault_that_the_handout_names() {
+    for name in ["adversary_1a", "adversary_1b"] {
+        let mut faults = BTreeSet::new();
+        for seed in 0..10 {
+            let (run, record) =
+                Run::recorded(Job { test: find(name).expect("it is a test"), seed }, Default::default());
+            assert_eq!(run.finding, None, "{name} --seed {seed}");
+            let (mut arrived, mut latest) = (BTreeSet::new(), BTreeMap::new());
+            for event in &record.events {
+                let ([call, from], leg) = (["call", "from"].map(|field| event.number_of(field)), event.text_of("leg"));
+                let fault = match (event.kind, leg, event.text_of("why")) {
+                    ("loss", Some("request"), Some("lost")) => "a lost request",
+                    ("loss", Some("reply"), Some("lost")) => "a lost reply",
+                    ("loss", _, Some("cut")) => "a cut link",
+                    ("deliver", Some("request"), _) if !arrived.insert(call) => "a copy",
+                    ("deliver", Some("request"), _) if latest.insert(from, call) > Some(call) => "an overtaken request",
+                    _ => continue,
+                };
+                faults.insert(fault);
+            }
+        }
+        assert_eq!(faults.len(), 5, "{name} makes only {faults:?}");
+    }
+}
+
+/// The example in `tests/README.md` has a part of its own that is called `1a`.
+#[test]
+fn a_users_own_part_is_not_optional_for_its_name() {
+    assert!(PART_1A.is_optional() && !Part { title: "a ticket server", ..PART_1A }.is_optional());
 }
 
 #[test]
