@@ -9,10 +9,11 @@ use indicatif::ProgressBar;
 use tests::check::{Class, Kind};
 use tests::cli::{print, processors, progress_bar, workspace};
 use tests::run::{Job, parse_seed};
-use tests::suites::{LabTest, Registry};
+use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::bank::{
-    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, block_line, block_seeds, run_block,
+    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, block_line, block_seeds, first_finding,
+    run_block,
 };
 
 /// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
@@ -27,6 +28,9 @@ pub(crate) struct Bugs {
     /// Run only the swarm tests of each bug's part
     #[arg(long)]
     swarm: bool,
+    /// Run the steps of the handouts instead, up to each bug's part, and show the first step that finds the bug
+    #[arg(long, conflicts_with_all = ["swarm", "blocks", "from", "shrink", "harm", "search_harm"])]
+    steps: bool,
     /// How many times to test each bug, each time with a new block of as many seeds as grading uses
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     blocks: u32,
@@ -62,6 +66,9 @@ impl Bugs {
         let bugs = self.choose(&bank)?;
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);
+        }
+        if self.steps {
+            return self.try_steps(registry, &root, &bugs);
         }
         let rows = self.measure_all(registry, &root, &bugs)?;
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
@@ -113,6 +120,36 @@ impl Bugs {
         }
         if !self.json {
             print(&format!("the harm of {shown} of {searched} bugs with a safety violation is shown\n"));
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+
+    /// Prints for each bug of a part with steps the first step that fails, or else the first that warns.
+    fn try_steps(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
+        let (copy, workers) = (ScratchCopy::open(root)?, self.jobs.map_or_else(processors, usize::from));
+        let (mut tried, mut red, mut warned) = (0, 0, 0);
+        for bug in bugs {
+            let steps = steps_up_to(registry, &bug.part);
+            if steps.is_empty() {
+                continue;
+            }
+            let found = first_finding(&copy.build(bug, self.assertions())?, &steps, workers)?;
+            let is_red = found.as_ref().is_some_and(|found| found.finding.class() != Class::Warning);
+            (tried, red, warned) =
+                (tried + 1, red + usize::from(is_red), warned + usize::from(found.is_some() && !is_red));
+            let (step, code) = found.map(|found| (found.test, found.finding.code.name())).unzip();
+            let line = if self.json {
+                serde_json::json!({ "bug": bug.name, "step": step, "code": code, "is_red": is_red }).to_string()
+            } else {
+                let verdict = if is_red { "red" } else { step.map_or("-", |_| "warning") };
+                format!("{:<36}{verdict:<9}{:<26}{}", bug.name, step.unwrap_or_default(), code.unwrap_or_default())
+            };
+            print(&format!("{}\n", line.trim_end()));
+        }
+        if !self.json {
+            print(&format!(
+                "of {tried} bugs in parts with steps, {red} make a step red, and {warned} more get a warning\n"
+            ));
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -192,4 +229,12 @@ impl Bugs {
 fn tests_of(registry: &Registry, bug: &Bug) -> Result<Vec<&'static LabTest>, String> {
     let tests = Vec::from_iter(registry.all().filter(|test| test.part.name == bug.part));
     if tests.is_empty() { Err(format!("{}: there is no part {}", bug.name, bug.part)) } else { Ok(tests) }
+}
+
+/// Returns the steps that a student has taken at the end of `part`: those of its handouts' folder, up to its own last step.
+fn steps_up_to(registry: &Registry, part: &str) -> Vec<&'static LabTest> {
+    let steps = Vec::from_iter(registry.steps());
+    let Some(last) = steps.iter().rposition(|step| step.test.part.name == part) else { return Vec::new() };
+    let folder = |step: &HandoutStep| Path::new(step.page()).parent();
+    steps[..=last].iter().filter(|step| folder(step) == folder(steps[last])).map(|step| &step.test).collect()
 }

@@ -8,7 +8,7 @@ use tests::check::Kind;
 use tests::cli::{print, processors, workspace};
 
 use course::bank::ScratchCopy;
-use course::habits::{self, Case, Grader, PROGRAMS};
+use course::habits::{self, Case, Grader, PROGRAMS, Program};
 
 /// Grade sample student programs with harmless coding habits switched on, and check how many points each habit costs
 #[derive(Args)]
@@ -24,6 +24,9 @@ pub(crate) struct Habits {
     /// Run only the swarm tests, of all lab parts, to look for false alarms
     #[arg(long)]
     swarm: bool,
+    /// Run only the steps of the handouts, which no harmless habit may fail
+    #[arg(long, conflicts_with = "swarm")]
+    steps: bool,
     /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -41,6 +44,7 @@ impl Habits {
         for (program, cases) in &mut programs {
             cases.iter_mut().filter(|_| self.swarm).for_each(|case| case.restrict_to_swarm(*program));
             cases.retain(|case| self.words.is_empty() || self.words.iter().any(|word| case.name.contains(word)));
+            cases.retain(|case| !self.steps || !case.steps(*program).is_empty());
         }
 
         let copy = ScratchCopy::open(&root)?;
@@ -50,7 +54,7 @@ impl Habits {
             let grader = Grader { lab, root: copy.root(), workers: self.jobs.map_or_else(processors, usize::from) };
             for case in cases {
                 tried += 1;
-                held += usize::from(self.try_case(case, &grader)?);
+                held += usize::from(self.try_case(*program, case, &grader)?);
             }
         }
         print(&format!("{held} of {tried} cases are as expected\n"));
@@ -59,12 +63,17 @@ impl Habits {
 
     /// Grades one test case, which is a program with certain habits switched on, and prints the result. Returns whether
     /// the points and findings are as expected.
-    fn try_case(&self, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
-        let grade = case.grade(grader, self.seeds)?;
-        let reports: Vec<String> = grade.reports.keys().map(ToString::to_string).collect();
-        let row = format!("{:<34}{:>5.1}/{:<3}  {}", case.name, grade.points, grade.of, reports.join(", "));
-        print(&format!("{}\n", row.trim_end()));
-        let objections = case.objections(&grade);
+    fn try_case(&self, program: Program, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
+        let mut objections = case.step_objections(program, grader, self.seeds)?;
+        if self.steps {
+            print(&format!("{:<34}{} steps\n", case.name, case.steps(program).len()));
+        } else {
+            let grade = case.grade(grader, self.seeds)?;
+            let reports: Vec<String> = grade.reports.keys().map(ToString::to_string).collect();
+            let row = format!("{:<34}{:>5.1}/{:<3}  {}", case.name, grade.points, grade.of, reports.join(", "));
+            print(&format!("{}\n", row.trim_end()));
+            objections.extend(case.objections(&grade));
+        }
         objections.iter().for_each(|objection| print(&format!("  error: {objection}\n")));
         if !objections.is_empty() {
             print(&format!("  to see a run: {}\n", grader.command_line(&case.habits)));

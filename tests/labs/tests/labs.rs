@@ -522,3 +522,208 @@ fn step_timeouts_2a() {
 fn step_asks_for_votes_2a() {
     cargo_test("step_asks_for_votes_2a");
 }
+
+#[test]
+fn step_asks_again_2a() {
+    cargo_test("step_asks_again_2a");
+}
+
+#[test]
+fn step_grants_vote_2a() {
+    cargo_test("step_grants_vote_2a");
+}
+
+#[test]
+fn step_one_vote_2a() {
+    cargo_test("step_one_vote_2a");
+}
+
+#[test]
+fn step_old_candidate_2a() {
+    cargo_test("step_old_candidate_2a");
+}
+
+#[test]
+fn step_leads_2a() {
+    cargo_test("step_leads_2a");
+}
+
+#[test]
+fn step_needs_majority_2a() {
+    cargo_test("step_needs_majority_2a");
+}
+
+#[test]
+fn step_old_votes_2a() {
+    cargo_test("step_old_votes_2a");
+}
+
+#[test]
+fn step_heartbeats_2a() {
+    cargo_test("step_heartbeats_2a");
+}
+
+#[test]
+fn step_follows_2a() {
+    cargo_test("step_follows_2a");
+}
+
+#[test]
+fn step_old_leader_2a() {
+    cargo_test("step_old_leader_2a");
+}
+
+#[test]
+fn step_steps_down_2a() {
+    cargo_test("step_steps_down_2a");
+}
+
+#[test]
+fn step_candidate_learns_2a() {
+    cargo_test("step_candidate_learns_2a");
+}
+
+#[test]
+fn step_kill_2a() {
+    cargo_test("step_kill_2a");
+}
+
+#[test]
+fn step_start_2b() {
+    cargo_test("step_start_2b");
+}
+
+#[test]
+fn step_last_entry_2b() {
+    cargo_test("step_last_entry_2b");
+}
+
+#[test]
+fn step_short_log_2b() {
+    cargo_test("step_short_log_2b");
+}
+
+#[test]
+fn step_later_term_2b() {
+    cargo_test("step_later_term_2b");
+}
+
+#[test]
+fn step_sends_entries_2b() {
+    cargo_test("step_sends_entries_2b");
+}
+
+#[test]
+fn step_stores_2b() {
+    cargo_test("step_stores_2b");
+}
+
+#[test]
+fn step_gap_2b() {
+    cargo_test("step_gap_2b");
+}
+
+#[test]
+fn step_conflict_2b() {
+    cargo_test("step_conflict_2b");
+}
+
+#[test]
+fn step_late_request_2b() {
+    cargo_test("step_late_request_2b");
+}
+
+#[test]
+fn step_next_index_2b() {
+    cargo_test("step_next_index_2b");
+}
+
+#[test]
+fn step_backs_up_2b() {
+    cargo_test("step_backs_up_2b");
+}
+
+#[test]
+fn step_old_reply_2b() {
+    cargo_test("step_old_reply_2b");
+}
+
+#[test]
+fn step_commits_2b() {
+    cargo_test("step_commits_2b");
+}
+
+#[test]
+fn step_old_term_2b() {
+    cargo_test("step_old_term_2b");
+}
+
+#[test]
+fn step_applies_2b() {
+    cargo_test("step_applies_2b");
+}
+
+#[test]
+fn step_catches_up_2b() {
+    cargo_test("step_catches_up_2b");
+}
+
+#[test]
+fn step_restarts_2c() {
+    cargo_test("step_restarts_2c");
+}
+
+#[test]
+fn step_keeps_term_2c() {
+    cargo_test("step_keeps_term_2c");
+}
+
+#[test]
+fn step_keeps_vote_2c() {
+    cargo_test("step_keeps_vote_2c");
+}
+
+#[test]
+fn step_keeps_log_2c() {
+    cargo_test("step_keeps_log_2c");
+}
+
+#[test]
+fn step_skips_2c() {
+    cargo_test("step_skips_2c");
+}
+
+#[test]
+fn step_drops_entries_2d() {
+    cargo_test("step_drops_entries_2d");
+}
+
+#[test]
+fn step_before_snapshot_2d() {
+    cargo_test("step_before_snapshot_2d");
+}
+
+#[test]
+fn step_saves_snapshot_2d() {
+    cargo_test("step_saves_snapshot_2d");
+}
+
+#[test]
+fn step_from_snapshot_2d() {
+    cargo_test("step_from_snapshot_2d");
+}
+
+#[test]
+fn step_sends_snapshot_2d() {
+    cargo_test("step_sends_snapshot_2d");
+}
+
+#[test]
+fn step_installs_2d() {
+    cargo_test("step_installs_2d");
+}
+
+#[test]
+fn step_late_snapshot_2d() {
+    cargo_test("step_late_snapshot_2d");
+}

@@ -116,7 +116,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
         Some(saved.to_string()),
         Some(commit.to_string()),
         Some(applied.to_string()),
-        timer(failed, &settings, *role),
+        timer(failed, server, &settings, *role),
         heard,
         refused,
     ];
@@ -143,7 +143,7 @@ fn log_in_short(log: &Log) -> String {
 
 /// Returns a server's `election timer` cell in the server table: when the timer fires, or that it is off or unknown.
 /// `settings` are the events that set the timer since the server started, newest first.
-fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Option<String> {
+fn timer(failed: &FailedRun<'_>, server: ServerId, settings: &[Event<'_>], role: RoleName) -> Option<String> {
     let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| due(setting).is_some())) else {
         return Some("not shown".to_owned());
     };
@@ -154,6 +154,8 @@ fn timer(failed: &FailedRun<'_>, settings: &[Event<'_>], role: RoleName) -> Opti
         None if role == RoleName::Leader => None,
         _ if !is_last => Some("not recorded".to_owned()),
         None => Some(format!("OFF since {}", seconds(last.at))),
+        // The deadline is a time of the server's own clock.
+        Some(_) if failed.events_of(server).any(|event| event.raw.kind == "clock") => Some("set".to_owned()),
         Some(due) => Some(format!("{} {}", if due < failed.end.at { "was due" } else { "rings" }, seconds(due))),
     }
 }

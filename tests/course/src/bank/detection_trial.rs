@@ -72,6 +72,24 @@ pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, wo
     Ok(block)
 }
 
+/// Runs one of `steps` after the other, each with its usual seeds, as a student does. Returns the first failure, or else
+/// the first warning.
+pub fn first_finding(program: &Path, steps: &[&'static LabTest], workers: usize) -> Result<Option<Detection>, String> {
+    let jobs = steps.iter().flat_map(|test| (0..test.seeds()).map(move |seed| Job { test, seed })).collect::<Jobs>();
+    for strictness in [Strictness::Lenient, Strictness::Strict] {
+        let mut found = None;
+        let each = |Run { result: RunResult { test, seed, .. }, finding, .. }: Run| {
+            found = finding.map(|finding| Detection { seeds: seed + 1, test: test.name, seed, finding });
+            if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        supervise_runs(&jobs, &setting(program, workers), strictness, |_, _| {}, each)?;
+        if found.is_some() {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
 /// Returns the runner settings for running tests in `workers` processes of the `lab` binary `program`.
 pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }

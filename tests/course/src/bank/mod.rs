@@ -20,13 +20,12 @@ mod scratch_copy;
 mod shrink_measurement;
 
 pub use self::bug::{Bug, load, load_hard};
-pub use self::detection_trial::{Block, Detection, block_seeds, run_block};
+pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};
 pub use self::edit::Edit;
 pub use self::harm_measurement::ShownHarm;
 pub use self::lost_points::Harm;
 pub use self::result_table::{HEADING, Row, block_line};
-pub(crate) use self::scratch_copy::make_edits;
-pub use self::scratch_copy::{Assertions, ScratchCopy};
+pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits};
 pub use self::shrink_measurement::Shrunk;
 
 /// The folder with the bug files, relative to the workspace root.

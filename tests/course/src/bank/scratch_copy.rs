@@ -129,7 +129,7 @@ impl ScratchCopy {
 }
 
 /// Applies `edits` in order to the file contents in `files`.
-pub(crate) fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
+pub fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
     for edit in edits {
         let known = files.get_mut(Path::new(&edit.file)).ok_or_else(|| format!("{} is not there", edit.file))?;
         let text = std::str::from_utf8(known).map_err(|_| format!("{} is no text", edit.file))?;

@@ -5,6 +5,7 @@
 //! | no habit | all points, and no finding |
 //! | one habit | 95 % of the points of its parts, the findings of its header, and no other finding |
 //! | all compatible habits | 85 % of the points, and no safety violation |
+//! | each of these three | no failed run of a step of the handouts |
 //! | a mistake, with those habits | the finding of its header |
 //!
 //! `grade.rs` runs the program.
@@ -12,6 +13,7 @@
 use std::fmt;
 
 use ::tests::check::Class;
+use ::tests::suites::handout_steps;
 
 use super::{Expectation, Grade, Grader, Habit, Program, Report};
 
@@ -101,6 +103,29 @@ impl<'a> Case<'a> {
             }
         }
         Ok(grade)
+    }
+
+    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a mistake.
+    pub fn steps(&self, program: Program) -> Vec<&'static str> {
+        let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
+        steps.filter(|_| self.claim != Claim::Mistake && !self.is_swarm).map(|step| step.test.name).collect()
+    }
+
+    /// Runs this case's steps. Returns a message for each step that fails, and for each warning if no habit is on.
+    pub fn step_objections(
+        &self,
+        program: Program,
+        grader: &Grader,
+        seeds: Option<u64>,
+    ) -> Result<Vec<String>, String> {
+        let steps = self.steps(program);
+        if steps.is_empty() {
+            return Ok(Vec::new());
+        }
+        let grade = grader.grade(&self.habits, &steps, seeds.map(|seeds| 0..seeds))?;
+        let warnings = grade.reports.iter().filter(|_| self.claim == Claim::Plain && grade.failures.is_empty());
+        let warnings = warnings.map(|(report, run)| format!("{report} is not expected, and comes in {run}"));
+        Ok(grade.failures.values().map(|run| format!("a step fails: {run}")).chain(warnings).collect())
     }
 
     /// Returns a message for each way in which `grade` differs from what this case expects.
@@ -211,8 +236,8 @@ mod tests {
         ] {
             let report =
                 |(code, function): (Code, &str)| (Report { code, function: Some(function.into()) }, "x".into());
-            let output =
-                case.objections(&Grade { points, of: 20.0, reports: reports.into_iter().map(report).collect() });
+            let reports = reports.into_iter().map(report).collect();
+            let output = case.objections(&Grade { points, of: 20.0, reports, ..Grade::default() });
             assert_eq!(output.len(), usize::from(!objection.is_empty()), "{}: {output:?}", case.name);
             assert!(output.concat().contains(objection), "{}: {output:?}", case.name);
         }

@@ -37,6 +37,8 @@ pub struct Grade {
     pub of: f64,
     /// The distinct warnings and failures, each with the test and seed of the first run that had it.
     pub reports: BTreeMap<Report, String>,
+    /// The tests that have failed, each with the seed and the code of its first failed run.
+    pub failures: BTreeMap<String, String>,
 }
 
 /// A warning or failure from a test run, identified by its code and the function that it points to.
@@ -81,11 +83,14 @@ impl Grader {
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
         let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
 
-        let (mut reports, mut summary) = (BTreeMap::new(), None);
+        let (mut reports, mut failures, mut summary) = (BTreeMap::new(), BTreeMap::new(), None);
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
                 Line::Summary { points, of } => summary = Some((points, of)),
                 Line::Run { test, seed, end, warnings } => {
+                    if let Some(code) = end.code {
+                        failures.entry(test.clone()).or_insert_with(|| format!("{test} --seed {seed}, with {code}"));
+                    }
                     for Finding { code, place } in warnings.into_iter().chain([end]) {
                         let Some(code) = code else { continue };
                         let report = Report { code, function: place.and_then(|place| self.function_at(&place)) };
@@ -96,7 +101,7 @@ impl Grader {
         }
         let no_summary = || format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr));
         let (points, of) = summary.ok_or_else(no_summary)?;
-        Ok(Grade { points, of, reports })
+        Ok(Grade { points, of, reports, failures })
     }
 
     /// Returns a `lab replay` shell command that has these `habits` switched on, to which the user adds a test and a

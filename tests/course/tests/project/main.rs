@@ -11,6 +11,8 @@ mod dependencies;
 mod former_names;
 mod habit_files;
 mod handout_picture_freshness;
+mod handout_stages;
+mod handout_steps;
 mod harm_search;
 mod history_command;
 mod html_pages;

@@ -28,6 +28,7 @@
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
 //! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
+//! | `clock` | `server`, `percent` | the server's clock runs at this speed from now on; a `due_us` is a time of that clock |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
 //! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
 //! | `warning` | the fields of a `violation` | a warning is given for the first time |
@@ -44,4 +45,4 @@ pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, finding, installs, invokes, kills, results, returns,
     short_digest, violation, warning,
 };
-pub(crate) use self::recorder::{group, members, published};
+pub(crate) use self::recorder::{drifts, group, members, published};

@@ -358,6 +358,12 @@ pub fn kills(server: usize) {
     record::emit("kill", || vec![("server", server.into())]);
 }
 
+/// Records that a server's clock gains `rate_ppm` parts per million from now on.
+pub(crate) fn drifts(server: usize, rate_ppm: i32) {
+    let percent = u64::try_from(100 + rate_ppm / 10_000).unwrap_or_default();
+    record::emit("clock", || vec![("server", server.into()), ("percent", percent.into())]);
+}
+
 /// Records that a check of the test has passed.
 pub fn checks(what: impl FnOnce() -> String) {
     record::emit("check", || vec![("what", what().into())]);

@@ -125,7 +125,7 @@ impl Testbed {
     /// If there are no servers, or if the name is taken or has other characters than letters, digits, `-` and `_`.
     pub fn raft_group(&self, name: &str, setup: &Setup) -> RaftGroup {
         let setup = setup.kept_in_group(self.next_group() + 1);
-        RaftGroup::launch(self, Some(name), setup.servers, &setup, None)
+        RaftGroup::build(self, Some(name), setup.servers, &setup, None).started()
     }
 
     /// Adds a Raft group that runs a custom service, such as one shard of a store. `constructor` builds each server.
@@ -143,7 +143,7 @@ impl Testbed {
     ) -> RaftGroup {
         assert!(matches!(setup.service, Service::KeyValue { .. }), "group `{name}` needs `Setup::key_value`");
         let setup = setup.kept_in_group(self.next_group() + 1);
-        RaftGroup::launch(self, Some(name), setup.servers, &setup, Some(Arc::new(constructor)))
+        RaftGroup::build(self, Some(name), setup.servers, &setup, Some(Arc::new(constructor))).started()
     }
 }
 
@@ -156,12 +156,22 @@ impl RaftGroup {
     /// Starts the servers of `setup` as [`new`](Self::new) does, but makes only the first `first_members` of them
     /// cluster members (§6). The others wait until they are added.
     pub fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
-        let _ = artifacts.servers.set(setup.servers);
-        let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts);
-        Self::launch(&testbed, None, first_members, setup, None)
+        Self::unstarted(first_members, setup, artifacts).started()
     }
 
-    fn launch(
+    /// Creates a testbed with the servers of `setup`, and starts none of them.
+    pub(crate) fn unstarted(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
+        let _ = artifacts.servers.set(setup.servers);
+        let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts);
+        Self::build(&testbed, None, first_members, setup, None)
+    }
+
+    fn started(self) -> Self {
+        self.start_all();
+        self
+    }
+
+    fn build(
         testbed: &Testbed,
         name: Option<&str>,
         first_members: usize,
@@ -220,7 +230,6 @@ impl RaftGroup {
             lab.note_methods();
             lab.note_snapshots();
         }
-        lab.start_all();
         lab
     }
 

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use labsim::time::Duration;
 
 use super::RaftGroup;
+use crate::events;
 use crate::testbed::server_id;
 
 impl RaftGroup {
@@ -27,6 +28,7 @@ impl RaftGroup {
     /// Makes a server's clock run faster by `rate_ppm` parts per million, or slower if the number is negative.
     pub(crate) fn drift(&self, server: usize, rate_ppm: i32) {
         self.shared.watchers.lock().distrust_clock(server_id(server));
+        events::drifts(self.node(server).id().0 as usize, rate_ppm);
         self.node(server).set_clock_rate(rate_ppm);
     }
 

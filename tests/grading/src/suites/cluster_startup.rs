@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use scenario_file::Script;
 
+use super::steps::compiled_steps;
 use super::{LabTest, PART_2E, Setup, part_2e};
 use crate::adversary::script;
 use crate::harness::{Lab, RunArtifacts};
@@ -36,6 +37,10 @@ impl LabTest {
             .for_each(labsim::environment::set);
         if let Some(own) = labsim::environment::get::<Arc<Script>>() {
             return script::launch(&own, setup, artifacts);
+        }
+        // A step starts the servers itself, when the network is ready for their first messages.
+        if compiled_steps().any(|step| step.test.name == self.name) {
+            return Lab::unstarted(setup.servers, setup, artifacts);
         }
         if self.part.name != PART_2E.name {
             return Lab::new(setup, artifacts);

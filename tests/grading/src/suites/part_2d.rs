@@ -8,10 +8,10 @@ use crate::harness::{Lab, Retry};
 use crate::watch::Goal;
 
 /// The interval, in log entries, at which the test's service takes snapshots.
-const SNAPSHOT_EVERY: u64 = 10;
+pub(super) const SNAPSHOT_EVERY: u64 = 10;
 
 /// The limit in bytes on Raft's persistent state without the snapshot: the remaining log, the term and the vote.
-const STATE_BYTES_MAX: u64 = 1999;
+pub(super) const STATE_BYTES_MAX: u64 = 1999;
 
 /// The most commands that Raft may keep in memory without a warning, in a test with snapshots and no faults. It allows
 /// for those since the last snapshot, and as many again that are being discarded.

@@ -1,4 +1,4 @@
-//! Implements `lab explain`, which prints the documentation of a rule, or of an error or warning code.
+//! Implements `lab explain`, which prints the documentation of a rule, of an error or warning code, or of a step.
 
 use std::process::ExitCode;
 
@@ -6,13 +6,15 @@ use clap::Args;
 
 use super::print;
 use super::test_selector::suggestion;
+use crate::report::step_explanation;
 use grading::check::{Class, Code, Rule, sections};
+use grading::suites::handout_steps;
 
-/// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late
+/// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late, or give the hints of a step
 #[derive(Args)]
 pub(super) struct Explain {
-    /// Codes or rules to explain; a part of a name is enough. Without any, all rules are listed
-    #[arg(value_name = "RULE or CODE")]
+    /// Codes, rules or steps to explain; a part of a name is enough. Without any, all rules are listed
+    #[arg(value_name = "RULE, CODE or STEP")]
     rules: Vec<String>,
 }
 
@@ -37,11 +39,13 @@ fn explained(words: &[String]) -> Result<String, String> {
         let is_meant = |name: &str| !lower.is_empty() && name.to_lowercase().contains(&lower);
         let rules = Vec::from_iter(Rule::ALL.iter().copied().filter(|rule| is_meant(rule.id())).map(rule_text));
         let codes = Vec::from_iter(Code::ALL.iter().copied().filter(|code| is_meant(code.name())).map(code_text));
+        let steps = Vec::from_iter(handout_steps().filter(|step| is_meant(step.test.name)).map(step_explanation));
         // `deadlock` is a code, and `Deadlock` a rule.
         match Code::from_name(word) {
             Some(code) => found.push(code_text(code)),
             None if !rules.is_empty() => found.extend(rules),
             None if !codes.is_empty() => found.extend(codes),
+            None if !steps.is_empty() => found.extend(steps),
             None => return Err(unknown(word)),
         }
     }
@@ -72,6 +76,7 @@ fn code_text(code: Code) -> String {
 
 fn unknown(word: &str) -> String {
     let names = Rule::ALL.iter().map(|rule| rule.id()).chain(Code::ALL.iter().map(|code| code.name()));
+    let names = names.chain(handout_steps().map(|step| step.test.name));
     let hint = suggestion(&word.to_lowercase(), names.map(|name| (name.to_lowercase(), name)));
     format!("no rule or code is called `{word}`; {hint}`cargo lab explain` lists the rules")
 }

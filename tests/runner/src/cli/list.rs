@@ -1,4 +1,4 @@
-//! Implements `lab list`, which prints the lab parts with their tests and points.
+//! Implements `lab list`, which prints the lab parts with their tests and points, or with their steps.
 
 use std::process::ExitCode;
 
@@ -14,6 +14,9 @@ pub(super) struct List {
     /// Print one JSON object a line: part, test, title, points
     #[arg(long)]
     json: bool,
+    /// List the steps of the handouts in place of the graded tests, each with the number of its task
+    #[arg(long)]
+    steps: bool,
 }
 
 impl List {
@@ -21,15 +24,25 @@ impl List {
         let mut text = String::new();
         for part in registry.parts {
             let tests: Vec<_> = registry.all().filter(|test| test.part.name == part.name).collect();
+            let steps: Vec<_> = registry.steps().filter(|step| step.test.part.name == part.name).collect();
             if self.json {
-                tests.iter().for_each(|test| text += &(report::test_line(test) + "\n"));
-                continue;
-            }
-            let points: u32 = tests.iter().map(|test| test.points).sum();
-            let optional = if part.is_optional() { ", optional" } else { "" };
-            text += &format!("{}  {} ({points} points{optional})\n", part.name, part.title);
-            for test in tests {
-                text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);
+                let listed = if self.steps { steps.iter().map(|step| &step.test).collect() } else { tests };
+                listed.iter().for_each(|test| text += &(report::test_line(test) + "\n"));
+            } else if self.steps {
+                text.extend(steps.first().map(|step| format!("{}  {} ({})\n", part.name, part.title, step.page())));
+                for step in steps {
+                    text += &format!("  {:<26} task {}  {}\n", step.test.name, step.task, step.test.title);
+                }
+            } else {
+                let points: u32 = tests.iter().map(|test| test.points).sum();
+                let optional = if part.is_optional() { ", optional" } else { "" };
+                text += &format!("{}  {} ({points} points{optional})\n", part.name, part.title);
+                for test in tests {
+                    text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);
+                }
+                if !steps.is_empty() {
+                    text += &format!("  and {} steps without points: cargo lab list --steps\n", steps.len());
+                }
             }
         }
         print(&text);

@@ -29,8 +29,8 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 /// Run tests: all of them, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// The lab parts and tests to run, each by its exact name or else by a substring; scenario files (.scenario) to
-    /// play; or saved runs (.run files) to replay
+    /// The lab parts and tests to run, each by its exact name or else by a substring; `steps` for the steps of the
+    /// handouts, or `steps_2a` for those of one part; scenario files (.scenario) to play; or saved runs (.run files) to replay
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
     /// Run only this seed, decimal or 0x

@@ -205,6 +205,8 @@ impl Card {
             let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));
             let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
             let points = rows.iter().map(|(case, row)| row.points(*case, scoring)).reduce(sum)?;
+            // What a step of a handout finds costs no points.
+            let rows = Vec::from_iter(rows.into_iter().filter(|(case, _)| case.test.handout_step().is_none()));
             let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
             Some(PartPoints::new(
                 part,

@@ -1,13 +1,14 @@
 //! Groups the findings of many runs by mistake, so that a mistake that fails ten tests gets one report.
 //!
 //! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
-//! mistake comes last, since the end of the output is what a reader sees.
+//! mistake comes last, since the end of the output is what a reader sees. Of the steps of the handouts, those after the
+//! first red step are not reported: their tasks are yet to be done.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use grading::check::{Class, Code, Finding, Kind};
-use grading::suites::Registry;
+use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
@@ -90,6 +91,9 @@ impl Mistakes {
         strictness: Strictness,
         is_real: bool,
     ) -> Option<usize> {
+        if self.is_after_red_step(&run.test) {
+            return None;
+        }
         let case = |finding: &FindingFields, message: &str, flags: String| Occurrence {
             test: run.test.clone(),
             seed: file.is_none().then_some(run.seed),
@@ -116,6 +120,14 @@ impl Mistakes {
             true,
         );
         (self.0[number].runs == 1).then_some(number)
+    }
+
+    /// Returns true if `test` is a step of a handout, and an earlier step has failed. Runs are added in the order of the
+    /// steps.
+    fn is_after_red_step(&self, test: &str) -> bool {
+        let position = |name: &str| handout_steps().position(|step| step.test.name == name);
+        let failed = || self.0.iter().filter(|mistake| !mistake.is_warning).flat_map(|mistake| &mistake.tests);
+        position(test).is_some_and(|own| failed().filter_map(|name| position(name)).any(|red| red < own))
     }
 
     fn find_or_add(&mut self, name: &str, rule: &Option<String>, class: Class, is_warning: bool) -> usize {

@@ -8,6 +8,7 @@
 //! | `one_screen_report.rs` | the report of one run that fits a screen |
 //! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |
 //! | `verbose.rs`, `duplicate_reports.rs` | the long reports of `--verbose` |
+//! | `handout_step.rs` | what reports say about a step of a handout |
 //! | `harm.rs` | the result of a search for harm |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
 //! | `scenario.rs` | what reports and pages say about scenario files |
@@ -20,6 +21,7 @@ mod card;
 mod diagnostic;
 mod duplicate_reports;
 mod grouped_findings;
+mod handout_step;
 mod harm;
 mod history_page;
 mod json;
@@ -40,6 +42,7 @@ pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
 pub(crate) use self::duplicate_reports::remarks;
 pub(crate) use self::grouped_findings::{Mistakes, repeated, warnings};
+pub(crate) use self::handout_step::explanation as step_explanation;
 pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;
 pub(crate) use self::json::sweep_summary;

@@ -5,7 +5,7 @@ use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
-use super::{scenario, shrink, verbose};
+use super::{handout_step, scenario, shrink, verbose};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
 
@@ -63,6 +63,7 @@ pub(super) fn screen(
         Note::of("printed", last_output(&report.run), 2).at_most(2 * OUTPUT_LINES_MAX),
     ];
     let details_at = notes.len();
+    notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
     notes.push(Note::of("note", verbose::caveats(report), 0));

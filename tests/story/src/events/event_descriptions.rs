@@ -83,6 +83,7 @@ fn fields_in_words(event: &Event) -> String {
     let first_line = text("message").lines().next().unwrap_or_default();
     match event.kind {
         "loss" => format!("{} {} of call {call} is lost: {}", text("method"), text("leg"), text("why")),
+        "clock" => format!("its clock runs at {} % of the true speed", event.number_of("percent").unwrap_or_default()),
         "duplicate" => format!("{} of call {call} comes twice", text("method")),
         "return" => match event.number_of("index").zip(event.number_of("term")) {
             Some((index, term)) => format!("taken: index {index}, term {term}"),

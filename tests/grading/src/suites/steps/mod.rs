@@ -2,8 +2,15 @@
 //!
 //! A step needs only the tasks up to its own, so a student who follows a handout sees one step after the other turn
 //! green. Every correct program passes all steps. A graded run has no steps.
+//!
+//! `cluster.rs` has the vocabulary in which the steps of Raft are written. `tests/docs/changing.md` says how to add a step.
 
-mod election;
+mod calls;
+mod cluster;
+mod part_2a;
+mod part_2b;
+mod part_2c;
+mod part_2d;
 mod passage;
 mod single_server;
 
@@ -20,19 +27,25 @@ pub struct HandoutStep {
     pub test: LabTest,
     /// The number of the task in the list under the handout's heading "Task".
     pub task: u32,
+    /// What the step does to the servers, in a few sentences. It is empty if the title says all.
+    pub situation: &'static str,
     /// Two or three hints, from gentle to concrete. Each is a paragraph without line breaks.
     pub hints: &'static [&'static str],
 }
 
 /// Creates a step for a part's list of steps.
 const fn step(part: Part, task: u32, name: &'static str, setup: Setup, body: fn(&Lab)) -> HandoutStep {
-    HandoutStep { test: test(part, name, setup, body), task, hints: &[] }
+    HandoutStep { test: test(part, name, setup, body), task, situation: "", hints: &[] }
 }
 
 impl HandoutStep {
     /// Sets the title, which says what a server does that passes the step.
     const fn shows(self, title: &'static str) -> Self {
         Self { test: self.test.shows(title), ..self }
+    }
+
+    const fn situation(self, situation: &'static str) -> Self {
+        Self { situation, ..self }
     }
 
     const fn hints(self, hints: &'static [&'static str]) -> Self {
@@ -42,7 +55,7 @@ impl HandoutStep {
 
 /// Returns the steps of all parts, whether or not the workspace has these parts.
 pub(super) fn compiled_steps() -> impl Iterator<Item = &'static HandoutStep> {
-    [single_server::STEPS, election::STEPS].into_iter().flatten()
+    [single_server::STEPS, part_2a::STEPS, part_2b::STEPS, part_2c::STEPS, part_2d::STEPS].into_iter().flatten()
 }
 
 /// Returns the steps of this workspace's parts, in the order in which a student takes them.
