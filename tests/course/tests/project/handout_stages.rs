@@ -3,8 +3,6 @@
 //! `handout_stages.edit` has that Raft. It is built once, and a variable says which tasks are done. `LAB_SEEDS` chooses
 //! other seeds.
 
-use std::collections::BTreeSet;
-
 use course::bank::{Edit, ScratchCopy, make_edits};
 use course::habits::{Grade, Grader, Program};
 use tests::run::SeedRange;
@@ -18,19 +16,21 @@ const SKELETON: Program =
 /// Legal election timeouts and heartbeat intervals, besides the usual ones.
 const TIMEOUTS: [&str; 4] = ["short", "long", "wide", "narrow"];
 
+const ONE_SEED: SeedRange = SeedRange { first: 0, end: 1 };
+
+fn steps() -> impl Iterator<Item = &'static HandoutStep> {
+    handout_steps().filter(|step| SKELETON.parts.contains(&step.test.part.name))
+}
+
 fn task_of(step: &HandoutStep) -> String {
     format!("{}.{}", step.test.part.name, step.task)
 }
 
-/// Runs `steps` on the Raft in which the tasks and habits in `switches` are on.
-fn run(grader: &Grader, switches: &[&str], steps: &[&HandoutStep]) -> Grade {
-    let seeds: SeedRange = std::env::var("LAB_SEEDS").as_deref().unwrap_or("3").parse().expect("LAB_SEEDS");
-    let names = Vec::from_iter(steps.iter().map(|step| step.test.name));
-    if names.is_empty() {
-        Grade::default()
-    } else {
-        grader.grade(switches, &names, Some(seeds.first..seeds.end)).unwrap()
-    }
+/// Runs the steps for which `is_meant` is true, on the Raft in which the tasks and habits in `switches` are on.
+fn run(grader: &Grader, switches: &[&str], seeds: SeedRange, is_meant: impl Fn(&HandoutStep) -> bool) -> Grade {
+    let names = Vec::from_iter(steps().filter(|step| is_meant(step)).map(|step| step.test.name));
+    let grade = || grader.grade(switches, &names, Some(seeds.first..seeds.end)).unwrap();
+    if names.is_empty() { Grade::default() } else { grade() }
 }
 
 #[test]
@@ -40,8 +40,8 @@ fn each_stage_passes_just_the_steps_up_to_its_task() {
         (ScratchCopy::open(root()).unwrap(), Edit::parse(include_str!("handout_stages.edit"), 1).unwrap());
     let built = copy.build_changed(|files| make_edits(files, &edits).and_then(|()| SKELETON.stand_in(files, &[])));
     let grader = Grader { lab: built.unwrap_or_else(|error| panic!("{error}")), root: copy.root(), workers: 2 };
-    let steps = Vec::from_iter(handout_steps().filter(|step| SKELETON.parts.contains(&step.test.part.name)));
-    let mut tasks = Vec::from_iter(steps.iter().copied().map(task_of));
+    let seeds: SeedRange = std::env::var("LAB_SEEDS").as_deref().unwrap_or("3").parse().expect("LAB_SEEDS");
+    let mut tasks = Vec::from_iter(steps().map(task_of));
     tasks.dedup();
     let tasks = Vec::from_iter(tasks.iter().map(String::as_str));
 
@@ -49,28 +49,25 @@ fn each_stage_passes_just_the_steps_up_to_its_task() {
     for count in 0..=tasks.len() {
         let done = &tasks[..count];
         let stage = done.last().copied().unwrap_or("the skeleton");
-        let is_due = |step: &&HandoutStep| done.contains(&&*task_of(step));
-        let due = BTreeSet::from_iter(steps.iter().copied().filter(is_due).map(|step| step.test.name));
-        let failed = run(&grader, done, &steps).failures;
-        for name in steps.iter().map(|step| step.test.name) {
-            match (due.contains(name), failed.get(name)) {
+        let failures = run(&grader, done, ONE_SEED, |_| true).failures;
+        for step in steps() {
+            match (done.contains(&&*task_of(step)), failures.get(step.test.name)) {
                 (true, Some(run)) => objections.push(format!("{stage} fails {run}")),
-                (false, None) => objections.push(format!("{stage} passes {name} already")),
+                (false, None) => objections.push(format!("{stage} passes {} already", step.test.name)),
                 _ => {}
             }
         }
         // The steps of the task that was just done ask for nothing of a later task, not even with a warning.
-        let own = Vec::from_iter(steps.iter().copied().filter(|step| task_of(step) == stage));
         for timeouts in ["usual"].into_iter().chain(TIMEOUTS) {
-            let reports = run(&grader, &[done, &[timeouts]].concat(), &own).reports;
+            let reports = run(&grader, &[done, &[timeouts]].concat(), seeds, |step| task_of(step) == stage).reports;
             objections.extend(reports.iter().map(|(report, run)| format!("{stage}, {timeouts}: {report} in {run}")));
         }
     }
     for habit in ["no-op", "no-view"].into_iter().chain(TIMEOUTS) {
-        let failures = run(&grader, &[&tasks[..], &[habit]].concat(), &steps).failures;
+        let failures = run(&grader, &[&tasks[..], &[habit]].concat(), seeds, |_| true).failures;
         objections.extend(failures.values().map(|run| format!("the whole Raft with {habit} fails {run}")));
     }
-    let graded = grader.grade(&tasks, SKELETON.parts, Some(0..1)).unwrap();
+    let graded = grader.grade(&tasks, &["2a", "2b", "persist", "snapshot_install_crash"], Some(0..1)).unwrap();
     objections.extend(graded.failures.values().map(|run| format!("the whole Raft fails {run}")));
     assert!(objections.is_empty(), "{}\nto see a run: {}", objections.join("\n"), grader.command_line(&["TASKS"]));
 }

@@ -66,7 +66,7 @@ fn the_commands_know_the_steps_and_a_graded_run_has_none() {
     assert_eq!(lab("list --steps --json").lines().count(), handout_steps().count());
     let explained = lab("explain step_one_vote_2a");
     assert!(explained.contains("task 3 of raft/docs/2a.md:") && explained.contains("Hint 2: "), "{explained}");
-    assert!(lab("replay step_one_vote_2a --seed 0").contains("each AppendEntries is lost"));
+    assert!(lab("replay step_one_vote_2a --seed 0 --log short").contains("each AppendEntries is lost"));
 }
 
 /// `LAB_SEEDS` chooses other seeds.

@@ -50,7 +50,7 @@ pub(super) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2A, 3, "step_grants_vote_2a", THREE, grants_vote)
         .shows("grants its vote, and adopts the candidate's term")
-        .situation("S0 times out first, and only its RequestVotes arrive. Every AppendEntries is lost.")
+        .situation("S0 times out first, and only its RequestVotes to S1 arrive. Every AppendEntries is lost.")
         .hints(&[
             "The candidate is in a higher term than the voter. Which rule for all servers in Figure 2 comes before the \
              rules of the box \"RequestVote RPC\"?",
@@ -214,7 +214,7 @@ fn asks_again(lab: &Lab) {
     check(lab, is_random, "a new random timeout for each election", "each server always waits for the same time");
 }
 
-/// Lets `candidate` ask until `voter` has voted for it.
+/// Lets `candidate` ask until `voter` has voted for it. It must reach no other voter, or it may win and ask no more.
 fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
     let route = votes(candidate, voter);
     cluster.favour(candidate);
@@ -226,7 +226,7 @@ fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
 }
 
 fn grants_vote(lab: &Lab) {
-    gets_vote(&Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost)]), S0, S1);
+    gets_vote(&Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S2), Fate::Lost)]), S0, S1);
 }
 
 /// S2 votes for S0, `meanwhile` happens, and S1 asks S2. That is in the same term, unless S1 uses pre-votes.

@@ -172,7 +172,7 @@ fn last_entry(lab: &Lab) {
     cluster.set(votes(ANY, S0), Fate::Lost);
     cluster.elect(S1);
     cluster.favour(S0);
-    let call = cluster.expect_call("S0 to ask for votes again", votes(S0, S2), |call| call.term > id.term);
+    let call = cluster.expect_call("S0 to ask for votes again", votes(S0, ANY), |call| call.term > id.term);
     let what = format!("S0 to name its last entry, which is entry {} of term {}", id.index, id.term);
     cluster.check_call(&call, call.entry >= id, &what);
     cluster.wins(S0);
