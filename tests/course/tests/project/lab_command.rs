@@ -101,7 +101,7 @@ fn the_list_has_every_test_with_its_points() {
     let line = |test: &tests::suites::LabTest| json!({"part": test.part.name, "test": test.name, "title": test.title, "points": test.points});
     let lab = solution();
     lab.write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n");
-    lab.write("tests/course.toml", &fs::read_to_string(super::root().join("tests/course.toml")).unwrap());
+    lab.write("tests/course.toml", fs::read_to_string(super::root().join("tests/course.toml")).unwrap());
     assert_eq!(lab.run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
 }
 

@@ -20,7 +20,10 @@ impl LabTest {
         };
         own.into_iter().for_each(labsim::environment::set);
         let lab = self.lab(setup, artifacts);
-        script::record_call_numbers(&lab);
+        // A scenario file names only the servers of a test's setup, so a page must not offer one for other servers.
+        if lab.count() > 0 {
+            script::record_call_numbers(&lab);
+        }
         match added {
             Some(added) => script::add_to_test(&lab, &added, self.body),
             None => (self.body)(&lab),
