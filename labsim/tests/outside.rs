@@ -5,6 +5,8 @@
 //!
 //! Programs that end the process are tested through the `lab` command.
 
+#![cfg_attr(not(all(target_os = "linux", target_env = "gnu")), allow(unused, reason = "many tests need interposition"))]
+
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::process::Command;

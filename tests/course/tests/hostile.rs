@@ -5,11 +5,12 @@
 //! same programs as `#[test]`s.
 
 use std::fs;
+#[cfg(target_os = "linux")]
 use std::process::Command;
 
 use course::cli_testing::{Cli, Finished, report_of};
 use course::hostile::{self, CPU_LIMIT_MS, Needs, Program};
-use serde_json::{Value, json};
+use serde_json::json;
 use tests::check::Kind;
 
 /// The command-line option that lowers each run's memory limit to 1 GiB, so that programs which hoard memory do not
@@ -414,7 +415,8 @@ fn a_run_without_a_processor_is_unknown() {
 
     let parts = ["starved_harmless seed 0: unknown after 3 tries", "starved_harmless: 1 of 1 runs are unknown"];
     assert_passed(&output.exits(70).prints(&parts), "innocent_last", 1);
-    let line: Value = serde_json::from_str(cli.read("target/lab/1.ndjson").lines().nth(1).unwrap()).unwrap();
+    let line: serde_json::Value =
+        serde_json::from_str(cli.read("target/lab/1.ndjson").lines().nth(1).unwrap()).unwrap();
     assert_eq!(json!([line["verdict"], line["kind"]]), json!(["unknown", null]));
     let summary = &cli.run("report 1 --json").exits(70).json()[0];
     assert_eq!(["runs", "passed", "failed", "unknown", "of"].map(|key| &summary[key]), [2, 1, 0, 1, 1], "{summary}");
