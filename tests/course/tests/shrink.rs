@@ -1,5 +1,7 @@
 //! Tests the commands that shrink, save and compare runs, using a Raft whose leader believes stale replies.
 
+#![cfg_attr(not(unix), allow(unused_imports, reason = "the tests that send signals need Unix"))]
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -3,6 +3,8 @@
 //!
 //! The sweeps run programs of `course::hostile`, which are quick, and some of which fail.
 
+#![cfg_attr(not(unix), allow(unused_imports, reason = "the tests that send signals need Unix"))]
+
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, ChildStdout, Command, Stdio};
