@@ -70,6 +70,12 @@ fn each_stage_passes_just_the_steps_up_to_its_task() {
     let graded = grader.grade(&tasks, &["2a", "2b", "persist", "snapshot_install_crash"], Some(0..1)).unwrap();
     objections.extend(graded.failures.values().map(|run| format!("the whole Raft fails {run}")));
     assert!(objections.is_empty(), "{}\nto see a run: {}", objections.join("\n"), grader.command_line(&["TASKS"]));
+
+    // After task 4 most of the later steps panic, and the report is about the first red step all the same.
+    let mut lab = std::process::Command::new(&grader.lab);
+    lab.current_dir(&grader.root).env("RAFTLAB_HABITS", tasks[..4].join(",")).args(["run", "steps_2a", "--seeds", "1"]);
+    let report = String::from_utf8(lab.output().unwrap().stdout).unwrap();
+    assert!(report.contains("cargo lab explain step_heartbeats_2a") && !report.contains("error[panic]"), "{report}");
 }
 
 #[test]
