@@ -208,7 +208,7 @@ mod tests {
         late.restrict_to_swarm(PROGRAMS[0]);
         let objections = |points, code| {
             let reports = [(Report { code, function: None }, "x".to_owned())].into();
-            late.objections(&Grade { points, of: 20.0, reports }).len()
+            late.objections(&Grade { points, of: 20.0, reports, ..Grade::default() }).len()
         };
         assert_eq!(objections(18.5, Code::NoLeader), 0);
         assert_eq!(objections(17.5, Code::NoLeader), 1, "the failure is not rare");
