@@ -28,7 +28,8 @@ pub(super) struct Ledger {
 pub(super) struct CallFacts {
     /// The time of the call's latest recorded event: its return, or else its start.
     pub(super) moment: Duration,
-    /// True if the clerk has sent a request while an earlier request of the call had no reply.
+    /// True if the clerk has sent a request while an earlier request of the call had no reply, or has called a method
+    /// a second time. A clerk with a timeout of its own may have given up on a reply that arrived before its next try.
     pub(super) was_repeated: bool,
 }
 
@@ -46,6 +47,8 @@ pub(super) struct ClientState {
 pub(super) struct Tries {
     /// The network's numbers of the requests without a reply.
     unanswered: BTreeSet<u64>,
+    /// The methods that the clerk has called.
+    methods: BTreeSet<&'static str>,
     pub(super) sent: u64,
     pub(super) was_repeated: bool,
     pub(super) has_reply: bool,
@@ -53,14 +56,18 @@ pub(super) struct Tries {
 
 impl Tries {
     pub(super) fn note(&mut self, message: &ObservedMessage<'_>) {
-        match message.moment {
+        self.note_phase(message.call, message.method, message.moment);
+    }
+
+    fn note_phase(&mut self, call: u64, method: &'static str, phase: CallPhase) {
+        match phase {
             CallPhase::RequestLeaves => {
-                self.was_repeated |= !self.unanswered.is_empty();
-                self.unanswered.insert(message.call);
+                self.was_repeated |= !self.methods.insert(method) || !self.unanswered.is_empty();
+                self.unanswered.insert(call);
                 self.sent += 1;
             }
             // The reply may also belong to an earlier call, whose clerk did not wait for it.
-            CallPhase::ReplyArrives => self.has_reply |= self.unanswered.remove(&message.call),
+            CallPhase::ReplyArrives => self.has_reply |= self.unanswered.remove(&call),
             CallPhase::RequestArrives | CallPhase::ReplyLeaves => {}
         }
     }
@@ -113,5 +120,23 @@ impl Ledger {
         let mut puts = Vec::from_iter((0..self.history.len()).filter(|put| is_meant(&self.history[*put])));
         puts.sort_by_key(|put| self.calls[*put].moment);
         puts.split_off(puts.len().saturating_sub(count))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_may_be_a_retry_although_the_reply_to_the_first_try_has_arrived() {
+        let is_repeated = |first_method| {
+            let mut tries = Tries::default();
+            tries.note_phase(1, first_method, CallPhase::RequestLeaves);
+            tries.note_phase(1, first_method, CallPhase::ReplyArrives);
+            tries.note_phase(2, "Put", CallPhase::RequestLeaves);
+            tries.was_repeated
+        };
+        assert!(is_repeated("Put"), "the clerk's own timeout may have passed");
+        assert!(!is_repeated("Get"), "this is the first try of the put");
     }
 }
