@@ -52,8 +52,14 @@ pub fn check_course() -> Result<(), String> {
 
 /// Returns a hash of all tests' points and the scoring weights. Score cards with different hashes are not comparable.
 pub fn points_digest() -> String {
-    let (course, mut hasher) = (&workspace().course, DefaultHasher::new());
-    course.parts.iter().for_each(|part| part.tests.hash(&mut hasher));
+    digest_of(&workspace().course, &workspace().parts)
+}
+
+/// An optional part counts only where it is `chosen`, so an update that brings such a part keeps the digest.
+fn digest_of(course: &Course, chosen: &[Part]) -> String {
+    let mut hasher = DefaultHasher::new();
+    let counts = |part: &&course_config::Part| !part.optional || chosen.iter().any(|own| own.name == part.name);
+    course.parts.iter().filter(counts).for_each(|part| part.tests.hash(&mut hasher));
     format!("{:?}", course.weights).hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
@@ -176,6 +182,15 @@ mod tests {
         assert_eq!(parts, [super::super::PART_2A, Part { name: "2b", title: "logs" }]);
         assert!(tests.iter().all(|test| parts.contains(&test.part)));
         assert_eq!(Vec::from_iter(tests[..2].iter().map(|test| test.points)), [0, 77]);
+    }
+
+    #[test]
+    fn an_optional_part_changes_the_digest_only_where_it_is_chosen() {
+        let (course, mut without) = (workspace().course.clone(), workspace().course.clone());
+        without.parts.retain(|part| !part.optional);
+        let [raft, warm_up] = [[super::super::PART_2A], [super::super::PART_1A]];
+        assert_eq!(digest_of(&course, &raft), digest_of(&without, &raft));
+        assert_ne!(digest_of(&course, &warm_up), digest_of(&without, &warm_up));
     }
 
     #[test]
