@@ -19,7 +19,7 @@ pub use crate::sim::PRINTED;
 /// How many notes a run keeps; older ones are dropped.
 const NOTES_KEPT: usize = 1000;
 
-/// The longest text of a note, in bytes; the rest is cut off.
+/// The longest text or topic of a note, in bytes; the rest is cut off.
 const TEXT_BYTES_MAX: usize = 500;
 
 /// Logs a line under a topic, with the time, node and thread: `note!("vote", "granted to {candidate}")`.
@@ -45,12 +45,12 @@ macro_rules! note {
 
 /// Logs a line under a topic. [`note!`](crate::note!) is the short way to call this.
 pub fn write(topic: &str, text: fmt::Arguments<'_>) {
-    let mut text = text.to_string();
-    if text.len() > TEXT_BYTES_MAX {
-        let end = (0..=TEXT_BYTES_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-        text.truncate(end);
-        text.push_str(" ..");
-    }
+    write_as(record::Class::Normal, topic, text);
+}
+
+/// Logs a line like [`write()`], as an event of this `class`. The class says which events a full record drops first.
+pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
+    let text = shortened(text.to_string());
     if dispatch::in_simulation(Core::is_dying) == Some(true) {
         return; // A note by a destructor of a dead thread would mislead.
     }
@@ -60,10 +60,10 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
         at: dispatch::elapsed(),
         node: host.map_or_else(dispatch::node_name, |host| dispatch::with_world(|world| world.name_if_free(host))),
         thread: dispatch::thread_name(),
-        topic: topic.to_owned(),
+        topic: shortened(topic.to_owned()),
         text,
     };
-    record::emit("note", || {
+    record::emit_as(class, "note", || {
         let mut fields = vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())];
         fields.extend(host.map(|host| ("server", host.into())));
         fields
@@ -85,6 +85,15 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
             notes.push_back(note);
         }),
     }
+}
+
+fn shortened(mut text: String) -> String {
+    if text.len() > TEXT_BYTES_MAX {
+        let end = (0..=TEXT_BYTES_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+        text.truncate(end);
+        text.push_str(" ..");
+    }
+    text
 }
 
 /// Adds the lines that the program prints to the [record](crate::record) of this run, as notes with the topic

@@ -58,7 +58,9 @@ impl Log for NoteLogger {
         // A filter with a pattern formats the record, so it gets the finished text.
         if self.0.matches(&Record::builder().metadata(record.metadata().clone()).args(format_args!("{text}")).build()) {
             let topic = format!("{} {}", record.level(), record.target());
-            labsim::note!(&without_controls(&topic), "{}", without_controls(&text.replace('\n', " ")));
+            let (topic, text) = (without_controls(&topic), without_controls(&text.replace('\n', " ")));
+            // A flood of records must not push the run's messages out of its record.
+            labsim::note::write_as(labsim::record::Class::Detail, &topic, format_args!("{text}"));
         }
     }
 

@@ -88,7 +88,10 @@ fn installer_in(path: &Path) -> Option<PathBuf> {
     }
     let source = path.extension().filter(|extension| *extension == "rs").and_then(|_| fs::read_to_string(path).ok())?;
     let mut code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
-    code.any(|line| INSTALLERS.iter().any(|name| line.contains(name))).then(|| path.to_owned())
+    // A method of the program's own may have the same name.
+    let is_method = |before: &str| before.ends_with('.') || before.ends_with("fn ");
+    let names = |line: &str, name| line.match_indices(name).any(|(start, _)| !is_method(&line[..start]));
+    code.any(|line| INSTALLERS.into_iter().any(|name| names(line, name))).then(|| path.to_owned())
 }
 
 #[cfg(test)]

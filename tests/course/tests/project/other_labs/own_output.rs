@@ -32,7 +32,7 @@ fn notes(output: &str) -> Vec<String> {
 
 #[test]
 fn records_of_log_become_the_notes_that_rust_log_chooses() {
-    let cli = workspace("", "// No log::set_logger here.");
+    let cli = workspace("", "// No log::set_logger here.\nfn set_logger(&self) { self.peer.set_logger() }");
     let chosen = |filter: &str| notes(&cli.with("RUST_LOG", filter).run("replay logs_1a --seed 0").exits(13).stdout);
     let [long, vote, call] = &chosen("")[..] else { panic!("{:?}", chosen("")) };
     assert!(long.starts_with("5 S0 voter DEBUG raft::log: [0, 0,") && long.ends_with(" ..") && long.len() < 600);
@@ -124,6 +124,7 @@ fn the_page_of_a_report_has_the_printed_lines() {
 #[cfg(unix)]
 #[test]
 fn a_record_keeps_the_end_of_a_flood() {
-    let replay = workspace("", "").run("replay prints_much_1a --seed 0").exits(0).warns(&["had no room"]);
+    let replay = workspace("", "").run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["had no room"]);
     assert!(replay.stdout.lines().count() < 200_010 && replay.stdout.contains("the last line"));
+    assert!(replay.stdout.contains("before the flood"), "the flood has displaced an ordinary event");
 }
