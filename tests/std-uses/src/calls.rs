@@ -5,7 +5,7 @@ use crate::names::Names;
 use crate::tokens::{Place, Token, before, next, path, text};
 
 /// The items that the search looks for. A type alone does no harm, so only the functions that make a value are here.
-pub(crate) const CALLS: [(&str, Kind); 20] = [
+pub(crate) const CALLS: [(&str, Kind); 30] = [
     ("std::thread::sleep", Kind::Sleep),
     ("std::thread::sleep_ms", Kind::Sleep),
     ("std::thread::spawn", Kind::Thread),
@@ -26,6 +26,16 @@ pub(crate) const CALLS: [(&str, Kind); 20] = [
     ("rand::random_bool", Kind::Random),
     ("rand::random_range", Kind::Random),
     ("rand::random_ratio", Kind::Random),
+    ("rand::rngs::ThreadRng::default", Kind::Random),
+    ("rand::rngs::StdRng::from_entropy", Kind::Random),
+    ("rand::rngs::StdRng::from_os_rng", Kind::Random),
+    ("rand::rngs::SmallRng::from_entropy", Kind::Random),
+    ("rand::rngs::SmallRng::from_os_rng", Kind::Random),
+    ("fastrand::Rng::new", Kind::Random),
+    ("fastrand::f64", Kind::Random),
+    ("fastrand::u32", Kind::Random),
+    ("fastrand::u64", Kind::Random),
+    ("fastrand::usize", Kind::Random),
 ];
 
 pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {

@@ -21,6 +21,8 @@ const UNORDERED: &str = "all any count len max min product sorted sorted_unstabl
 const CONSUMERS: &str = "chain encode encode_to_vec extend from_iter serialize to_string to_vec zip";
 /// The functions that a loop may call, and still have the same effect in any order.
 const HARMLESS_CALLS: &str = "Some contains contains_key get insert is_empty len max min";
+/// The functions that wake or start a thread.
+const WAKERS: &str = "call notify_all notify_one send spawn try_send";
 /// The collections that forget the order in which they were filled.
 const SETS: &str = "BTreeMap BTreeSet BinaryHeap HashMap HashSet";
 
@@ -30,7 +32,8 @@ fn is_one_of(words: &str, word: &str) -> bool {
 
 pub(crate) fn find<'a>(tokens: &'a [Token], names: &'a Names<'a>) -> Vec<Place> {
     let types = HashTypes::of(tokens, names);
-    let mut search = Search { found: types.encoded.clone(), types, variables: Vec::new(), owner: "" };
+    let mut search =
+        Search { found: types.encoded.clone(), types, variables: Vec::new(), owner: "", parameters: Vec::new() };
     search.walk(tokens, false);
     search.found
 }
@@ -41,6 +44,8 @@ struct Search<'a> {
     variables: Vec<(&'a str, Shape)>,
     /// The type of `self`.
     owner: &'a str,
+    /// The parameters of the current function, each with the name of its type.
+    parameters: Vec<(&'a str, &'a str)>,
     found: Vec<Place>,
 }
 
@@ -69,9 +74,21 @@ impl<'a> Search<'a> {
                 "fn" => {
                     outside_function = Some(self.variables.len());
                     let parameters = tokens.get(next_in_type(tokens, at, &["("]));
+                    self.parameters.clear();
                     for parameter in parameters.map(|parameters| list(&parameters.inner)).unwrap_or_default() {
+                        let name = before(parameter, next(parameter, 0, &[":"]));
+                        self.variables.push((name, Shape::new()));
+                        self.parameters.push((name, before(parameter, next(parameter, 0, &["<"]))));
+                    }
+                }
+                // The parameters of a closure hide the fields with their names.
+                "|" if ["", ",", "=", "move"].contains(&before(tokens, at)) => {
+                    for parameter in list(between(tokens, at + 1, next(tokens, at + 1, &["|"]))) {
                         self.variables.push((before(parameter, next(parameter, 0, &[":"])), Shape::new()));
                     }
+                }
+                "=" if self.is_table(before(tokens, at)) && before(tokens, at.saturating_sub(1)) == "." => {
+                    unordered_until = unordered_until.max(next(tokens, at, &[";", ","]));
                 }
                 "let" => {
                     let equals = next_in_type(tokens, at, &["=", ";"]);
@@ -112,7 +129,9 @@ impl<'a> Search<'a> {
                 }
                 "(" | "[" => {
                     let fills_set = before(tokens, at) == "from_iter" && names_a_set(&tokens[at.saturating_sub(3)..at]);
-                    let is_unordered = at < unordered_until || fills_set;
+                    let extends_table =
+                        before(tokens, at) == "extend" && self.is_table(before(tokens, at.saturating_sub(2)));
+                    let is_unordered = at < unordered_until || fills_set || extends_table;
                     if !is_unordered && is_one_of(CONSUMERS, before(tokens, at)) {
                         self.consume(&token.inner, before(tokens, at).contains("encode"));
                     }
@@ -133,9 +152,22 @@ impl<'a> Search<'a> {
         for at in pattern.filter(|at| text(tokens, *at) == "(") {
             for (number, field) in list(&tokens[at].inner).into_iter().enumerate() {
                 let shape = self.types.field(before(tokens, at), &number.to_string());
-                self.variables.extend(shape.contains(&true).then(|| (variable(field), shape)));
+                // The value within `Some` is often the field with the variable's name.
+                let is_wrapper = ["Some", "Ok"].contains(&before(tokens, at));
+                self.variables.extend((!is_wrapper).then(|| (variable(field), shape)));
             }
         }
+    }
+
+    /// Returns the shape of the variable with this name. A pattern such as `Leader { next_index }` gives a variable the
+    /// name of a field.
+    fn shape_of(&self, name: &str) -> Shape {
+        let variable = self.variables.iter().rfind(|(own, _)| *own == name);
+        variable.map_or_else(|| self.types.field("", name), |(_, shape)| shape.clone())
+    }
+
+    fn is_table(&self, name: &str) -> bool {
+        self.shape_of(name).first() == Some(&true)
     }
 
     /// Notes each argument that is a table. An encoder (`is_deep`) also iterates the tables within a collection.
@@ -156,7 +188,8 @@ impl<'a> Search<'a> {
         while ["&", "*", "mut"].contains(&text(tokens, at)) {
             at += 1;
         }
-        let mut owner = if text(tokens, at) == "self" { self.owner } else { "" };
+        let parameter = self.parameters.iter().find(|(name, _)| *name == text(tokens, at));
+        let mut owner = if text(tokens, at) == "self" { self.owner } else { parameter.map_or("", |(_, owner)| owner) };
         let mut value = self.operand(tokens, at);
         let mut iterated_at = None;
         loop {
@@ -170,7 +203,12 @@ impl<'a> Search<'a> {
                     value.end = end + usize::from(is_call);
                     let generics = between(tokens, at + 4, end);
                     let is_set = name == "collect" && names_a_set(between(generics, 0, next(generics, 0, &["<"])));
-                    if is_set || is_one_of(UNORDERED, name) {
+                    let only_computes = || is_call && calls_nothing(&tokens[end].inner);
+                    if name == "retain" && value.shape.first() == Some(&true) && is_call && sends(&tokens[end].inner) {
+                        value.ordered_at = value.ordered_at.or(Some(tokens[at + 1].place));
+                    }
+                    let is_closure = is_call && ["|", "move"].contains(&text(&tokens[end].inner, 0));
+                    if is_set || is_one_of(UNORDERED, name) || name == "for_each" && is_closure && only_computes() {
                         iterated_at = None;
                     } else if !is_one_of(ADAPTERS, name) {
                         value.ordered_at = value.ordered_at.or(iterated_at.take());
@@ -207,11 +245,7 @@ impl<'a> Search<'a> {
         let (path, end) = path(tokens, at);
         let arguments = tokens.get(end).filter(|arguments| arguments.text == "(");
         let shape = match (&path[..], arguments) {
-            // A pattern such as `Leader { next_index }` gives a variable the name of a field.
-            ([name], None) => match self.variables.iter().rfind(|(own, _)| own == name) {
-                Some((_, shape)) => shape.clone(),
-                None => self.types.field("", name),
-            },
+            ([name], None) => self.shape_of(name),
             ([of @ .., name], Some(_)) if self.types.table(of, token.scope).is_some() => vec![!name.contains("hasher")],
             (["Some" | "Ok"] | [.., "take" | "replace"], Some(arguments)) => self.value(&arguments.inner, 0).shape,
             ([.., of, _], Some(arguments)) if WRAPPERS.contains(of) => self.value(&arguments.inner, 0).shape,
@@ -263,4 +297,9 @@ fn calls_nothing(tokens: &[Token]) -> bool {
         });
         !is_call && !["break", "return", "?"].contains(&&*token.text) && calls_nothing(&token.inner)
     })
+}
+
+/// True if the tokens wake another thread. The closure of a `retain` mostly only asks questions, so other calls do not count.
+fn sends(tokens: &[Token]) -> bool {
+    tokens.iter().any(|token| is_one_of(WAKERS, &token.text) || sends(&token.inner))
 }

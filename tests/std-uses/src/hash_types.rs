@@ -65,11 +65,12 @@ impl<'a> HashTypes<'a> {
         }
     }
 
-    /// Returns the shape of a field. If `owner` has no such field, any hash table with this name counts.
+    /// Returns the shape of a field. If `owner` has no such field, the name decides, provided that all fields with
+    /// this name have a hash table.
     pub(crate) fn field(&self, owner: &str, name: &str) -> Shape {
         let fields = self.fields.get(name).map_or(&[][..], Vec::as_slice);
         let is_named = !name.starts_with(|first: char| first.is_ascii_digit());
-        let any = || fields.iter().find(|(_, shape)| is_named && shape.contains(&true));
+        let any = || fields.first().filter(|_| is_named && fields.iter().all(|(_, shape)| shape.contains(&true)));
         fields.iter().find(|(own, _)| *own == owner).or_else(any).map(|(_, shape)| shape.clone()).unwrap_or_default()
     }
 

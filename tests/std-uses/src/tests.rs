@@ -208,6 +208,29 @@ fn a_table_whose_order_does_not_matter_is_not_found() {
     );
 }
 
+#[test]
+fn the_name_of_a_table_does_not_make_a_table_of_another_value() {
+    check(
+        "use std::collections::*;
+        struct Leader { peers: HashMap<u64, u64>, data: HashMap<u64, Sender>, votes: HashSet<u64> }
+        struct Raft { peers: Vec<End> }
+        fn a(raft: &Raft) { for peer in &raft.peers { send(peer) } }
+        fn b() { for peer in &current().peers { send(peer) } }
+        fn c(leader: &mut Leader) { for peer in &leader.peers { send(peer) } } //~ HashOrder
+        fn d(message: Message) { match message { Message::Snapshot(data) => out.extend(data) } }
+        fn e() { let (sender, data) = make(); data.iter().for_each(send) }
+        fn f() { let write = |data: &[u8]| data.iter().for_each(send); }
+        fn g(leader: &mut Leader) {
+            leader.data = leader.votes.iter().map(make).collect();
+            leader.votes.extend(leader.data.keys());
+            leader.peers.values_mut().for_each(|next| *next = 0);
+            leader.data.retain(|_, waiter| waiter.is_open());
+            leader.data.retain(|_, waiter| waiter.send(1).is_err()); //~ HashOrder
+            rand::rngs::StdRng::from_os_rng(); //~ Random
+        }",
+    );
+}
+
 /// The words that the search knows, in any order and any brackets.
 fn soup() -> impl Strategy<Value = String> {
     const WORDS: &str = "use mod fn impl for in let type struct enum as pub self super crate extern a b std thread sleep \
