@@ -28,8 +28,19 @@ pub(crate) struct PartMemory {
     pub(crate) sampled: Option<String>,
     /// True if the graded run had warnings.
     pub(crate) has_warnings: bool,
+    /// The result of the graded run.
+    pub(crate) grade: Option<Grade>,
     /// The test and the seed of the run that failed last, which the next round tries first.
     pub(crate) failed: Option<(String, u64)>,
+}
+
+/// The result of a part whose runs have all passed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Grade {
+    /// The points, such as `19.2/20`.
+    pub points: String,
+    /// A line for each kind of warning, with its place in the sources if the tests know the place.
+    pub warnings: Vec<String>,
 }
 
 impl Memory {

@@ -52,6 +52,8 @@ pub struct Obstacle {
     pub test: String,
     /// The part, the number of the step, and what the test shows.
     pub headline: String,
+    /// What the step does to the servers. It is empty for a graded test.
+    pub situation: String,
     /// How many steps of the part pass.
     pub steps_passed: usize,
     /// How many steps the part has.

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use course_config::{Course, Metadata, workspace_around};
 use serde_json::Value;
@@ -19,6 +19,8 @@ const ERRORS_SHOWN: usize = 3;
 const REBUILDS_MAX: u32 = 3;
 /// The coarsest resolution of a file's time, which FAT has.
 const FILE_TIME_STEP: Duration = Duration::from_secs(2);
+/// After how many seconds a build says that it may take long.
+const LONG_BUILD_SECONDS: u64 = 10;
 
 /// What the rounds of one command are to do.
 #[derive(Clone)]
@@ -75,6 +77,7 @@ pub(crate) struct Round {
     /// The lines of the child process that are no messages.
     printed: Vec<String>,
     rebuilds: u32,
+    began: Instant,
 }
 
 /// What cargo has reported of a build.
@@ -82,6 +85,12 @@ pub(crate) struct Round {
 struct Build {
     errors: Vec<String>,
     program: Option<PathBuf>,
+    /// What cargo has last said that it does.
+    doing: Option<String>,
+    /// How many crates cargo has begun to compile.
+    crates: usize,
+    /// The activity that was last reported.
+    told: String,
 }
 
 impl Round {
@@ -90,7 +99,14 @@ impl Round {
         cargo.args(["build", "--package", "tests", "--bin", "lab", "--message-format", "json", "--color", "never"]);
         cargo.arg("--manifest-path").arg(request.root.join("Cargo.toml"));
         let child = Child::spawn(cargo).map_err(|error| unstarted("cargo", &error))?;
-        Ok(Self { request: request.clone(), child, build: Some(Build::default()), printed: Vec::new(), rebuilds: 0 })
+        Ok(Self {
+            request: request.clone(),
+            child,
+            build: Some(Build::default()),
+            printed: Vec::new(),
+            rebuilds: 0,
+            began: Instant::now(),
+        })
     }
 
     pub(crate) fn is_building(&self) -> bool {
@@ -100,7 +116,10 @@ impl Round {
     /// Returns the next event, if there is one yet.
     pub(crate) fn poll(&mut self) -> Option<Event> {
         loop {
-            let event = match self.child.poll()? {
+            let Some(output) = self.child.poll() else {
+                return self.build.as_mut()?.news(self.began.elapsed()).map(Event::Activity);
+            };
+            let event = match output {
                 Output::Line(line) => self.read(line),
                 Output::Exit(status) => self.go_on(status),
             };
@@ -112,12 +131,9 @@ impl Round {
 
     fn read(&mut self, line: String) -> Result<Option<Event>, Trouble> {
         if !line.starts_with('{') {
-            // Cargo indents the lines that say what it does, such as waiting for another cargo.
-            let is_activity = ["Compiling", "Blocking", "Download", "Updating"].map(|verb| format!(" {verb}"));
-            if self.is_building() && line.starts_with(' ') && is_activity.iter().any(|verb| line.contains(verb)) {
-                return Ok(line.trim().split(" (").next().map(|words| Event::Activity(words.to_owned())));
+            if !self.build.as_mut().is_some_and(|build| build.read_activity(&line)) {
+                self.printed.push(line);
             }
-            self.printed.push(line);
             return Ok(None);
         }
         if let Some(build) = &mut self.build {
@@ -166,6 +182,28 @@ impl Round {
 }
 
 impl Build {
+    /// Takes note of a line that says what cargo does, such as waiting for another cargo. Returns false for other lines.
+    fn read_activity(&mut self, line: &str) -> bool {
+        let verbs = [" Compiling", " Blocking", " Download", " Updating"];
+        let is_activity = line.starts_with(' ') && verbs.iter().any(|verb| line.contains(verb));
+        if is_activity {
+            self.crates += usize::from(line.contains(" Compiling"));
+            let words = line.split_whitespace().take_while(|word| !word.starts_with('('));
+            let is_version = |word: &&str| word.starts_with('v') && word.contains('.');
+            self.doing = Some(Vec::from_iter(words.filter(|word| !is_version(word))).join(" "));
+        }
+        is_activity
+    }
+
+    /// Returns a line that says how far the build is, unless that line was the last to be returned.
+    fn news(&mut self, elapsed: Duration) -> Option<String> {
+        let (doing, seconds) = (self.doing.as_deref().unwrap_or("Building"), elapsed.as_secs());
+        let count = if self.crates == 0 { String::new() } else { format!("crate {}, ", self.crates) };
+        let remark = if seconds < LONG_BUILD_SECONDS { "" } else { ". A first build takes some minutes" };
+        let line = format!("{doing} ({count}{}:{:02}){remark}", seconds / 60, seconds % 60);
+        (std::mem::replace(&mut self.told, line.clone()) != line).then_some(line)
+    }
+
     /// Takes note of one of cargo's JSON messages.
     fn read(&mut self, message: &Value) {
         if let Some(program) = message["executable"].as_str() {
@@ -210,6 +248,22 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_build_tells_its_crates_and_each_second() {
+        let mut build = Build::default();
+        let lines = ["   Compiling log v0.4.1", "error: no", "   Compiling story v0.2.0 (/a b)"];
+        assert_eq!(lines.map(|line| build.read_activity(line)), [true, false, true]);
+        let news = [2000, 2900, 75_000].map(|millis| build.news(Duration::from_millis(millis)).unwrap_or_default());
+        assert_eq!(
+            news,
+            [
+                "Compiling story (crate 2, 0:02)",
+                "",
+                "Compiling story (crate 2, 1:15). A first build takes some minutes"
+            ]
+        );
+    }
 
     #[test]
     fn the_first_errors_are_shown_and_no_warnings() {

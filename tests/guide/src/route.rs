@@ -10,14 +10,19 @@
 //! Whenever a part is finished, and before the student is told that all is done, the earlier parts are graded again. No
 //! part is run again while the crates that it uses are unchanged.
 
-use crate::memory::Memory;
+use crate::memory::{Grade, Memory};
 use crate::message::PartState;
+
+/// How many warnings of a finished part are named.
+const WARNINGS_SHOWN: usize = 3;
 
 /// A part of the workspace, with all that the route needs to know about it.
 #[derive(Clone, Debug)]
 pub struct Stage {
     /// The part's name, such as `2b`.
     pub name: String,
+    /// The path of the part's handout.
+    pub page: String,
     /// The names of all parts that this part builds on, directly or not.
     pub needs: Vec<String>,
     /// True if the part is a bonus.
@@ -61,7 +66,7 @@ pub trait Examiner {
     /// Returns the first run that fails.
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Self::Run>>;
 
-    /// Runs the part's tests, beginning with the test and seed `first`. Returns true if a run had warnings.
+    /// Runs the part's tests, beginning with the test and seed `first`.
     ///
     /// # Errors
     ///
@@ -71,7 +76,7 @@ pub trait Examiner {
         stage: &Stage,
         depth: Depth,
         first: Option<(String, u64)>,
-    ) -> Result<bool, Failed<Self::Run>>;
+    ) -> Result<Grade, Failed<Self::Run>>;
 
     /// Says that the current part of `parts` is about to be graded, which may take minutes.
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>);
@@ -189,10 +194,11 @@ impl<E: Examiner> Walk<'_, E> {
         }
         let result = self.examiner.run_tests(stage, depth, known.failed);
         self.memory.change(&stage.name, |part| match &result {
-            Ok(has_warnings) => {
+            Ok(grade) => {
                 part.sampled = Some(stage.digest.clone());
                 if depth == Depth::Graded {
-                    (part.graded, part.has_warnings, part.failed) = (part.sampled.clone(), *has_warnings, None);
+                    (part.graded, part.failed) = (part.sampled.clone(), None);
+                    (part.has_warnings, part.grade) = (!grade.warnings.is_empty(), Some(grade.clone()));
                 }
             }
             Err(failed) => {
@@ -227,15 +233,16 @@ impl<E: Examiner> Walk<'_, E> {
     fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>) -> Vec<String> {
         let (name, title) = (|at: usize| &*self.stages[at].name, |at: usize| self.stages[at].name.to_uppercase());
         let with = |state| (0..states.len()).filter(move |at| states[*at] == state);
-        let mut notes = Vec::new();
+        let finished = with(PartState::Done).next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
+        let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
         if let Some(&Stop { at, was_done, .. }) = stop {
             notes.extend(match (self.chosen.filter(|chosen| at < *chosen), self.alternative(at)) {
                 _ if was_done => Some(format!("{} has passed before: a later change has broken it.", title(at))),
                 (Some(chosen), _) => Some(format!("{} needs {}, which fails.", title(chosen), title(at))),
                 (None, Some(later)) => Some(format!(
-                    "You may skip {}: begin {}, or run `cargo lab watch {}`.",
+                    "You may skip {}: do the first task in {}, or run `cargo lab watch {}`.",
                     title(at),
-                    title(later),
+                    self.stages[later].page,
                     name(later)
                 )),
                 (None, None) => None,
@@ -249,6 +256,22 @@ impl<E: Examiner> Walk<'_, E> {
             notes.push(format!("Warnings may cost points: `cargo lab run {}` shows them.", warned.join(" ")));
         }
         notes
+    }
+
+    /// Returns the points and the warnings of a finished part, as long as its sources are those that were graded.
+    fn grade_notes(&self, stage: &Stage) -> Vec<String> {
+        let known = self.memory.of(&stage.name);
+        let Some(Grade { points, warnings }) = known.grade.filter(|_| known.graded.as_ref() == Some(&stage.digest))
+        else {
+            return Vec::new();
+        };
+        let ending = match warnings.len() {
+            0 => ".".to_owned(),
+            1 => " and a warning:".to_owned(),
+            count => format!(" and {count} warnings:"),
+        };
+        let score = format!("{} is done, with {points} points{ending}", stage.name.to_uppercase());
+        [score].into_iter().chain(warnings.into_iter().take(WARNINGS_SHOWN)).collect()
     }
 }
 

@@ -31,7 +31,12 @@ pub(crate) struct Screen {
     /// The test that failed last.
     last_test: String,
     hints_shown: usize,
-    is_task_whole: bool,
+    /// The places of the tasks that have been shown.
+    seen_tasks: Vec<String>,
+    /// True if the latest result is the first that has its task.
+    is_task_new: bool,
+    /// Whether the student wants the whole task, or `None` if the key was not pressed.
+    wants_whole_task: Option<bool>,
     /// How many lines are scrolled out at the top.
     scrolled: usize,
     /// How many lines had room between the header and the footer, when the screen was last laid out.
@@ -46,8 +51,12 @@ impl Screen {
     /// Shows a new result. The hints stay as long as the same test fails.
     pub(crate) fn show(&mut self, standing: Standing) {
         if let Some(new) = standing.obstacle.as_ref().filter(|new| new.test != self.last_test) {
-            (self.last_test, self.hints_shown, self.is_task_whole, self.scrolled) = (new.test.clone(), 0, false, 0);
+            (self.last_test, self.hints_shown, self.wants_whole_task, self.scrolled) = (new.test.clone(), 0, None, 0);
         }
+        let step = standing.obstacle.as_ref().filter(|obstacle| obstacle.steps_passed < obstacle.steps);
+        let new_task = step.map(|step| step.place.clone()).filter(|place| !self.seen_tasks.contains(place));
+        self.is_task_new = new_task.is_some();
+        self.seen_tasks.extend(new_task);
         (self.standing, self.trouble) = (Some(standing), None);
     }
 
@@ -65,7 +74,13 @@ impl Screen {
     }
 
     pub(crate) fn toggle_task(&mut self) {
-        (self.is_task_whole, self.scrolled) = (!self.is_task_whole, 0);
+        (self.wants_whole_task, self.scrolled) = (Some(!self.is_task_whole()), 0);
+    }
+
+    /// The report of a new task or of a stub says little more than that the task is still to be done.
+    fn is_task_whole(&self) -> bool {
+        let is_unwritten = self.obstacle().is_some_and(|obstacle| obstacle.is_unwritten);
+        self.wants_whole_task.unwrap_or(self.is_task_new || is_unwritten)
     }
 
     /// Scrolls down by a number of lines, or up if it is negative.
@@ -83,7 +98,7 @@ impl Screen {
         let width = columns.max(2); // A wide character takes two columns.
         let keys = styled(&Style::new().dim(), prose(&self.keys(), width));
         let mut lines = self.standing.as_ref().map_or(Vec::new(), |standing| text::header(standing, width));
-        lines.truncate(rows / 3);
+        lines.truncate(rows / 2);
         lines.extend((!lines.is_empty()).then(String::new));
         self.room = rows.saturating_sub(lines.len() + 1 + keys.len());
 
@@ -113,8 +128,7 @@ impl Screen {
             return joined([trouble, hints, task]);
         }
         let report = text::report(&obstacle.report, width);
-        // The report of a stub says no more than that the task is still to be done.
-        let is_folded = !self.is_task_whole && !obstacle.is_unwritten;
+        let is_folded = !self.is_task_whole();
         if is_folded && task.len() > FOLDED_TASK_LINES && hints.len() + task.len() + report.len() + 2 > self.room {
             task.truncate(FOLDED_TASK_LINES - 1);
             task.extend(styled(&Style::new().dim(), prose(".. (t shows the whole task)", width)));
@@ -127,7 +141,7 @@ impl Screen {
         let state = match (self.answer.as_ref().or(self.activity.as_ref()), &self.trouble, self.obstacle()) {
             (Some(words), ..) => words,
             (None, Some(Trouble::Build(_)), _) => "The code does not compile. Waiting for a save",
-            (None, None, Some(_)) => "The test fails. Waiting for a save",
+            (None, None, Some(_)) => "The test fails. Waiting for a save, which runs it again",
             (None, ..) => "Waiting for a save",
         };
         let more = match (self.scrolled, below) {
@@ -161,6 +175,7 @@ mod tests {
         let obstacle = Obstacle {
             test: test.to_owned(),
             headline: text("headline"),
+            situation: text("situation"),
             steps_passed: 2,
             steps: 5,
             place: text("place"),
@@ -181,7 +196,7 @@ mod tests {
     fn each_press_gives_one_more_hint_until_another_test_fails() {
         let mut screen = Screen::default();
         screen.show(standing("one", str::to_owned));
-        assert!(shown(&mut screen).starts_with("2A done  2B [##---]\nheadline\n\nplace\ntask\n\nreport\n"));
+        assert!(shown(&mut screen).starts_with("2A done  2B [##---]\nheadline\nsituation\n\nplace\ntask\n\nreport\n"));
         screen.give_hint();
         screen.show(standing("one", str::to_owned));
         assert!(shown(&mut screen).contains("Hint 1 of 2: first\n\nplace"));
@@ -192,13 +207,16 @@ mod tests {
     }
 
     #[test]
-    fn a_long_task_leaves_room_for_the_report_and_every_line_can_be_reached() {
+    fn a_long_task_is_whole_at_first_and_then_leaves_room_for_the_report_and_every_line_can_be_reached() {
         let mut screen = Screen::default();
         let long = |word: &str| (1..=30).map(|number| format!("- {word} {number}.\n")).collect();
-        screen.show(standing("one", |word| if ["task", "report"].contains(&word) { long(word) } else { word.into() }));
+        let result = standing("one", |word| if ["task", "report"].contains(&word) { long(word) } else { word.into() });
+        screen.show(result.clone());
+        assert!(shown(&mut screen).contains("task 15."));
+        screen.show(result);
         let first = shown(&mut screen);
         assert!(
-            first.contains("report 1.") && !first.contains("task 5.") && first.contains("18 more lines"),
+            first.contains("report 1.") && !first.contains("task 5.") && first.contains("19 more lines"),
             "{first}"
         );
         screen.scroll(isize::MAX);

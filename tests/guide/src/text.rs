@@ -10,13 +10,15 @@ use crate::message::{Obstacle, PartState, Standing};
 const GRADING: &str = "No run has failed so far. The part is being graded.";
 const DONE: &str = "Done. `cargo lab run` prints your points.";
 
-/// Returns the lines that say where the student is: the parts, the failing test, and the notes about the route.
+/// Returns the lines that say where the student is: the parts, the failing test with its situation, and the notes about the route.
 pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
     let mut lines = parts(standing, width);
     lines.extend(match &standing.obstacle {
         Some(obstacle) => styled(&Style::new().bold(), prose(&obstacle.headline, width)),
         None => styled(&Style::new().green().bold(), prose(if standing.is_grading { GRADING } else { DONE }, width)),
     });
+    let situation = standing.obstacle.iter().map(|obstacle| &obstacle.situation).filter(|text| !text.is_empty());
+    lines.extend(situation.flat_map(|situation| prose(situation, width)));
     lines.extend(standing.notes.iter().flat_map(|note| styled(&Style::new().yellow(), prose(note, width))));
     lines
 }
@@ -68,9 +70,38 @@ pub(crate) fn report(text: &str, width: usize) -> Vec<String> {
             _ if line.trim_start().starts_with("-->") => Style::new().cyan(),
             _ => Style::new(),
         };
-        styled(&style, verbatim(line, width))
+        styled(&style, report_line(&without_controls(line), width))
     };
     text.trim_matches('\n').lines().flat_map(line).collect()
+}
+
+/// Fits a line of a report into the width. A source line and its marks are cut, so that the marks stay in their columns.
+/// All other text is wrapped between its words.
+fn report_line(line: &str, width: usize) -> Vec<String> {
+    if measure_text_width(line) <= width {
+        return vec![line.to_owned()];
+    }
+    let cut = |line: &str| match width {
+        4.. if measure_text_width(line) > width => verbatim(line, width - 2).swap_remove(0) + "..",
+        _ => verbatim(line, width).swap_remove(0),
+    };
+    let wrapped = |words: &str, indent: usize| {
+        let indent = indent.min(width / 4);
+        Vec::from_iter(prose(words, width - indent).into_iter().map(|line| " ".repeat(indent) + &line))
+    };
+    let words = line.trim_start();
+    let indent = line.len() - words.len();
+    let after_number = words.trim_start_matches(|char: char| char.is_ascii_digit());
+    if after_number != words && [" |", " +", " -", " ~"].iter().any(|bar| after_number.starts_with(bar)) {
+        vec![cut(line)]
+    } else if words.starts_with('|') {
+        let label = words.trim_start_matches([' ', '|', '^', '-', '_', '+', '~']);
+        let mut lines = vec![cut(line[..line.len() - label.len()].trim_end())];
+        lines.extend(wrapped(label, indent + 2).into_iter().filter(|_| !label.is_empty()));
+        lines
+    } else {
+        wrapped(words, indent)
+    }
 }
 
 /// Joins the blocks that have lines, with an empty line between two blocks.
@@ -144,6 +175,20 @@ fn without_controls(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_is_wrapped_between_words_and_a_source_line_is_cut() {
+        let text = "error: these types are mismatched\n7 | let number: u8 = a_long_name;\n  |             ^^ expected due to this";
+        let lines = Vec::from_iter(report(text, 24).iter().map(|line| console::strip_ansi_codes(line).into_owned()));
+        let expected = [
+            "error: these types are",
+            "mismatched",
+            "7 | let number: u8 = a..",
+            "  |             ^^",
+            "    expected due to this",
+        ];
+        assert_eq!(lines, expected);
+    }
 
     #[test]
     fn a_handout_is_wrapped_anew() {

@@ -35,7 +35,7 @@ impl Student {
             let uses = |saved: &&&str| **saved == own || **saved == "raft" && !needs.is_empty() && own != "single";
             let needs = needs.split_whitespace().map(str::to_owned).collect();
             let digest = self.saves.iter().filter(uses).count().to_string();
-            Stage { name: name.to_owned(), needs, is_bonus: name == "2e", digest }
+            Stage { name: name.to_owned(), page: format!("{name}.md"), needs, is_bonus: name == "2e", digest }
         });
         let mut memory = self.memory.take().unwrap_or_default();
         follow(&stages, chosen, &mut memory, self);
@@ -61,9 +61,16 @@ impl Examiner for Student {
         self.check(stage, format!("steps {} {depth:?}", stage.name))
     }
 
-    fn run_tests(&mut self, stage: &Stage, depth: Depth, first: Option<(String, u64)>) -> Result<bool, Failed<String>> {
+    fn run_tests(
+        &mut self,
+        stage: &Stage,
+        depth: Depth,
+        first: Option<(String, u64)>,
+    ) -> Result<Grade, Failed<String>> {
         self.log.extend(first.map(|(_, seed)| format!("seed {seed}")));
-        self.check(stage, format!("tests {} {depth:?}", stage.name)).map(|()| stage.name == "1a")
+        let warnings = Vec::from_iter((stage.name == "1a").then(|| "late at a.rs:7".to_owned()));
+        self.check(stage, format!("tests {} {depth:?}", stage.name))
+            .map(|()| Grade { points: "9/10".to_owned(), warnings })
     }
 
     fn announce_grading(&mut self, _: Vec<(String, PartState)>) {}
@@ -85,10 +92,22 @@ fn after(written: &'static str) -> Student {
 fn a_newcomer_begins_with_the_first_part_and_is_told_how_to_skip_it() {
     let mut student = Student::default();
     assert_eq!(student.round("", None), "steps 1a Graded, RED 1a");
-    assert_eq!(student.notes, "You may skip 1A: begin 2A, or run `cargo lab watch 2a`.");
+    assert_eq!(student.notes, "You may skip 1A: do the first task in 2a.md, or run `cargo lab watch 2a`.");
     student.written = "1a";
     assert_eq!(student.round("single", None), "steps 1a Graded, tests 1a Graded, steps 1b Graded, RED 1b");
     assert!(student.notes.ends_with("`cargo lab run 1a` shows them."), "{}", student.notes);
+}
+
+#[test]
+fn a_finished_part_shows_its_points_and_warnings_until_its_sources_change() {
+    let mut student = after("1a");
+    assert!(
+        student.notes.starts_with("1A is done, with 9/10 points and a warning: late at a.rs:7"),
+        "{}",
+        student.notes
+    );
+    student.round("single", None);
+    assert!(student.notes.starts_with("You may skip 1B"), "{}", student.notes);
 }
 
 #[test]
@@ -116,7 +135,8 @@ fn a_chosen_part_still_needs_its_earlier_parts_but_does_not_grade_them() {
 fn a_bonus_is_run_only_if_it_is_begun_or_chosen() {
     let mut student = after("2a 2b 3a");
     assert_eq!(student.round("", None), "ALL DONE");
-    assert_eq!(student.notes, "To do 1A too, run `cargo lab watch 1a`. To do 2E too, run `cargo lab watch 2e`.");
+    let open = "To do 1A too, run `cargo lab watch 1a`. To do 2E too, run `cargo lab watch 2e`.";
+    assert_eq!(student.notes, format!("3A is done, with 9/10 points. {open}"));
     assert!(student.round("", Some("2e")).ends_with("RED 2e"));
     (student.written, student.failing) = ("2a 2b 2e 3a", "tests 2e Graded");
     assert!(student.round("", None).ends_with("RED 2e"));

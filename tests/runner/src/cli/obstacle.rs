@@ -9,15 +9,17 @@ use grading::check::Kind;
 use grading::suites::Registry;
 use guide::message::Obstacle;
 
-use crate::report::{self, Style};
+use crate::report;
 use crate::run::Report;
 
 /// The words in the message of each stub of a skeleton.
 const STUB: &str = "not implemented yet";
+/// Explains a step's report that speaks of a slow or a fast clock.
+const CLOCKS: &str = " The step changes the speed of clocks, to choose who times out.";
 
 /// True if the run has failed because it has reached a stub of the skeleton.
 pub(super) fn is_unwritten(report: &Report) -> bool {
-    report.run.finding().is_some_and(|finding| finding.sentence().contains(STUB))
+    report.run.finding().is_some_and(|finding| finding.message().contains(STUB))
 }
 
 pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, root: &Path) -> Obstacle {
@@ -27,7 +29,7 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
     let obstacle = Obstacle {
         test: test.name.to_owned(),
         steps: steps.len(),
-        report: report::full_report(report, Style::default()),
+        report: report::guided_report(report),
         is_unwritten: is_unwritten(report),
         page: report.page.clone(),
         exit_code: report.run.kind().unwrap_or(Kind::Harness).exit_code(),
@@ -35,7 +37,9 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
     };
     if let Some((passed, step)) = steps.iter().enumerate().find(|(_, step)| step.test.name == test.name) {
         let (line, task) = step.passage().map_or((1, String::new()), |passage| (passage.line, passage.text));
+        let clocks = if obstacle.report.contains("clock runs") { CLOCKS } else { "" };
         return Obstacle {
+            situation: format!("{}{clocks}", step.situation).trim_start().to_owned(),
             headline: format!("{part}, step {} of {}: {}", passed + 1, steps.len(), test.title),
             steps_passed: passed,
             place: format!("Task {} in {page}:{line}", step.task),

@@ -10,15 +10,16 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use course_config::Course;
-use grading::suites::{LabTest, Registry, check_course};
+use grading::check::Finding;
+use grading::suites::{LabTest, Registry, Scoring, check_course};
 use grading::watch::Strictness;
-use guide::memory::Memory;
+use guide::memory::{Grade, Memory};
 use guide::message::{Message, PartState, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
 use super::obstacle::{is_unwritten, obstacle};
 use super::{USAGE, print, processors, workspace};
-use crate::report::{self, Style};
+use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
     FailFast, Jobs, Pool, Report, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
@@ -57,7 +58,8 @@ impl Round {
         self.part.iter().filter(|_| self.reopen).for_each(|part| memory.reopen(part));
         let (pool, saved) =
             (Pool::new(&Setting::of(processors())), Saved::all().into_iter().collect::<Result<_, _>>()?);
-        let mut tests = Tests { registry, course, root, strictness, saved, pool, grading: None };
+        let scoring = Scoring::of_workspace()?;
+        let mut tests = Tests { registry, course, root, strictness, scoring, saved, pool, grading: None };
         route::follow(&stages, self.part.as_deref(), &mut memory, &mut tests);
         Ok(ExitCode::SUCCESS)
     }
@@ -75,7 +77,8 @@ fn stage(course: &Course, name: &str, strictness: Strictness) -> Stage {
     let unused = course.parts.iter().map(|part| &*part.package).filter(|package| !crates.contains(package));
     let digest = sources::digest_without(&Vec::from_iter(unused)) + strictness::suffix(strictness);
     let is_bonus = course.part(name).is_some_and(|part| part.bonus);
-    Stage { name: name.to_owned(), needs: used.split_off(1), is_bonus, digest }
+    let page = course.part(name).map_or(String::new(), |part| part.page.clone());
+    Stage { name: name.to_owned(), page, needs: used.split_off(1), is_bonus, digest }
 }
 
 fn send(message: &Message) {
@@ -88,6 +91,7 @@ struct Tests<'a> {
     course: Course,
     root: PathBuf,
     strictness: Strictness,
+    scoring: Scoring,
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
@@ -104,11 +108,12 @@ impl Tests<'_> {
         self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
     }
 
-    /// Makes the runs in their order, until one fails. Returns true if a run had warnings.
-    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<bool, Failed<Box<Report>>> {
+    /// Makes the runs in their order, until one fails. The runs are those of one part.
+    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<Grade, Failed<Box<Report>>> {
         let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
         let jobs = Jobs::new(ranges, self.strictness);
-        let (mut passed, mut has_warnings, mut last, mut told) = (0, false, None, Instant::now());
+        let (mut passed, mut last, mut told) = (0, None, Instant::now());
+        let (mut card, mut warnings) = (Card::default(), Vec::new());
         send(&Message::Activity(format!("Running {what}")));
         let mut grading = self.grading.take();
         let each = |report: Report| {
@@ -116,7 +121,9 @@ impl Tests<'_> {
                 last = Some(report);
                 return ControlFlow::Break(());
             }
-            (passed, has_warnings) = (passed + 1, has_warnings || !report.run.warnings.is_empty());
+            passed += 1;
+            card.count(&(&report.run).into());
+            report.run.warnings.iter().for_each(|warning| add_warning(&mut warnings, warning));
             if told.elapsed() >= ACTIVITY_INTERVAL {
                 told = Instant::now();
                 grading.take().into_iter().for_each(|standing| send(&Message::Standing(Box::new(standing))));
@@ -131,8 +138,24 @@ impl Tests<'_> {
             eprintln!("error: {fault}\nthis is a fault of the tests or of the machine; run again");
             std::process::exit(USAGE.into());
         }
-        last.map_or(Ok(has_warnings), |report| Err(failed(report)))
+        let points = card.points(self.registry, self.scoring).first().map(report::PartPoints::score);
+        let grade = Grade { points: points.unwrap_or_default(), warnings: warnings.iter().map(warning_line).collect() };
+        last.map_or(Ok(grade), |report| Err(failed(report)))
     }
+}
+
+/// Keeps one warning of each code, and prefers a warning that has a place.
+fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
+    match kept.iter_mut().find(|known| known.code == warning.code) {
+        Some(known) if known.place.is_none() && warning.place.is_some() => *known = warning.clone(),
+        Some(_) => {}
+        None => kept.push(warning.clone()),
+    }
+}
+
+fn warning_line(warning: &Finding) -> String {
+    let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
+    format!("warning[{}]{place}: {}", warning.code, warning.headline())
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {
@@ -167,7 +190,7 @@ impl Examiner for Tests<'_> {
         stage: &Stage,
         depth: Depth,
         first: Option<(String, u64)>,
-    ) -> Result<bool, Failed<Box<Report>>> {
+    ) -> Result<Grade, Failed<Box<Report>>> {
         let tests = self.graded(stage);
         let seeds = |test: &LabTest| if depth == Depth::Sample { 1 } else { test.seeds() };
         let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
@@ -176,13 +199,13 @@ impl Examiner for Tests<'_> {
         runs.sort_by_key(|(test, seed)| {
             (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
         });
-        let has_warnings = self.run(&format!("the tests of {}", stage.name.to_uppercase()), runs)?;
+        let grade = self.run(&format!("the tests of {}", stage.name.to_uppercase()), runs)?;
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
             replayed.filter(|report| report.run.failure().is_some()).map_or(Ok(()), |report| Err(failed(report)))?;
         }
-        Ok(has_warnings)
+        Ok(grade)
     }
 
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>) {

@@ -63,7 +63,7 @@ fn marked_as_cut(line: &str) -> String {
 
 /// A note below the source lines, such as `= rule: ..`. A note without lines is not shown.
 pub(super) struct Note {
-    name: &'static str,
+    pub(super) name: &'static str,
     lines: Vec<String>,
 }
 

@@ -47,7 +47,7 @@ pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;
 pub(crate) use self::json::sweep_summary;
 pub use self::json::test_line;
-pub(crate) use self::one_screen_report::full_report;
+pub(crate) use self::one_screen_report::{full_report, guided_report};
 pub use self::points::PartPoints;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;

@@ -18,6 +18,7 @@ const LINES_OF_OTHERS: usize = 8;
 /// faults of a saved run.
 const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
+const NOTES_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;
 /// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
 const MOMENT_WIDTH: usize = 6;
@@ -30,6 +31,26 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
     }
 }
 
+/// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
+/// failure. It has no notes about the step, its hints and the next run, for which these commands have their own places.
+pub(crate) fn guided_report(report: &Report) -> String {
+    let Some(finding) = report.run.finding() else { return verbose::long_report(report) };
+    let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
+    let cause = report.run.warnings.iter().find(|warning| !is_explained && verbose::holds_up_server(warning));
+    let cause = cause.map_or(String::new(), |cause| {
+        let notes = vec![
+            Note::of("note", cause.message().lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
+            Note::of("help", ["mend this warning first: it may cause the error below"], 0),
+        ];
+        let (code, title, place) = (cause.code.name(), &cause.headline(), cause.place.as_deref());
+        let source_lines = SourceLines::Marked;
+        Diagnostic { is_warning: true, code, title, place, label: None, source_lines, notes }.render(Style::default())
+            + "\n"
+    });
+    let is_shown = |note: &Note| !["step", "hints", "after a fix"].contains(&note.name);
+    cause + &render(report, finding, false, Vec::new(), None, is_shown, Style::default())
+}
+
 /// Formats the one-screen report of a finding. `elsewhere` lists the other runs and source lines that have it.
 /// `lines_above` is the number of lines printed before the report.
 pub(super) fn screen(
@@ -38,6 +59,19 @@ pub(super) fn screen(
     is_warning: bool,
     elsewhere: Vec<Note>,
     lines_above: usize,
+    style: Style,
+) -> String {
+    render(report, finding, is_warning, elsewhere, Some(SCREEN_LINES.saturating_sub(lines_above)), |_| true, style)
+}
+
+/// Formats a report with the notes that `is_shown` accepts. It has the details that fit into `height` lines, or all.
+fn render(
+    report: &Report,
+    finding: &Finding,
+    is_warning: bool,
+    elsewhere: Vec<Note>,
+    height: Option<usize>,
+    is_shown: impl Fn(&Note) -> bool,
     style: Style,
 ) -> String {
     let no_story = Story::default();
@@ -63,6 +97,7 @@ pub(super) fn screen(
         Note::of("printed", last_output(&report.run), 2).at_most(2 * OUTPUT_LINES_MAX),
     ];
     let details_at = notes.len();
+    notes.push(Note::of("also seen", verbose::other_warnings(&report.run), 2));
     notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
@@ -84,9 +119,10 @@ pub(super) fn screen(
         source_lines: SourceLines::Around,
         notes,
     };
-    let mut room = SCREEN_LINES.saturating_sub(lines_above + diagnostic.render(style).lines().count());
+    let mut room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
     let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
     diagnostic.notes.splice(details_at..details_at, details(report, finding, story).into_iter().filter(has_room));
+    diagnostic.notes.retain(is_shown);
     diagnostic.render(style) + &verbose::stacks(&report.run)
 }
 
@@ -95,22 +131,34 @@ fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
     let neighbour = story.neighbour.iter().map(|step| &step.text);
     let faults = if report.saved.is_some() { shrink::story(report, FACT_LINES_MAX) } else { story.faults.clone() };
     let servers = if story.servers.is_empty() { &finding.servers } else { &story.servers };
-    let notes = report.run.failure().map_or(&[][..], |failure| &failure.notes);
-    let last_notes = notes[notes.len().saturating_sub(3)..].iter().map(|note| {
-        format!("{} {} {}: {}", timestamp(note.at), note.node.as_deref().unwrap_or("-"), note.topic, note.text)
-    });
     let mut details = vec![
         Note::of("passes without", neighbour, 0),
         Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         Note::verbatim("servers", servers).cut(),
         Note::verbatim("after a fix", report.saved.as_ref().map(|_| shrink::sweep_command(&report.run))),
-        Note::of("notes", last_notes, MOMENT_WIDTH),
+        Note::of("notes", last_notes(&report.run), MOMENT_WIDTH),
     ];
     // If a test has waited in vain, no line is at fault, and the servers' states say most.
     if finding.waited_since.is_some() {
         details[..3].rotate_right(1);
     }
     details
+}
+
+/// Formats the last notes of a failed run. A step's own notes give way to the notes of the student's program.
+fn last_notes(run: &Run) -> Vec<String> {
+    let all = run.failure().map_or(&[][..], |failure| &failure.notes);
+    let is_step = run.job.case.test.handout_step().is_some();
+    let prefers_program = is_step && all.iter().any(|note| note.topic != "step");
+    let notes = Vec::from_iter(all.iter().filter(|note| !prefers_program || note.topic != "step"));
+    let lines = notes[notes.len().saturating_sub(NOTES_MAX)..].iter().map(|note| {
+        format!("{} {} {}: {}", timestamp(note.at), note.node.as_deref().unwrap_or("-"), note.topic, note.text)
+    });
+    let mut lines = Vec::from_iter(lines);
+    if is_step && lines.len() < all.len() {
+        lines.push(format!("({} more; the run's page shows the notes)", all.len() - lines.len()));
+    }
+    lines
 }
 
 /// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
@@ -139,4 +187,55 @@ fn origin(report: &Report, finding: &Finding) -> String {
 fn last_output(run: &Run) -> Vec<&String> {
     let kept = Vec::from_iter(run.output.first.iter().chain(&run.output.last));
     kept[kept.len().saturating_sub(OUTPUT_LINES_MAX)..].to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::Outcome;
+
+    const STEP: &str = "step_steps_down_2a";
+
+    /// Returns a run that has timed out after a warning, with a note of the program and three notes of a step.
+    fn timed_out(test: &str, warning: Code) -> Report {
+        let mut run = Run::sample(test, 0, Some(Finding::new(Code::TimeLimit)));
+        run.warnings.push(Finding::quoting(warning, "release it first"));
+        run.warnings[0].place = Some("a.rs:7:1".to_owned());
+        let Outcome::Failed(failure) = &mut run.outcome else { unreachable!() };
+        failure.notes = Vec::from(["mine", "step", "step", "step"].map(|topic| labsim::note::Note {
+            at: Default::default(),
+            node: None,
+            thread: String::new(),
+            topic: topic.to_owned(),
+            text: "text".to_owned(),
+        }));
+        run.into()
+    }
+
+    #[test]
+    fn a_step_offers_no_harmless_warning_as_a_cause() {
+        let text = |test, warning| full_report(&timed_out(test, warning), Style::default());
+        let harmless = text(STEP, Code::FirstHeartbeatLate);
+        assert!(harmless.contains("also seen: warning[first-") && !harmless.contains("possible cause"), "{harmless}");
+        assert!(text(STEP, Code::WaitUnderLock).contains("possible cause"));
+        assert!(text("reelection_2a", Code::FirstHeartbeatLate).contains("possible cause"));
+    }
+
+    #[test]
+    fn the_notes_of_a_step_give_way_to_those_of_the_program() {
+        let text = full_report(&timed_out(STEP, Code::HeartbeatLate), Style::default());
+        assert!(text.contains("mine: text") && text.contains("(3 more"), "{text}");
+    }
+
+    #[test]
+    fn the_report_of_watch_begins_with_a_wait_under_a_lock() {
+        let text = guided_report(&timed_out(STEP, Code::WaitUnderLock));
+        let (cause, error) = text.split_once("error[time-limit]").expect("it has the error");
+        assert!(
+            ["warning[wait-under-lock]", "a.rs:7", "release it first"].iter().all(|part| cause.contains(part)),
+            "{text}"
+        );
+        assert!(!error.contains("= step:") && error.contains("= again:"), "{text}");
+        assert!(guided_report(&timed_out(STEP, Code::HeartbeatLate)).starts_with("error"));
+    }
 }

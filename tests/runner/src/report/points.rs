@@ -94,6 +94,11 @@ impl PartPoints {
         }
     }
 
+    /// Formats the part's points as the report card does, such as `19.2/20`.
+    pub(crate) fn score(&self) -> String {
+        self.points().to_string()
+    }
+
     pub(super) fn points(&self) -> Points {
         Points { tenths: self.tenths, of: self.of }
     }

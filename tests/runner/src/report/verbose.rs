@@ -55,6 +55,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     page.extend(culprit(&report.run, finding));
     page.extend(symptom(report).map(|line| format!("  {line}")));
     page.extend(possible_causes(&report.run).iter().map(|cause| format!("  possible cause: {}", shortened(cause))));
+    page.extend(other_warnings(&report.run).iter().map(|other| format!("  also seen: {}", shortened(other))));
     page.extend(shrink::summary(report));
     let no_story = Story::default();
     let story = report.story.as_ref().unwrap_or(&no_story);
@@ -185,10 +186,28 @@ fn details(report: &Report, finding: &Finding) -> Vec<String> {
 
 /// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
+    earlier_warnings(run, true)
+}
+
+/// Formats the warnings of a step's run that are not offered as causes. A step fails because its task is not done, and
+/// most warnings are about other tasks.
+pub(super) fn other_warnings(run: &Run) -> Vec<String> {
+    earlier_warnings(run, false)
+}
+
+/// True if the warning is about a thread that waits when it should not, which can make any test fail.
+pub(super) fn holds_up_server(warning: &Finding) -> bool {
+    matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
+}
+
+fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
+    let is_step = run.job.case.test.handout_step().is_some();
+    let is_cause = |warning: &Finding| !is_step || warning.class() != Class::Warning || holds_up_server(warning);
     let mut causes: Vec<&Finding> = Vec::new();
     // Only a run that goes on until harm has violations among its warnings, and they explain more.
     let worst = run.warnings.iter().map(Finding::class).min();
-    let warnings = run.warnings.iter().filter(|warning| Some(warning.class()) == worst);
+    let warnings =
+        run.warnings.iter().filter(|warning| Some(warning.class()) == worst && is_cause(warning) == are_causes);
     for warning in warnings.clone().take(1).chain(warnings.rev()) {
         if causes.len() < CAUSES_SHOWN && causes.iter().all(|known| known.code != warning.code) {
             causes.push(warning);
