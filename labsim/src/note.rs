@@ -96,7 +96,7 @@ fn shortened(mut text: String) -> String {
     text
 }
 
-/// Adds the lines that the program prints to the [record](crate::record) of this run, as notes with the topic
+/// Adds the lines that the program prints to the [record] of this run, as notes with the topic
 /// [`PRINTED`]. Does nothing if the run is not recorded.
 ///
 /// `new_lines` returns the lines that were printed since its last call, and must not call into labsim. It is called

@@ -47,7 +47,17 @@ pub(super) struct Directory {
     /// the failed sync has lost other threads' writes too.
     is_unfinished: AtomicBool,
     /// The lock file. The operating system releases the lock when this process ends, in whatever way.
-    _lock: File,
+    _lock: FolderLock,
+}
+
+/// A locked file. Closing it would not release the lock while a child process that another thread is just starting has a
+/// copy of its descriptor.
+struct FolderLock(File);
+
+impl Drop for FolderLock {
+    fn drop(&mut self) {
+        let _ = self.0.unlock();
+    }
 }
 
 #[derive(Default)]
@@ -233,7 +243,7 @@ fn create_folder(folder: &Path) -> io::Result<()> {
     folder.ancestors().skip(1).take(missing).try_for_each(sync_folder)
 }
 
-fn lock(path: &Path) -> Result<File, OpenError> {
+fn lock(path: &Path) -> Result<FolderLock, OpenError> {
     let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
     match file.try_lock() {
         Ok(()) => {}
@@ -245,7 +255,7 @@ fn lock(path: &Path) -> Result<File, OpenError> {
     }
     // The number is only for that message, and a full disk has no room for it.
     let _ = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
-    Ok(file)
+    Ok(FolderLock(file))
 }
 
 /// Reads the journal. Returns the files that it holds, its raw bytes, and the end of its last complete record.
@@ -308,4 +318,21 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     }
     let writer = Writer::resume(folder, &bytes, end).map_err(refused(&file))?;
     Ok((Files { contents: files.contents, ..Files::default() }, writer))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_of_the_descriptor_does_not_keep_a_folder_locked() {
+        let path = std::env::temp_dir().join(format!("labsim-lock-{}", std::process::id()));
+        let first = lock(&path).expect("it is free");
+        let copy = first.0.try_clone().expect("a descriptor is left");
+        drop(first);
+        let is_free = lock(&path).is_ok();
+        drop(copy);
+        fs::remove_file(&path).expect("it was created");
+        assert!(is_free);
+    }
 }

@@ -116,7 +116,8 @@ fn a_damaged_or_missing_file_is_named() {
             flip(&path)
         }
         let before = fs::read(&path).ok();
-        assert!(matches!(Disk::open(&folder), Err(OpenError::Damaged { file, .. }) if file == path));
+        let error = Disk::open(&folder).err();
+        assert!(matches!(&error, Some(OpenError::Damaged { file, .. }) if *file == path), "{error:?}");
         assert!(fs::read(&path).ok() == before);
     }
 }
