@@ -199,7 +199,8 @@ fn asks_again(lab: &Lab) {
     let (range, mut count, mut is_constant) = (student().election_timeout(), 0, true);
     for server in cluster.connected() {
         let mut elections = cluster.calls(votes(server, ANY));
-        elections.dedup_by_key(|call| call.term);
+        // A candidate may ask again, and such a request may even leave after the next election has begun.
+        elections.dedup_by(|call, latest| call.term <= latest.term);
         let gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
         for (gap, call) in gaps.iter().zip(elections.iter().skip(1)) {
             let what = format!("S{server} to wait for a timeout between two elections, and not for {gap:.0?}");
