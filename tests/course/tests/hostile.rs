@@ -296,13 +296,6 @@ fn the_output_of_a_failed_run_is_in_its_report_and_nowhere_else() {
     output.prints(&["  it printed a line:\n  | so long\n", "  | line 0 of very many\n"]);
 }
 
-#[test]
-fn servers_that_show_no_state_get_a_note_unless_all_runs_failed() {
-    let has_note =
-        |tests| run(&cli(), &format!("{tests} --seeds 1")).stdout.contains("note: no server shows its state");
-    assert_eq!(["sleep_outside", "sleep_outside innocent_first"].map(has_note), [false, true]);
-}
-
 /// Several tests that fail at the same source line share one full report. The same error at another line gets its own.
 #[test]
 fn a_mistake_that_many_tests_find_is_reported_once() {

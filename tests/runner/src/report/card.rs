@@ -462,6 +462,18 @@ mod tests {
         assert!(card.contains("0.0/0") && worst == Some(Kind::Harness), "nothing is known of it: {card}");
     }
 
+    #[test]
+    fn a_raft_that_shows_no_state_gets_a_note_unless_all_its_runs_failed() {
+        let has_note = |test, finding: Option<Code>| {
+            let mut card = Card::default();
+            card.count(&(&Run::sample(test, 0, finding.map(Finding::new))).into());
+            card.long(&Registry::labs(), by_harm(), Duration::ZERO).contains("note: no server shows its state")
+        };
+        assert!(has_note("reelection_2a", None));
+        assert!(!has_note("reelection_2a", Some(Code::NoProgress)));
+        assert!(!has_note("reliable_put_1a", None), "this part has no Raft");
+    }
+
     /// Builds the summary of a run of `test` that ends with `finding`, if any, and has these warnings.
     fn run(test: &str, finding: Option<Code>, warnings: &[Code]) -> RunSummary {
         let mut run = Run::sample(test, 0, finding.map(Finding::new));
