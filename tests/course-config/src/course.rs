@@ -12,7 +12,7 @@ pub const COURSE_FILE: &str = "tests/course.toml";
 /// The format version of `course.toml`. It rises when an older program would misread a newer file.
 const VERSION: u32 = 1;
 /// The keys that are allowed at the top level of `course.toml`.
-const KEYS: [&str; 5] = ["version", "points", "seeds", "part", "starter"];
+const KEYS: [&str; 6] = ["version", "points", "seeds", "part", "hand_in", "starter"];
 
 /// The configuration of a course, from `course.toml`. A missing table gets the values of `defaults.toml`.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
@@ -27,6 +27,9 @@ pub struct Course {
     /// The parts of the course, such as 2A, in the order in which students solve them.
     #[serde(default = "default_parts", rename = "part")]
     pub parts: Vec<Part>,
+    /// What a hand-in may use.
+    #[serde(default = "default_hand_in")]
+    pub hand_in: HandInRules,
     /// The files that students are given.
     #[serde(default = "default_starter")]
     pub starter: StarterFiles,
@@ -91,6 +94,22 @@ pub struct Part {
     pub tests: BTreeMap<String, u16>,
 }
 
+/// What a hand-in, which is the `src` of each crate that a student writes, may use and contain.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct HandInRules {
+    /// The entries of `[workspace.dependencies]` that a student's crates may use, besides their dependencies in the starter.
+    pub dependencies: Vec<String>,
+}
+
+impl HandInRules {
+    /// The most bytes that the sources of a hand-in may have together.
+    pub const BYTES_MAX: u64 = 5 << 20;
+    /// The most source files that a hand-in may have.
+    pub const FILES_MAX: usize = 1000;
+}
+
 /// The files of the repository that go into a starter, which is the workspace that students are given.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -132,6 +151,10 @@ fn default_seeds() -> Seeds {
 
 fn default_parts() -> Vec<Part> {
     Course::default().parts
+}
+
+fn default_hand_in() -> HandInRules {
+    Course::default().hand_in
 }
 
 fn default_starter() -> StarterFiles {

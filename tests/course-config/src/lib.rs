@@ -10,7 +10,7 @@
 mod course;
 mod workspace;
 
-pub use self::course::{COURSE_FILE, Course, Part, Seeds, StarterFiles, Weights};
+pub use self::course::{COURSE_FILE, Course, HandInRules, Part, Seeds, StarterFiles, Weights};
 pub use self::workspace::{Metadata, workspace_around};
 
 /// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.

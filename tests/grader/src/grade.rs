@@ -1,0 +1,180 @@
+//! Defines what is graded ([`Assignment`]) and what a hand-in has earned ([`Grade`]). All results are made from these types.
+//!
+//! Points are counted in tenths. Every text in a grade may come from a student, and has to stay text wherever it is shown.
+
+use serde::{Deserialize, Serialize};
+
+use crate::hand_in::Identity;
+
+/// What a whole class is graded on. Grades of different assignments cannot be joined.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Assignment {
+    /// The graded parts, in the order of the course.
+    pub(crate) parts: Vec<AssignedPart>,
+    /// The seed with which each test begins. It is 0 for the public seeds.
+    pub(crate) first_seed: u64,
+    /// The number of seeds of each test, unless that is the number in `tests/course.toml`.
+    pub(crate) seed_count: Option<u64>,
+    /// The version of the tests, as `cargo lab --version` prints it.
+    pub(crate) tests: String,
+    /// The version of the compiler, as `rustc --version` prints it.
+    pub(crate) toolchain: String,
+    /// A digest of the grading workspace, with its points and the compiler.
+    pub(crate) framework: String,
+}
+
+/// A part of the course that is graded.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct AssignedPart {
+    /// The name, such as `2a`.
+    pub(crate) name: String,
+    pub(crate) title: String,
+    /// The whole points that the part is worth.
+    pub(crate) of: u64,
+    /// False for an optional part that is graded beside other parts.
+    pub(crate) is_in_total: bool,
+}
+
+/// The result of one hand-in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Grade {
+    pub(crate) hand_in: Identity,
+    pub(crate) status: Status,
+    /// Sentences for the instructor, each of one line. The first note explains a status other than `Graded`.
+    pub(crate) notes: Vec<String>,
+    /// One result for each part of the assignment, in the same order.
+    pub(crate) parts: Vec<PartGrade>,
+    /// The distinct findings of the runs, the worst first.
+    pub(crate) mistakes: Vec<Mistake>,
+    /// True if the student's folder has `run.html`, the page of the worst run, beside `report.txt`.
+    pub(crate) has_page: bool,
+    /// The CPU time of the build and the runs.
+    pub(crate) cpu_ms: u64,
+}
+
+/// How the grading of a hand-in has ended. A hand-in may have points under any status from `DoesNotCompile` on, for the
+/// parts that the problem did not affect.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Status {
+    /// The hand-in has none of the folders that are graded.
+    Empty,
+    /// The archive or a file cannot be read.
+    Damaged,
+    TooLarge,
+    /// The hand-in has something that is not allowed, such as a link or a path with `..`.
+    Refused,
+    /// A folder is missing that some of the parts need.
+    Incomplete,
+    DoesNotCompile,
+    /// Runs had to be stopped, or the hand-in has reached its time limit.
+    Hangs,
+    /// The machine has given some runs no result. The next `lab grade` tries the hand-in again.
+    MachineFault,
+    Graded,
+}
+
+/// What a hand-in has earned in one part.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct PartGrade {
+    pub(crate) name: String,
+    /// The points after all deductions, in tenths.
+    pub(crate) tenths: u64,
+    pub(crate) has_safety_violation: bool,
+    /// Each test of the part. The list is empty if the part could not be run.
+    pub(crate) tests: Vec<TestGrade>,
+}
+
+/// The runs of one test.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct TestGrade {
+    pub(crate) name: String,
+    pub(crate) passed: u64,
+    pub(crate) failed: u64,
+    /// The worst failure of the test, if a run has failed.
+    pub(crate) failure: Option<Example>,
+}
+
+/// A finding that occurs in the runs of a hand-in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Mistake {
+    /// The code of the finding, such as `heartbeat-late`, which `cargo lab explain` takes.
+    pub(crate) code: String,
+    pub(crate) class: Class,
+    /// The id of the broken rule, such as `Leaders.4`.
+    pub(crate) rule: Option<String>,
+    /// The number of runs that have the finding.
+    pub(crate) runs: u64,
+    pub(crate) example: Example,
+}
+
+/// How bad a finding is, the worst first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Class {
+    Safety,
+    Failure,
+    Warning,
+}
+
+/// One run that shows a finding.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Example {
+    /// The finding in one line.
+    pub(crate) headline: String,
+    /// The arguments of `cargo lab run` that repeat the run, such as `reelection_2a --seed 17`.
+    pub(crate) arguments: Vec<String>,
+}
+
+impl Assignment {
+    /// Returns the whole points of the parts that count towards the total.
+    pub(crate) fn of(&self) -> u64 {
+        self.parts.iter().filter(|part| part.is_in_total).map(|part| part.of).sum()
+    }
+
+    /// Returns the total of a grade, in tenths.
+    pub(crate) fn tenths(&self, grade: &Grade) -> u64 {
+        self.parts.iter().zip(&grade.parts).filter(|(part, _)| part.is_in_total).map(|(_, part)| part.tenths).sum()
+    }
+
+    /// Returns the value of `--seeds` that names the graded seeds.
+    pub(crate) fn seeds(&self) -> String {
+        let end = self.seed_count.map(|count| (self.first_seed + count).to_string());
+        format!("{}..{}", self.first_seed, end.unwrap_or_default())
+    }
+
+    /// Returns the command with which a student repeats all graded runs.
+    pub(crate) fn command(&self) -> String {
+        let parts = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(" ");
+        format!("cargo lab run {parts} --seeds {}", self.seeds())
+    }
+}
+
+impl Status {
+    /// Returns the status in words, for a table.
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::Empty => "empty",
+            Self::Damaged => "damaged",
+            Self::TooLarge => "too large",
+            Self::Refused => "refused",
+            Self::Incomplete => "incomplete",
+            Self::DoesNotCompile => "does not compile",
+            Self::Hangs => "hangs",
+            Self::MachineFault => "machine fault",
+            Self::Graded => "graded",
+        }
+    }
+}
+
+impl Example {
+    /// Returns the command with which a student repeats the run.
+    pub(crate) fn command(&self) -> String {
+        format!("cargo lab run {}", self.arguments.join(" "))
+    }
+}
+
+/// Formats tenths of a point, such as `19.2`.
+pub(crate) fn points(tenths: u64) -> String {
+    format!("{}.{}", tenths / 10, tenths % 10)
+}
