@@ -1,36 +1,137 @@
 //! Writes the results of a class: a table, files for other programs, and a page.
 //!
+//! The same grades give the same bytes. A student's text reaches a file only through [`text`], or as a string of JSON.
+//!
 //! Boundary: grades in, files out. Runs nothing.
 
-use std::path::Path;
+mod canvas;
+mod class_page;
+mod files;
+mod import;
+mod json;
+mod junit;
+mod moodle;
+mod sheet;
+mod similarity;
+mod statistics;
+mod table;
+mod text;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use clap::Args;
 use starter::Files;
 
-use crate::grade::{Assignment, Grade};
+use self::import::Roster;
+use crate::grade::{Assignment, Grade, Status};
 
 /// The flags about results, which `lab grade` and `lab report` share.
 #[derive(Args, Debug, Default)]
-pub(crate) struct ResultOptions {}
+pub(crate) struct ResultOptions {
+    /// Fill in this gradebook of Canvas or grading worksheet of Moodle (CSV), and scale the points to its maximum
+    #[arg(long, value_name = "FILE")]
+    sheet: Option<PathBuf>,
+    /// The column for the points: the assignment's name in Canvas, or the heading of the grade in Moodle's worksheet
+    #[arg(long, value_name = "NAME")]
+    column: Option<String>,
+    /// The sheet is read once, since it may be a pipe.
+    #[arg(skip)]
+    roster: OnceLock<Result<Option<Roster>, String>>,
+}
 
 impl ResultOptions {
     /// Reads the files that the flags name, so that a mistake is found before the grading begins.
     pub(crate) fn check(&self) -> Result<(), String> {
-        Ok(())
+        self.roster().map(drop)
     }
 
     /// Writes all result files into `out`, and returns the text for standard output.
-    pub(crate) fn write(&self, _out: &Path, _assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
-        Ok(format!("{grades:#?}\n"))
+    pub(crate) fn write(&self, out: &Path, assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
+        let imports = match self.roster()? {
+            Some(roster) => vec![roster.fill_in(assignment, grades)],
+            None => {
+                let canvas = canvas::from_download(assignment, grades, self.column.as_deref());
+                canvas.into_iter().chain(moodle::from_download(assignment, grades)).collect()
+            }
+        };
+        let mut table = table::text(assignment, grades);
+        table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
+
+        // The first file marks the folder as a folder of results.
+        let mut results = vec![
+            (json::FILE, json::text(assignment, grades)),
+            ("grades.txt", table.clone()),
+            ("grades.csv", table::csv(assignment, grades)),
+            ("junit.xml", junit::text(assignment, grades)),
+            ("class.html", class_page::text(assignment, grades)),
+        ];
+        results.extend(imports.into_iter().map(|import| (import.file, import.text)));
+        let names = Vec::from_iter(results.iter().map(|(name, _)| *name));
+        self.protect_inputs(out, &names)?;
+        for (name, text) in &results {
+            files::replace(&out.join(name), text.as_bytes(), out)?;
+        }
+
+        table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));
+        for name in [canvas::FILE, moodle::FILE] {
+            if !names.contains(&name) && out.join(name).exists() {
+                table += &format!("{name} was not written this time, and may have older points.\n");
+            }
+        }
+        Ok(table)
+    }
+
+    fn roster(&self) -> Result<Option<&Roster>, String> {
+        let read = || {
+            let column = self.column.as_deref();
+            let Some(path) = &self.sheet else { return column.map_or(Ok(()), canvas::check_title).map(|()| None) };
+            let bytes = fs::read(path).map_err(|error| error.to_string());
+            let roster = bytes.and_then(|bytes| Roster::read(&bytes, column));
+            roster.map(Some).map_err(|error| format!("--sheet {}: {}", path.display(), text::line(&error)))
+        };
+        self.roster.get_or_init(read).as_ref().map(Option::as_ref).map_err(String::clone)
+    }
+
+    /// Fails if one of the files `names` in `out` is the instructor's own.
+    fn protect_inputs(&self, out: &Path, names: &[&str]) -> Result<(), String> {
+        let sheet = self.sheet.as_ref().and_then(|sheet| sheet.canonicalize().ok());
+        for path in names.iter().map(|name| out.join(name)) {
+            let Ok(existing) = path.canonicalize() else { continue };
+            let what = if Some(existing) == sheet {
+                "is the file of --sheet"
+            } else if !json::is_in(out) {
+                "is not a result of an earlier grading"
+            } else {
+                continue;
+            };
+            return Err(format!(
+                "{} {what}, and the results would replace it; move the file, and run the command again",
+                path.display()
+            ));
+        }
+        Ok(())
     }
 }
 
 /// Exports the sources of the hand-in `key` for a similarity checker.
-pub(crate) fn export_sources(_out: &Path, _key: &str, _files: &Files) -> Result<(), String> {
-    Ok(())
+pub(crate) fn export_sources(out: &Path, key: &str, files: &Files) -> Result<(), String> {
+    similarity::export(out, &format!("folders/{key}"), &format!("joined/{key}.rs"), files)
 }
 
 /// Exports the sources that all students began with, which a similarity checker is to ignore.
-pub(crate) fn export_skeleton(_out: &Path, _files: &Files) -> Result<(), String> {
-    Ok(())
+pub(crate) fn export_skeleton(out: &Path, files: &Files) -> Result<(), String> {
+    similarity::export(out, "skeleton", "skeleton.rs", files)
+}
+
+/// Returns the total in tenths, or `None` if a fault of the machine has left the grade open.
+fn total(assignment: &Assignment, grade: &Grade) -> Option<u64> {
+    (grade.status != Status::MachineFault).then(|| assignment.tenths(grade))
+}
+
+/// Returns the tenths of each part and then the total. All are `None` if the grade is open.
+fn tenths_by_column(assignment: &Assignment, grade: &Grade) -> Vec<Option<u64>> {
+    let total = total(assignment, grade);
+    grade.parts.iter().map(|part| total.and(Some(part.tenths))).chain([total]).collect()
 }

@@ -1,0 +1,122 @@
+//! Reads the gradebook of Canvas, and chooses the columns that its importer needs (`lib/gradebook_importer.rb`).
+//!
+//! The file for the import has only one assignment and no row of possible points, so it changes no other grade and does
+//! not change what the assignment is worth.
+
+use std::collections::BTreeMap;
+
+use super::import::{Import, Platform, Roster, Student};
+use super::{sheet, text};
+use crate::grade::{Assignment, Grade};
+use crate::hand_in::Account;
+
+pub(super) const FILE: &str = "canvas.csv";
+pub(super) const TEAM_NOTE: &str = "Canvas names only one member of a team. If you have teams, check the grades of the other members after the import.";
+
+const HEADINGS: [&str; 3] = ["Student", "ID", "Section"];
+/// The importer takes any row that has these words in its first cell for the row of possible points.
+const POINTS_POSSIBLE: &str = "Points Possible";
+/// The importer ignores a column that has one of these names in its heading.
+const TOTALS: [&str; 8] = [
+    "Current Score",
+    "Current Points",
+    "Current Grade",
+    "Final Score",
+    "Final Points",
+    "Final Grade",
+    "Override Score",
+    "Override Grade",
+];
+
+/// Returns the file for the hand-ins of a download from Canvas, if there are any.
+pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Option<&str>) -> Option<Import> {
+    let mut names = BTreeMap::new();
+    let mut is_from_canvas = false;
+    for grade in grades {
+        if let Account::Canvas { id } = &grade.hand_in.account {
+            is_from_canvas = true;
+            names.extend(id.as_deref().and_then(sheet::id).map(|id| (id, &grade.hand_in.name)));
+        }
+    }
+    let parts = Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase()));
+    let roster = Roster {
+        platform: Platform::Canvas,
+        headings: HEADINGS.map(String::from).into(),
+        column: title.map_or(format!("Lab {}", parts.join(" ")), String::from),
+        maximum: None,
+        students: names.into_iter().map(|(id, name)| student(id, name, "")).collect(),
+    };
+    is_from_canvas.then(|| roster.fill_in(assignment, grades))
+}
+
+/// Fails if the importer would ignore a column with this heading.
+pub(super) fn check_title(title: &str) -> Result<(), String> {
+    match TOTALS.iter().find(|total| title.contains(*total)) {
+        Some(total) => Err(format!("Canvas ignores a column with \"{total}\" in its name; give --column another name")),
+        None if title.trim().is_empty() => Err("--column is empty; give it the name of the assignment".into()),
+        None => Ok(()),
+    }
+}
+
+/// Reads a gradebook. Returns `None` if the rows are no gradebook.
+pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
+    let (first, id, section) = rows.iter().enumerate().find_map(|(index, row)| {
+        let find = |heading: &str| row.iter().position(|cell| cell.eq_ignore_ascii_case(heading));
+        find("Student").or(find("LastName")).filter(|&name| name == 0)?;
+        Some((index, find("ID")?, find("Section")?)).filter(|(_, id, section)| id < section)
+    })?;
+    let (header, rows) = (&rows[first], &rows[first + 1..]);
+    Some(find_column(header, section, wanted).and_then(|column| {
+        let (mut maximum, mut students) = (None, Vec::new());
+        for row in rows {
+            let name = row[..id].join(", ");
+            if row[id].is_empty() && row[0].contains(POINTS_POSSIBLE) {
+                maximum = sheet::number(&row[column]).filter(|&maximum| maximum > 0.0);
+            } else if let Some(number) = sheet::id(&row[id]) {
+                let (aliases, grade) = (row[id + 1..section].to_vec(), row[column].clone());
+                students.push(Student { aliases, grade, ..student(number, &name, &row[section]) });
+            } else if row[..=id].iter().any(|cell| !cell.is_empty()) {
+                return Err(format!(
+                    "the ID of {name} is \"{}\", which is no whole number; export the gradebook again, and do not save it \
+                     with a spreadsheet",
+                    row[id]
+                ));
+            }
+        }
+        if students.is_empty() {
+            return Err("the gradebook has no students; export it again without a filter".into());
+        }
+        let headings = HEADINGS.map(String::from).into();
+        // The importer finds the assignment by the id at the end, so an apostrophe in front does no harm.
+        Ok(Roster { platform: Platform::Canvas, headings, column: text::cell(&header[column]), maximum, students })
+    }))
+}
+
+/// Finds the assignment that `wanted` names by its heading, its title or its id, or else the only assignment.
+fn find_column(header: &[String], section: usize, wanted: Option<&str>) -> Result<usize, String> {
+    let assignments = header.iter().enumerate().skip(section + 1).filter_map(|(column, heading)| {
+        let (title, id) = heading.strip_suffix(')')?.rsplit_once(" (")?;
+        sheet::id(id).and(check_title(title).ok()).map(|()| (column, [heading.as_str(), title, id]))
+    });
+    let assignments = Vec::from_iter(assignments);
+    let is_wanted =
+        |name: &&str| wanted.is_none_or(|wanted| name.trim().to_lowercase() == wanted.trim().to_lowercase());
+    let found = Vec::from_iter(assignments.iter().filter(|(_, names)| names.iter().any(is_wanted)));
+    let all = Vec::from_iter(assignments.iter().map(|(_, names)| format!("\"{}\"", names[0]))).join(", ");
+    match (&found[..], wanted) {
+        ([(column, _)], _) => Ok(*column),
+        _ if assignments.is_empty() => {
+            Err("the gradebook has no assignment; publish the assignment in Canvas, and export the gradebook again"
+                .into())
+        }
+        ([], Some(wanted)) => Err(format!("no assignment is named \"{wanted}\"; give --column one of {all}")),
+        _ => Err(format!("several assignments fit; give --column one of {all}")),
+    }
+}
+
+/// Returns a student's row. The importer goes by the ID, so the name may be changed to keep it harmless.
+fn student(id: &str, name: &str, section: &str) -> Student {
+    let shown = text::cell(name).replace(POINTS_POSSIBLE, &POINTS_POSSIBLE.to_lowercase());
+    let cells = vec![shown, id.to_owned(), text::cell(section)];
+    Student { id: id.to_owned(), name: name.to_owned(), cells, ..Student::default() }
+}

@@ -1,0 +1,205 @@
+//! Formats `class.html`, the instructor's page about a whole class. The page has no script, and loads no other file.
+
+use super::statistics::{CommonMistake, Distribution, common_mistakes, failed_tests};
+use super::text::{count, markup, short_line};
+use super::{table, tenths_by_column};
+use crate::grade::{Assignment, Class, Grade, Status, points};
+
+/// A list shows this many items, and folds the others away.
+const SHOWN_MAX: usize = 8;
+const NAME_WIDTH_MAX: usize = 60;
+const NOTE_WIDTH_MAX: usize = 400;
+
+/// Returns the text of the page.
+pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
+    let parts = markup(&Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase())).join(", "));
+    let seeds = if assignment.first_seed == 0 {
+        "<p id=\"seeds\">The class was graded on the public seeds."
+    } else {
+        "<p id=\"seeds\" class=\"secret\"><b>This page holds the secret seeds.</b> \
+         Keep it from students until the grades are published."
+    };
+    let sections = [
+        ("points", "Points", distributions(assignment, grades)),
+        ("attention", "Needs attention", attention(grades)),
+        ("mistakes", "Most common mistakes", mistakes(grades)),
+        ("tests", "Tests that fail most", tests(grades)),
+        ("grades", "All hand-ins", all_grades(assignment, grades)),
+    ];
+    let links = String::from_iter(sections.iter().map(|(id, title, _)| format!("<a href=\"#{id}\">{title}</a> ")));
+    let sections =
+        sections.map(|(id, title, body)| format!("<section id=\"{id}\"><h2>{title}</h2>\n{body}</section>\n"));
+    format!(
+        r#"<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<title>Grades of {parts}</title>
+<style>{style}</style>
+</head>
+<body>
+<header><h1>Grades of {parts}</h1>
+<p>{summary}</p>
+{seeds} A student repeats the runs with <code>{command}</code>.</p>
+<nav>{links}</nav></header>
+<main>{sections}</main>
+<footer>Tests: {tests}. Compiler: {toolchain}.</footer>
+</body>
+</html>
+"#,
+        style = include_str!("class_page.css"),
+        summary = table::summary(grades),
+        command = markup(&assignment.command()),
+        sections = sections.concat(),
+        tests = markup(&assignment.tests),
+        toolchain = markup(&assignment.toolchain),
+    )
+}
+
+fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
+    let rows = Vec::from_iter(grades.iter().map(|grade| tenths_by_column(assignment, grade)));
+    let parts = assignment.parts.iter().enumerate().map(|(column, part)| {
+        let optional = if part.is_in_total { "" } else { " (not in the total)" };
+        (column, format!("{}: {}{optional}", part.name.to_uppercase(), part.title), part.of)
+    });
+    let columns = [(assignment.parts.len(), "Total".to_owned(), assignment.of())].into_iter().chain(parts);
+    let figures = String::from_iter(columns.filter_map(|(column, title, of)| {
+        let tenths = rows.iter().filter_map(|row| *row.get(column)?).collect();
+        Distribution::new(tenths, of).map(|distribution| histogram(&title, of, &distribution))
+    }));
+    if figures.is_empty() {
+        return "<p>No hand-in has a grade.</p>".to_owned();
+    }
+    format!(
+        "<p class=\"muted\">A bar counts the hand-ins from its points up to those of the next bar. The last bar is full \
+         points. Hand-ins with a machine fault are left out.</p><div class=\"figures\">{figures}</div>"
+    )
+}
+
+fn histogram(title: &str, of: u64, distribution: &Distribution) -> String {
+    let highest = distribution.bins.into_iter().fold(1, usize::max);
+    let bars = String::from_iter((0..).zip(distribution.bins).map(|(bin, number)| {
+        let from = points(bin * of);
+        let from = from.trim_end_matches(".0");
+        format!(
+            "<li aria-label=\"{} from {from} points\"><b>{}</b><i style=\"--share:{:.3}\"></i><span>{from}</span></li>",
+            count(number, "hand-in"),
+            if number == 0 { String::new() } else { number.to_string() },
+            if number == 0 { 0.0 } else { (number as f64 / highest as f64).max(0.02) },
+        )
+    }));
+    let (median, mean) = (points(distribution.median), points(distribution.mean));
+    format!(
+        "<figure><figcaption><b>{}</b><span>median {median}, mean {mean}, of {of}</span></figcaption><ol>{bars}</ol></figure>\n",
+        markup(title)
+    )
+}
+
+/// Lists the hand-ins that were not graded as usual or have a note. Open grades come first.
+fn attention(grades: &[Grade]) -> String {
+    let mut grades =
+        Vec::from_iter(grades.iter().filter(|grade| grade.status != Status::Graded || !grade.notes.is_empty()));
+    grades.sort_by_key(|grade| (grade.status != Status::MachineFault, grade.status));
+    let items = grades.iter().map(|grade| {
+        let notes = Vec::from_iter(grade.notes.iter().map(|note| markup(&short_line(note, NOTE_WIDTH_MAX))));
+        format!("<div class=\"row\">{}{}<span>{}</span></div>\n", student(grade), status(grade), notes.join("<br>"))
+    });
+    folded(items.collect(), "Every hand-in was graded without a note.")
+}
+
+fn mistakes(grades: &[Grade]) -> String {
+    let items =
+        common_mistakes(grades).into_iter().map(|CommonMistake { example: (author, mistake), grades: found }| {
+            let class = match mistake.class {
+                Class::Safety => "safety",
+                Class::Failure => "failure",
+                Class::Warning => "warning",
+            };
+            let rule = mistake.rule.as_ref().map(|rule| format!(" <span class=\"rule\">{}</span>", markup(rule)));
+            format!(
+                "<article><div>{share}</div><div><h3>{code} <span class=\"tag {class}\">{class}</span>{rule}</h3>\
+             <p><bdi>{headline}</bdi> <span class=\"muted\">in</span> {author}</p>\
+             <p><code>cargo lab explain {code}</code> <code>{command}</code></p>\
+             <details><summary>Who has it</summary><p class=\"names\">{names}</p></details></div></article>\n",
+                share = share(found.len(), grades.len()),
+                code = markup(&mistake.code),
+                rule = rule.unwrap_or_default(),
+                headline = markup(&short_line(&mistake.example.headline, NOTE_WIDTH_MAX)),
+                author = student(author),
+                command = markup(&mistake.example.command()),
+                names = Vec::from_iter(found.into_iter().map(student)).join(" "),
+            )
+        });
+    folded(items.collect(), "No run has a finding.")
+}
+
+fn tests(grades: &[Grade]) -> String {
+    let items = failed_tests(grades).into_iter().map(|test| {
+        format!("<div class=\"test\">{}<code>{}</code></div>\n", share(test.failed, test.ran), markup(test.name))
+    });
+    folded(items.collect(), "No test has failed.")
+}
+
+fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
+    let headings = table::headings(assignment).into_iter();
+    let headings = String::from_iter(headings.map(|heading| format!("<th class=\"number\">{}</th>", markup(&heading))));
+    let rows = String::from_iter(grades.iter().map(|grade| {
+        let maxima = assignment.parts.iter().map(|part| part.of).chain([assignment.of()]);
+        let cells = tenths_by_column(assignment, grade).into_iter().zip(maxima).map(|(tenths, of)| {
+            let lost = if tenths.is_some_and(|tenths| tenths < 10 * of) { " lost" } else { "" };
+            format!("<td class=\"number{lost}\">{}</td>", tenths.map_or("-".to_owned(), points))
+        });
+        let page = grade.has_page.then(|| format!(" <a href=\"{}/run.html\">run</a>", folder(grade)));
+        format!(
+            "<tr><td>{}</td><td class=\"muted\">{}</td>{}<td>{}</td><td>{}{}</td></tr>\n",
+            student(grade),
+            markup(&grade.hand_in.key),
+            String::from_iter(cells),
+            status(grade),
+            grade.mistakes.first().map_or(String::new(), |mistake| markup(&mistake.code)),
+            page.unwrap_or_default(),
+        )
+    }));
+    format!(
+        "<p class=\"muted\">A name leads to the student's report.</p><div class=\"wide\"><table><thead><tr><th>name</th>\
+         <th>hand-in</th>{headings}<th>status</th><th>worst finding</th></tr></thead>\n<tbody>{rows}</tbody></table></div>"
+    )
+}
+
+fn folded(items: Vec<String>, if_empty: &str) -> String {
+    match items.split_at_checked(SHOWN_MAX) {
+        _ if items.is_empty() => format!("<p>{if_empty}</p>"),
+        Some((shown, others)) if !others.is_empty() => {
+            let (shown, number, others) = (shown.concat(), others.len(), others.concat());
+            format!("{shown}<details class=\"more\"><summary>{number} more</summary>{others}</details>")
+        }
+        _ => items.concat(),
+    }
+}
+
+fn share(number: usize, of: usize) -> String {
+    let share = number as f64 / of as f64;
+    format!("<span class=\"share\"><span><b>{number}</b> of {of}</span><i style=\"--share:{share:.3}\"></i></span>")
+}
+
+fn status(grade: &Grade) -> String {
+    let class = if grade.status == Status::Graded { "status" } else { "status problem" };
+    format!("<span class=\"{class}\">{}</span>", table::status(grade))
+}
+
+/// Returns the student's name as a link to the report.
+fn student(grade: &Grade) -> String {
+    let name = if grade.hand_in.name.trim().is_empty() { &grade.hand_in.key } else { &grade.hand_in.name };
+    format!("<a dir=\"auto\" href=\"{}/report.txt\">{}</a>", folder(grade), markup(&short_line(name, NAME_WIDTH_MAX)))
+}
+
+/// Returns the relative address of the student's folder.
+fn folder(grade: &Grade) -> String {
+    let encode = |byte: u8| match byte {
+        b'-' | b'_' | b'.' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    format!("students/{}", String::from_iter(grade.hand_in.key.bytes().map(encode)))
+}

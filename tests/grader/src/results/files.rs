@@ -1,0 +1,18 @@
+//! Replaces files in one step, so that a reader sees a whole file even while several shards write it.
+
+use std::fs;
+use std::io::{self, Write};
+use std::path::Path;
+
+/// Writes `bytes` to a new file in `scratch`, and renames it to `path`. Both must be on one file system.
+pub(super) fn replace(path: &Path, bytes: &[u8], scratch: &Path) -> Result<(), String> {
+    let write = || -> io::Result<()> {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        // Unlike a temporary file, a result has the permissions that the umask gives.
+        let mut file = tempfile::Builder::new().make_in(scratch, |path| fs::File::create_new(path))?;
+        file.write_all(bytes)?;
+        file.persist(path)?;
+        Ok(())
+    };
+    write().map_err(|error| format!("{} cannot be written: {error}", path.display()))
+}

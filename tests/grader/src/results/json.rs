@@ -1,0 +1,104 @@
+//! Formats `grades.json`. Its keys are a promise to other programs, so they are spelled out here and do not follow the
+//! types of a grade. `tests/docs/grading-results.md` lists them.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::total;
+use crate::grade::{Assignment, Example, Grade};
+use crate::hand_in::Account;
+
+pub(super) const FILE: &str = "grades.json";
+const FORMAT: &str = "raftlab-grades";
+const VERSION: u64 = 1;
+
+/// Returns the text of the file.
+pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
+    let parts = assignment
+        .parts
+        .iter()
+        .map(|part| json!({ "name": part.name, "title": part.title, "of": part.of, "in_total": part.is_in_total }));
+    let file = json!({
+        "format": FORMAT,
+        "version": VERSION,
+        "assignment": {
+            "parts": Value::from_iter(parts),
+            "of": assignment.of(),
+            // A seed is a string, since many readers round a number beyond 53 bits.
+            "first_seed": assignment.first_seed.to_string(),
+            "seed_count": assignment.seed_count,
+            "public_seeds": assignment.first_seed == 0,
+            "command": assignment.command(),
+            "tests": assignment.tests,
+            "toolchain": assignment.toolchain,
+            "framework": assignment.framework,
+        },
+        "grades": Value::from_iter(grades.iter().map(|grade| of_grade(assignment, grade))),
+    });
+    format!("{file:#}\n")
+}
+
+/// Returns true if `folder` has the file of an earlier grading.
+pub(super) fn is_in(folder: &Path) -> bool {
+    fs::read_to_string(folder.join(FILE)).is_ok_and(|text| text.contains(&format!("\"format\": \"{FORMAT}\"")))
+}
+
+fn of_grade(assignment: &Assignment, grade: &Grade) -> Value {
+    let total = total(assignment, grade);
+    let decimal = |tenths: u64| tenths as f64 / 10.0;
+    let parts = grade.parts.iter().map(|part| {
+        let tests = part.tests.iter().map(|test| {
+            let failure = test.failure.as_ref().map(of_example);
+            json!({ "name": test.name, "passed": test.passed, "failed": test.failed, "failure": failure })
+        });
+        json!({
+            "name": part.name,
+            "points": total.map(|_| decimal(part.tenths)),
+            "safety_violation": part.has_safety_violation,
+            "tests": Value::from_iter(tests),
+        })
+    });
+    let mistakes = grade.mistakes.iter().map(|mistake| {
+        json!({
+            "code": mistake.code,
+            "class": mistake.class,
+            "rule": mistake.rule,
+            "runs": mistake.runs,
+            "example": of_example(&mistake.example),
+        })
+    });
+    let key = &grade.hand_in.key;
+    json!({
+        "key": key,
+        "name": grade.hand_in.name,
+        "account": of_account(&grade.hand_in.account),
+        "late": grade.hand_in.is_late,
+        "status": grade.status,
+        "notes": grade.notes,
+        "points": total.map(decimal),
+        "parts": Value::from_iter(parts),
+        "mistakes": Value::from_iter(mistakes),
+        "report": format!("students/{key}/report.txt"),
+        "page": grade.has_page.then(|| format!("students/{key}/run.html")),
+        "cpu_ms": grade.cpu_ms,
+    })
+}
+
+fn of_account(account: &Account) -> Value {
+    match account {
+        Account::None => Value::Null,
+        Account::Canvas { id } => json!({ "platform": "canvas", "id": id }),
+        Account::Moodle { participant } => json!({ "platform": "moodle", "id": participant }),
+        Account::Gradescope { submitters } => {
+            let submitters =
+                submitters.iter().map(|one| json!({ "name": one.name, "sid": one.sid, "email": one.email }));
+            json!({ "platform": "gradescope", "submitters": Value::from_iter(submitters) })
+        }
+    }
+}
+
+fn of_example(example: &Example) -> Value {
+    json!({ "headline": example.headline, "command": example.command() })
+}

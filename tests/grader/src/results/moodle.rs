@@ -1,0 +1,134 @@
+//! Reads the grading worksheet of a Moodle assignment, and chooses the columns that its importer needs
+//! (`mod/assign/feedback/offline/importgradeslib.php`).
+//!
+//! The headings are in the instructor's language, so columns are found by their order (`mod/assign/gradingtable.php`) and
+//! their contents. The identifier comes first, and then the name unless marking is blind. The maximum follows the grade.
+//! The feedback is not written, so the import leaves it as it is.
+
+use std::collections::BTreeMap;
+
+use super::import::{Import, Platform, Roster, Student};
+use super::{sheet, text};
+use crate::grade::{Assignment, Grade};
+use crate::hand_in::Account;
+
+pub(super) const FILE: &str = "moodle.csv";
+pub(super) const TEAM_NOTE: &str = "The file fits a Moodle in English, and an assignment without groups. Otherwise add --sheet with the grading worksheet.";
+
+/// Moodle's word for a date that is not set.
+const NO_DATE: &str = "-";
+
+/// Returns the file for the hand-ins of a download from Moodle, if there are any.
+pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option<Import> {
+    let names = BTreeMap::from_iter(grades.iter().filter_map(|grade| match &grade.hand_in.account {
+        Account::Moodle { participant } => Some((sheet::id(participant)?, &grade.hand_in.name)),
+        _ => None,
+    }));
+    let students = names.into_iter().map(|(id, name)| {
+        let cells = vec![format!("Participant {id}"), cell(name), NO_DATE.to_owned()];
+        Student { id: id.to_owned(), name: name.clone(), cells, ..Student::default() }
+    });
+    let roster = Roster {
+        platform: Platform::Moodle,
+        headings: ["Identifier", "Full name", "Last modified (grade)"].map(String::from).into(),
+        column: "Grade".to_owned(),
+        maximum: None,
+        students: students.collect(),
+    };
+    (!roster.students.is_empty()).then(|| roster.fill_in(assignment, grades))
+}
+
+/// Reads a worksheet. Returns `None` if the rows are no worksheet.
+pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
+    let is_student = |row: &[String]| row.len() > 3 && participant(&row[0]).is_some() && !row[1].is_empty();
+    let first = 1 + rows.iter().skip(1).position(|row| is_student(row))?;
+    Some(read_students(&rows[first - 1], &rows[first..], wanted))
+}
+
+/// Returns the students to whom the hand-in `name` belongs. `numbered` is the student with the hand-in's number.
+///
+/// The hand-in of a group has the group's id in place of a participant's number, and a stranger may have the same number.
+/// So the number counts only if the name fits too.
+pub(super) fn rows_of(name: &str, numbered: Option<usize>, students: &[Student]) -> Vec<usize> {
+    let name = words(name);
+    let fits = |&row: &usize| {
+        // Blind marking names a hand-in as the identifier does. A legacy encoding leaves no letter of some names.
+        let (known, identifier) = (words(&students[row].name), words(&students[row].cells[0]));
+        let is_blind = name.first().is_some_and(|word| identifier.concat().starts_with(word));
+        known.is_empty() || is_blind || name.iter().any(|word| known.contains(word))
+    };
+    if let Some(row) = numbered.filter(fits) {
+        return vec![row];
+    }
+    // The download drops the characters that a file's name cannot have.
+    let is_group = |alias: &String| !name.is_empty() && words(alias).concat() == name.concat();
+    (0..students.len()).filter(|&row| students[row].aliases.iter().any(is_group)).collect()
+}
+
+fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) -> Result<Roster, String> {
+    if let Some(row) = rows.iter().find(|row| participant(&row[0]).is_none()) {
+        return Err(format!("\"{}\" is not the identifier of a participant; remove its row", row[0]));
+    }
+    let maximum_after = |column: usize| {
+        let maximum = sheet::number(rows[0].get(column + 1)?).filter(|&maximum| maximum > 0.0)?;
+        rows.iter().all(|row| sheet::number(&row[column + 1]) == Some(maximum)).then_some((column, maximum))
+    };
+    let is_grade = |&column: &usize| match wanted {
+        Some(wanted) => header[column].to_lowercase() == wanted.trim().to_lowercase(),
+        None => rows.iter().all(|row| row[column].is_empty() || sheet::number(&row[column]).is_some()),
+    };
+    let Some((grade, maximum)) = (1..header.len()).rev().filter(is_grade).find_map(maximum_after) else {
+        return Err(match wanted {
+            Some(wanted) => format!("no column \"{wanted}\" is followed by the maximum grade; leave --column out"),
+            None => {
+                "no column of grades is followed by the maximum grade; set the assignment's grade type to Point, and \
+                     download the worksheet again"
+                    .into()
+            }
+        });
+    };
+
+    // The importer needs "Last modified (grade)". Keeping every column of its kind serves all languages.
+    let is_date = |&column: &usize| {
+        header[column].ends_with([')', '）']) || rows.iter().all(|row| row[column] == NO_DATE || has_year(&row[column]))
+    };
+    let dates = Vec::from_iter((grade + 2..header.len()).filter(is_date));
+    if dates.is_empty() {
+        return Err("Moodle needs the column \"Last modified (grade)\"; download the worksheet again".into());
+    }
+    let kept = Vec::from_iter([0].into_iter().chain((grade > 1).then_some(1)).chain(dates));
+    let students = rows.iter().map(|row| Student {
+        id: participant(&row[0]).unwrap_or_default().to_owned(),
+        name: row[1].clone(),
+        aliases: row[1..grade].to_vec(),
+        grade: row[grade].clone(),
+        cells: kept.iter().map(|&column| cell(&row[column])).collect(),
+    });
+    Ok(Roster {
+        platform: Platform::Moodle,
+        headings: kept.iter().map(|&column| cell(&header[column])).collect(),
+        column: cell(&header[grade]),
+        maximum: Some(maximum),
+        students: students.collect(),
+    })
+}
+
+/// Returns the number in an identifier, such as `Participant 17` or `Teilnehmer/in17`.
+fn participant(identifier: &str) -> Option<&str> {
+    let (word, number) = identifier.split_at(identifier.find(|character: char| character.is_ascii_digit())?);
+    sheet::id(number).filter(|_| !word.is_empty() && !word.contains([',', ';', '\t']))
+}
+
+fn has_year(cell: &str) -> bool {
+    cell.split(|character: char| !character.is_ascii_digit()).any(|digits| digits.len() == 4)
+}
+
+fn words(name: &str) -> Vec<String> {
+    let words = name.split(|character: char| !character.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+}
+
+/// Returns a harmless cell. PHP's reader takes a backslash before a closing quote as an escape, and would join two rows.
+fn cell(text: &str) -> String {
+    if text == NO_DATE { text.to_owned() } else { text::cell(text).replace('\\', "/") }
+}

@@ -1,0 +1,68 @@
+//! Reads a CSV file in the forms in which platforms and spreadsheets save it.
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+
+/// The cells of a sheet, without the spaces around them. All rows have the same length, and no row or column is empty.
+pub(super) type Rows = Vec<Vec<String>>;
+
+/// Returns the rows under each separator that the file may have. Counting cannot tell the separator, since names and
+/// numbers have commas too. The caller takes the reading that has the columns of a platform.
+pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
+    // The first bytes of a zip archive (xlsx, ods, numbers), and of an xls file.
+    if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
+        return Err(
+            "this is a workbook (xlsx, xls or ods) or an archive; save the sheet as CSV, and name that file".into()
+        );
+    }
+    let text = decode(bytes);
+    let (first, rest) = text.split_once(['\r', '\n']).unwrap_or_default();
+    Ok(match first.trim_matches('"').strip_prefix("sep=").and_then(|rest| rest.bytes().next()) {
+        Some(separator) => vec![split(rest, separator)],
+        None => b",;\t".iter().map(|&separator| split(&text, separator)).collect(),
+    })
+}
+
+/// Reads a number with a decimal point or comma. As in Canvas, the last mark is the decimal mark.
+pub(super) fn number(cell: &str) -> Option<f64> {
+    let (whole, fraction) = cell.rsplit_once(['.', ',']).unwrap_or((cell, "0"));
+    let whole = whole.replace(['.', ',', '\'', ' ', '\u{a0}', '\u{202f}'], "");
+    (is_digits(&whole) && is_digits(fraction)).then(|| format!("{whole}.{fraction}").parse().ok())?
+}
+
+/// Reads a numeric id, to which a spreadsheet may have added `.0` and from which it may have taken leading zeros.
+pub(super) fn id(cell: &str) -> Option<&str> {
+    let digits = [".0", ",0", ".00", ",00"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
+    is_digits(digits).then(|| digits.trim_start_matches('0')).map(|id| if id.is_empty() { "0" } else { id })
+}
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn decode(bytes: &[u8]) -> String {
+    // Without a byte order mark, UTF-16 shows in the zero bytes of its separators and digits.
+    let zeros = |first: usize| bytes.iter().skip(first).step_by(2).filter(|&&byte| byte == 0).count();
+    let encoding: &Encoding = match (zeros(0), zeros(1)) {
+        (even, odd) if odd > even.max(1) => UTF_16LE,
+        (even, _) if even > 1 => UTF_16BE,
+        _ if str::from_utf8(bytes).is_ok() => UTF_8,
+        _ => WINDOWS_1252,
+    };
+    // A byte order mark overrides the guess. DOS ends a file with a control character.
+    encoding.decode(bytes).0.trim_end_matches(['\0', '\x1a']).to_owned()
+}
+
+fn split(text: &str, separator: u8) -> Rows {
+    let mut builder = csv::ReaderBuilder::new();
+    let mut reader = builder.has_headers(false).flexible(true).delimiter(separator).from_reader(text.as_bytes());
+    // A record has an error only if a separator beyond ASCII has split a character.
+    let mut rows: Rows =
+        reader.records().flatten().map(|row| row.iter().map(|cell| cell.trim().to_owned()).collect()).collect();
+    rows.retain(|row| row.iter().any(|cell| !cell.is_empty()));
+    let width = rows.iter().map(Vec::len).fold(0, usize::max);
+    let is_used = |column: &usize| rows.iter().any(|row| row.get(*column).is_some_and(|cell| !cell.is_empty()));
+    let columns = Vec::from_iter((0..width).filter(is_used));
+    rows.iter()
+        .map(|row| columns.iter().map(|&column| row.get(column).cloned().unwrap_or_default()).collect())
+        .collect()
+}

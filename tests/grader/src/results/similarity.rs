@@ -1,0 +1,59 @@
+//! Exports sources for similarity checkers: a folder for compare50, and one joined file for Dolos.
+//!
+//! Several shards may export the skeleton at once. So a file is replaced in one step, and only files that the new export
+//! lacks are removed.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Component, Path, PathBuf};
+
+use starter::Files;
+
+use super::{files, text};
+
+/// Replaces the `folder` and the `joined` file, which are named relative to the export in `out`.
+pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) -> Result<(), String> {
+    sources.keys().map(PathBuf::as_path).chain([Path::new(folder)]).try_for_each(check_relative)?;
+    let root = &out.join("similarity");
+    let is_rust = |path: &Path| path.extension().is_some_and(|extension| extension == "rs");
+    // A module can be in a file of any name, so only binary files are left out. The checkers need valid UTF-8.
+    let texts = sources.iter().filter(|(path, bytes)| is_rust(path) || !bytes.contains(&0));
+    let mut texts =
+        Vec::from_iter(texts.map(|(path, bytes)| (path, String::from_utf8_lossy(bytes).replace("\r\n", "\n"))));
+    // Other files come last, where they cannot upset the parsing of the Rust.
+    texts.sort_by_key(|(path, _)| !is_rust(path));
+
+    let (folder, joined) = (root.join(folder), root.join(joined));
+    let all = String::from_iter(texts.iter().map(|(path, source)| {
+        format!("// ---- {}\n{}\n\n", text::line(&path.to_string_lossy()).replace('\\', "/"), source.trim_end())
+    }));
+    let mut wanted = BTreeMap::from_iter(texts.into_iter().map(|(path, source)| (folder.join(path), source)));
+    if !wanted.is_empty() {
+        wanted.insert(joined.clone(), all);
+    }
+    for path in [folder, joined] {
+        remove_others(&path, &wanted).map_err(|error| format!("{} cannot be replaced: {error}", path.display()))?;
+    }
+    wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes(), root))
+}
+
+fn check_relative(path: &Path) -> Result<(), String> {
+    if path.file_name().is_some() && path.components().all(|component| matches!(component, Component::Normal(_))) {
+        return Ok(());
+    }
+    Err(format!("{path:?} is not a path inside the export"))
+}
+
+/// Removes everything at or below `path` that is neither a wanted file nor a folder above one. Follows no link.
+fn remove_others(path: &Path, wanted: &BTreeMap<PathBuf, String>) -> io::Result<()> {
+    let remove = || match fs::symlink_metadata(path)?.is_dir() {
+        true if wanted.keys().any(|file| file != path && file.starts_with(path)) => {
+            fs::read_dir(path)?.try_for_each(|entry| remove_others(&entry?.path(), wanted))
+        }
+        true => fs::remove_dir_all(path),
+        false if wanted.contains_key(path) => Ok(()),
+        false => fs::remove_file(path),
+    };
+    remove().or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}

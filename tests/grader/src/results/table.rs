@@ -1,0 +1,97 @@
+//! Formats the grades as a table, for a terminal and for a spreadsheet.
+
+use std::collections::BTreeMap;
+
+use unicode_width::UnicodeWidthStr;
+
+use super::{tenths_by_column, text};
+use crate::grade::{Assignment, Grade, points};
+use crate::hand_in::{Account, Submitter};
+
+const NAME_WIDTH_MAX: usize = 32;
+const NOTE_WIDTH_MAX: usize = 240;
+
+/// Returns the table for a terminal, with a summary below it.
+pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
+    let has_names = grades.iter().any(|grade| grade.hand_in.name != grade.hand_in.key);
+    let row = |key: &str, name: &str, numbers: Vec<String>, status: String| {
+        let name = has_names.then(|| text::short_line(name, NAME_WIDTH_MAX));
+        Vec::from_iter([text::line(key)].into_iter().chain(name).chain(numbers).chain([status]))
+    };
+    let mut rows = vec![row("hand-in", "name", headings(assignment), "status".to_owned())];
+    for grade in grades {
+        let numbers = tenths_by_column(assignment, grade).into_iter().map(|tenths| tenths.map_or("-".into(), points));
+        let note = grade.notes.first().map(|note| format!(": {}", text::short_line(note, NOTE_WIDTH_MAX)));
+        let status = status(grade) + &note.unwrap_or_default();
+        rows.push(row(&grade.hand_in.key, &grade.hand_in.name, numbers.collect(), status));
+    }
+
+    let last = rows[0].len() - 1;
+    let widths = Vec::from_iter((0..last).map(|column| rows.iter().map(|row| row[column].width()).fold(0, usize::max)));
+    let mut table = String::new();
+    for row in &rows {
+        for (column, (cell, width)) in row.iter().zip(&widths).enumerate() {
+            let padding = " ".repeat(width - cell.width());
+            let is_number = column > usize::from(has_names);
+            table += &if is_number { format!("{padding}{cell}  ") } else { format!("{cell}{padding}  ") };
+        }
+        table += row[last].trim_end();
+        table.push('\n');
+    }
+    table += &format!("\n{}\n", summary(grades));
+    for part in assignment.parts.iter().filter(|part| !part.is_in_total) {
+        table += &format!("Part {} is optional, and is not in the total.\n", part.name);
+    }
+    table
+}
+
+/// Returns `grades.csv`. Its byte order mark tells Excel that the file is UTF-8.
+pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
+    let mut header = Vec::from(["hand-in", "name", "id", "email"].map(String::from));
+    header.extend(assignment.parts.iter().map(|part| text::cell(&part.name)));
+    header.extend(["total", "of", "status", "late", "notes"].map(String::from));
+    let mut rows = vec![header];
+    for grade in grades {
+        let student =
+            |id: Option<&String>| vec![Submitter { name: grade.hand_in.name.clone(), sid: id.cloned(), email: None }];
+        // Each member of a team has a row, so that a spreadsheet can look the member up.
+        let students = match &grade.hand_in.account {
+            Account::Gradescope { submitters } if !submitters.is_empty() => submitters.clone(),
+            Account::Canvas { id } => student(id.as_ref()),
+            Account::Moodle { participant } => student(Some(participant)),
+            _ => student(None),
+        };
+        for Submitter { name, sid, email } in students {
+            let mut row = vec![grade.hand_in.key.clone(), name, sid.unwrap_or_default(), email.unwrap_or_default()];
+            row.extend(
+                tenths_by_column(assignment, grade).into_iter().map(|tenths| tenths.map_or(String::new(), points)),
+            );
+            let late = if grade.hand_in.is_late { "yes" } else { "no" };
+            row.extend([assignment.of().to_string(), grade.status.words().into(), late.into(), grade.notes.join(" ")]);
+            rows.push(row.iter().map(|cell| text::cell(cell)).collect());
+        }
+    }
+    format!("\u{feff}{}", text::csv(&rows))
+}
+
+/// Returns the headings of the parts and of the total, such as `2a/20`.
+pub(super) fn headings(assignment: &Assignment) -> Vec<String> {
+    let parts = assignment.parts.iter().map(|part| format!("{}/{}", part.name, part.of));
+    parts.chain([format!("total/{}", assignment.of())]).collect()
+}
+
+/// Returns the status in words, and says whether the hand-in was late.
+pub(super) fn status(grade: &Grade) -> String {
+    format!("{}{}", grade.status.words(), if grade.hand_in.is_late { ", late" } else { "" })
+}
+
+/// Returns a sentence with the number of hand-ins of each status.
+pub(super) fn summary(grades: &[Grade]) -> String {
+    let mut counts = BTreeMap::new();
+    for grade in grades {
+        *counts.entry(grade.status).or_insert(0) += 1;
+    }
+    let counts = Vec::from_iter(counts.iter().rev().map(|(status, count)| format!("{count} {}", status.words())));
+    let colon = if counts.is_empty() { "" } else { ": " };
+    format!("{}{colon}{}.", text::count(grades.len(), "hand-in"), counts.join(", "))
+}

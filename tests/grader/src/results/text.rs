@@ -1,0 +1,61 @@
+//! Keeps a student's text harmless in a terminal, in markup and in a spreadsheet.
+
+use unicode_width::UnicodeWidthStr;
+
+/// The characters with which a spreadsheet's formula begins.
+const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
+
+/// Returns the text as one line that can neither control a terminal nor reorder the text around it.
+pub(super) fn line(text: &str) -> String {
+    let harmless = |character: char| match character {
+        '\t' | '\n' | '\r' | '\u{2028}' | '\u{2029}' => ' ',
+        // The controls of bidirectional text, and the two code points that XML forbids.
+        '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => '\u{fffd}',
+        '\u{fffe}' | '\u{ffff}' => '\u{fffd}',
+        _ if character.is_control() => '\u{fffd}',
+        _ => character,
+    };
+    text.chars().map(harmless).collect()
+}
+
+/// Returns the [`line()`] of the text, cut to `width` columns of a terminal.
+pub(super) fn short_line(text: &str, width: usize) -> String {
+    // Combining characters have no width, so their number needs a limit of its own.
+    let mut short = String::from_iter(line(text).chars().take(4 * width));
+    if short.width() > width {
+        while short.width() >= width {
+            short.pop();
+        }
+        short.push('…');
+    }
+    short
+}
+
+/// Returns the [`line()`] of the text for an element or a quoted attribute of HTML or XML.
+pub(super) fn markup(text: &str) -> String {
+    line(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}
+
+/// Returns the [`line()`] of the text, with an apostrophe wherever a spreadsheet could see the start of a formula.
+/// That includes the text after a semicolon, at which the spreadsheets of many countries split a line.
+pub(super) fn cell(text: &str) -> String {
+    let guard = |piece: &str| {
+        let is_formula = piece.trim_start_matches([' ', '"']).starts_with(FORMULA_SIGNS);
+        format!("{}{piece}", if is_formula { "'" } else { "" })
+    };
+    Vec::from_iter(line(text).split(';').map(guard)).join(";")
+}
+
+/// Returns rows of equal length as CSV with commas.
+pub(super) fn csv(rows: &[Vec<String>]) -> String {
+    let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+    for row in rows {
+        writer.write_record(row).expect("the rows have the same length");
+    }
+    String::from_utf8(writer.into_inner().expect("memory can be written")).expect("the cells are text")
+}
+
+/// Returns a number with its noun, such as `1 hand-in` or `2 hand-ins`.
+pub(super) fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
