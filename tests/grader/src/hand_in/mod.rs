@@ -1,12 +1,33 @@
 //! Finds the hand-ins of a class in folders, archives and bulk downloads, and reads the sources of each into memory.
 //!
 //! Boundary: files in, sources out. Runs nothing, and never unpacks to a path that a student has chosen.
+//!
+//! There are two steps. [`find`] decides who has handed in which uploads ([`class`], [`bulk`], [`roster`]). [`HandIn::read`]
+//! goes through the uploads of one student ([`walk`]), and chooses among the copies of each crate ([`copies`]). Whatever is wrong
+//! with an upload comes out in the second step, so that it concerns only its student.
 
-use std::path::PathBuf;
+mod bulk;
+mod class;
+mod copies;
+mod format;
+mod gradescope;
+mod key;
+mod names;
+mod platform;
+mod roster;
+#[cfg(test)]
+mod tests;
+mod upload;
+mod walk;
+mod zip_file;
+
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use starter::Files;
 
+use self::upload::Upload;
+use self::walk::Limits;
 use crate::grade::Status;
 
 /// Whose hand-in it is.
@@ -52,6 +73,9 @@ pub(crate) struct Submitter {
 #[derive(Debug)]
 pub(crate) struct HandIn {
     pub(crate) identity: Identity,
+    uploads: Vec<Upload>,
+    /// What the instructor should know about how the hand-in was found.
+    notes: Vec<String>,
 }
 
 /// The sources of a hand-in.
@@ -64,9 +88,9 @@ pub(crate) struct Contents {
 }
 
 /// The reason why a hand-in cannot be graded.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Defect {
-    /// `Empty`, `Damaged`, `TooLarge` or `Refused`.
+    /// `Empty`, `Damaged`, `TooLarge` or `Refused`. It is `MachineFault` if a temporary file cannot be written.
     pub(crate) status: Status,
     /// One sentence, with the next step.
     pub(crate) reason: String,
@@ -74,18 +98,27 @@ pub(crate) struct Defect {
 
 /// Finds the hand-ins in `paths`, and returns them in the order of their keys. `crates` has the folders of the crates that
 /// students write, such as `raft` and `kvraft/single`.
-pub(crate) fn find(_paths: &[PathBuf], _crates: &[String]) -> Result<Vec<HandIn>, String> {
-    todo!()
+pub(crate) fn find(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandIn>, String> {
+    roster::without_doubles(class::hand_ins(paths, crates)?)
 }
 
 impl HandIn {
     /// Regards a folder or an archive as one hand-in, whatever it contains.
-    pub(crate) fn at(_path: &std::path::Path) -> Self {
-        todo!()
+    pub(crate) fn at(path: &Path) -> Self {
+        let upload = Upload::named(path);
+        Self { identity: platform::plain(upload.stem()), uploads: vec![upload], notes: Vec::new() }
     }
 
     /// Reads the sources of `crates`.
-    pub(crate) fn read(&self, _crates: &[String]) -> Result<Contents, Defect> {
-        todo!()
+    pub(crate) fn read(&self, crates: &[String]) -> Result<Contents, Defect> {
+        let mut contents = walk::read(&self.uploads, crates, Limits::USUAL)?;
+        contents.notes.splice(..0, self.notes.iter().cloned());
+        Ok(contents)
+    }
+}
+
+impl Defect {
+    fn new(status: Status, reason: String) -> Self {
+        Self { status, reason }
     }
 }

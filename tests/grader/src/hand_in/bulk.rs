@@ -1,0 +1,85 @@
+//! Lists the uploads in a zip archive that is the bulk download of a platform.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
+use super::gradescope::{self, METADATA, Teams};
+use super::names::{self, EntryPath};
+use super::roster::{self, Layout};
+use super::upload::{Kind, Packed, Upload};
+use super::walk::Meter;
+use super::zip_file::{Run, ZipFile};
+use super::{HandIn, platform};
+
+/// The most uploads in a download. An archive with more is taken for the hand-in of one student.
+const UPLOADS_MAX: usize = 100_000;
+
+/// Returns the hand-ins in the file at `path`, or `None` if it is no bulk download.
+pub(super) fn hand_ins(path: &Path) -> Result<Option<Vec<HandIn>>, String> {
+    // A file that cannot be listed may be a student's, and gets a row that says what is wrong with it.
+    let Ok(zip) = File::open(path).and_then(ZipFile::open) else { return Ok(None) };
+    let Some(uploads) = uploads(&zip, path) else { return Ok(None) };
+    let layout = Layout::of(&uploads);
+    let teams = match layout {
+        Layout::Plain => return Ok(None),
+        Layout::Gradescope => teams(&zip, &uploads)
+            .map_err(|error| format!("{METADATA} in {} cannot be read ({error}). Export again.", path.display()))?,
+        Layout::Canvas | Layout::Moodle => Teams::new(),
+    };
+    Ok(Some(roster::by_student(uploads, layout, teams)))
+}
+
+fn uploads(zip: &ZipFile, path: &Path) -> Option<Vec<Upload>> {
+    let wrappers = wrappers(zip).ok()?;
+    let mut uploads = BTreeMap::<String, Upload>::new();
+    let mut previous = None;
+    let listed = zip.each(None, |entry| {
+        // An entry that escapes may lie outside of the wrappers. It is refused when its upload is read.
+        let depth = if entry.path.names.starts_with(&wrappers) { wrappers.len() } else { 0 };
+        let is_listed = |name: &&String| entry.path.escapes || (depth == wrappers.len() && !names::is_hidden(name));
+        let name = entry.path.names.get(depth).filter(is_listed);
+        let continues = previous.as_ref() == name;
+        previous = name.cloned();
+        let Some(name) = name else { return Ok(()) };
+        let kind = if entry.path.names.len() > depth + 1 { Kind::Folder } else { entry.kind };
+        let upload = uploads.entry(name.clone());
+        let upload = upload.or_insert_with(|| Upload { name: name.clone(), kind, path: path.to_owned(), packed: None });
+        let runs = &mut upload.packed.get_or_insert(Packed { depth, runs: Vec::new() }).runs;
+        match runs.last_mut() {
+            Some(run) if continues => run.count += 1,
+            _ => runs.push(Run { offset: entry.offset(), count: 1 }),
+        }
+        if uploads.len() > UPLOADS_MAX { Err(()) } else { Ok(()) }
+    });
+    listed.ok()?.ok()?;
+    Some(uploads.into_values().collect())
+}
+
+/// Returns the folders that lie around all uploads.
+fn wrappers(zip: &ZipFile) -> io::Result<Vec<String>> {
+    let mut common: Option<Vec<String>> = None;
+    let Ok(()) = zip.each(None, |entry| {
+        let EntryPath { mut names, escapes } = entry.path;
+        let is_file = entry.kind != Kind::Folder;
+        // The folder of a student is no wrapper, even if it is the only one.
+        let student = names.iter().position(|name| platform::moodle(name).is_some());
+        if !escapes && (is_file || student.is_some()) && !names.iter().any(|name| names::is_hidden(name)) {
+            names.truncate(student.unwrap_or(names.len().saturating_sub(1)));
+            let common = common.get_or_insert_with(|| names.clone());
+            common.truncate(common.iter().zip(&names).take_while(|(a, b)| a == b).count());
+        }
+        Ok::<(), Infallible>(())
+    })?;
+    Ok(common.unwrap_or_default())
+}
+
+fn teams(zip: &ZipFile, uploads: &[Upload]) -> io::Result<Teams> {
+    let metadata = uploads.iter().find(|upload| upload.name == METADATA);
+    let run = metadata.and_then(|upload| upload.packed.as_ref()?.runs.first().copied());
+    let (mut teams, meter) = (Teams::new(), Meter::new(u64::MAX));
+    zip.each(run, |entry| gradescope::teams(entry.open(&meter)?).map(|read| teams = read))??;
+    Ok(teams)
+}

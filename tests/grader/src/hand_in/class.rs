@@ -1,0 +1,199 @@
+//! Decides for each argument whether it is one hand-in or a class.
+//!
+//! Only an argument, or the only thing in it, can be a class. What lies in a class is one hand-in whatever it contains, so a
+//! student cannot add rows. A folder that may be either is refused, since a wrong guess would drop or merge students.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use super::gradescope::{self, METADATA, Teams};
+use super::names::{self, listed};
+use super::roster::{self, Layout};
+use super::upload::{Kind, Upload};
+use super::walk::{self, Limits};
+use super::{HandIn, bulk, platform};
+use crate::grade::Status;
+
+/// The most folders around a class.
+const WRAPPERS_MAX: usize = 4;
+
+/// What an argument is.
+enum Finding {
+    /// One hand-in, with a note if that is not plain to see.
+    One(Upload, Option<String>),
+    Class(Vec<HandIn>),
+}
+
+struct Search<'a> {
+    crates: &'a [String],
+    /// True if there are several arguments, as after `class/*`.
+    is_one_of_many: bool,
+}
+
+/// Returns the hand-ins in all of `paths`.
+pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandIn>, String> {
+    let search = Search { crates, is_one_of_many: paths.len() > 1 };
+    let (mut hand_ins, mut seen, mut notes) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+    // Arguments from one folder are sorted by student as that folder would be.
+    let mut neighbours = BTreeMap::<_, Vec<Upload>>::new();
+    for path in paths {
+        fs::metadata(path).map_err(|error| unreadable(path, &error))?;
+        let upload = Upload::named(path);
+        if !seen.insert((upload.path.clone(), upload.name.clone())) {
+            return Err(format!("{} is named twice. Name it once.", path.display()));
+        }
+        match search.look_at(upload, 0)? {
+            Finding::Class(class) => hand_ins.extend(class),
+            Finding::One(upload, note) => {
+                notes.extend(note.map(|note| (upload.path.clone(), note)));
+                neighbours.entry(upload.path.parent().map(Path::to_owned)).or_default().push(upload);
+            }
+        }
+    }
+    for mut uploads in neighbours.into_values() {
+        uploads.sort_by(|a, b| a.name.cmp(&b.name));
+        for mut hand_in in class(uploads)? {
+            hand_in.notes.extend(hand_in.uploads.iter().filter_map(|upload| notes.remove(&upload.path)));
+            hand_ins.push(hand_in);
+        }
+    }
+    Ok(hand_ins)
+}
+
+impl Search<'_> {
+    fn look_at(&self, upload: Upload, depth: usize) -> Result<Finding, String> {
+        let is_of_one_student = platform::moodle(&upload.name).is_some()
+            || platform::gradescope_number(&upload.name).is_some()
+            || (upload.kind == Kind::File && self.is_one_of_many && is_sure_to_be_of_canvas(&upload.name));
+        match upload.kind {
+            _ if is_of_one_student => Ok(Finding::One(upload, None)),
+            Kind::File => Ok(bulk::hand_ins(&upload.path)?.map_or(Finding::One(upload, None), Finding::Class)),
+            // A folder that cannot be listed gets a row that says so.
+            Kind::Folder if depth < WRAPPERS_MAX => match Upload::all_in(&upload.path, usize::MAX) {
+                Ok(children) => self.look_into(upload, children, depth),
+                Err(_) => Ok(Finding::One(upload, None)),
+            },
+            _ => Ok(Finding::One(upload, None)),
+        }
+    }
+
+    fn look_into(&self, folder: Upload, mut children: Vec<Upload>, depth: usize) -> Result<Finding, String> {
+        children.retain(|child| !names::is_hidden(&child.name));
+        if Layout::of(&children) != Layout::Plain {
+            return Ok(Finding::Class(class(children)?));
+        }
+        let is_workspace = children.iter().any(|child| self.is_part_of_workspace(child));
+        // The children that may be hand-ins of their own. Two are enough to know.
+        let mut holders: Vec<&Upload> = Vec::new();
+        for child in &children {
+            let is_own =
+                is_workspace && (self.is_crate(child) || child.name == "target" || names::is_spare(&child.name));
+            if holders.len() < 2
+                && !is_own
+                && holders.iter().all(|other| other.stem() != child.stem())
+                && self.holds(child)
+            {
+                holders.push(child);
+            }
+        }
+        let has_own_sources = children.iter().any(|child| self.is_crate(child) && self.has_sources(child));
+        let others =
+            Vec::from_iter(children.iter().filter(|child| holders.iter().all(|one| one.stem() != child.stem())));
+        let has_other_folders = others.iter().any(|other| other.kind == Kind::Folder);
+        match holders[..] {
+            [_, _] if has_own_sources => {
+                Err(ambiguity(&folder, "sources of its own, and further sources in", &holders))
+            }
+            _ if has_own_sources => Ok(Finding::One(folder, None)),
+            [_, _] => Ok(Finding::Class(class(children)?)),
+            [] if is_workspace || children.len() < 2 || self.is_one_of_many && !has_other_folders => {
+                Ok(Finding::One(folder, None))
+            }
+            [] => Ok(Finding::Class(class(children)?)),
+            [holder] if children.len() == 1 => match self.look_at(holder.clone(), depth + 1)? {
+                Finding::One(inner, _) if self.is_one_of_many || names::is_impersonal(inner.stem()) => {
+                    Ok(wrapped(folder, holder, &others))
+                }
+                finding => Ok(finding),
+            },
+            [holder] => {
+                // A download may lie beside the folder that it was unpacked to, or beside a sheet of grades.
+                if !has_other_folders && let Finding::Class(class) = self.look_at(holder.clone(), depth + 1)? {
+                    return match others[..] {
+                        [] => Ok(Finding::Class(class)),
+                        _ => Err(format!("{} has a class in {}. Name it.", folder.path.display(), holder.shown())),
+                    };
+                }
+                let is_wrapper = names::is_impersonal(holder.stem())
+                    && !others.iter().any(|other| other.kind == Kind::Folder && names::is_impersonal(&other.name));
+                if is_wrapper || others.is_empty() || self.is_one_of_many && !has_other_folders {
+                    Ok(wrapped(folder, holder, &others))
+                } else if has_other_folders && !self.is_one_of_many {
+                    Ok(Finding::Class(class(children)?))
+                } else {
+                    Err(ambiguity(&folder, "several entries, and sources only in", &holders))
+                }
+            }
+            _ => unreachable!("the search ends at two holders"),
+        }
+    }
+
+    /// Returns true if `upload` is the folder that a crate's path begins with.
+    fn is_crate(&self, upload: &Upload) -> bool {
+        self.crates.iter().any(|name| name.split('/').next() == Some(&upload.name))
+    }
+
+    fn is_part_of_workspace(&self, upload: &Upload) -> bool {
+        self.is_crate(upload) || matches!(upload.name.as_str(), "Cargo.toml" | "src") || upload.name.ends_with(".rs")
+    }
+
+    /// Returns true if the folder `upload` is a crate with a `src`, and not a student who is called like a crate.
+    fn has_sources(&self, upload: &Upload) -> bool {
+        let is_there = |name: &String| fs::symlink_metadata(upload.path.with_file_name(name).join("src")).is_ok();
+        upload.kind == Kind::Link || self.crates.iter().any(is_there)
+    }
+
+    /// Returns true if `upload` has sources, or would have to be repaired before one could tell.
+    fn holds(&self, upload: &Upload) -> bool {
+        let read = walk::read(std::slice::from_ref(upload), self.crates, Limits::USUAL);
+        !read.is_err_and(|defect| defect.status == Status::Empty)
+    }
+}
+
+/// Returns true for a name of Canvas with an id too long to be a date, such as that of `submissions_2026_12_01.zip`.
+fn is_sure_to_be_of_canvas(name: &str) -> bool {
+    platform::canvas(name).is_some_and(|name| name.file.is_none_or(|file| file.len() > 2))
+}
+
+/// Returns the hand-ins that uploads on disk make up.
+fn class(uploads: Vec<Upload>) -> Result<Vec<HandIn>, String> {
+    let layout = Layout::of(&uploads);
+    let teams = match uploads.iter().find(|upload| upload.name == METADATA && upload.kind == Kind::File) {
+        Some(Upload { path, .. }) if layout == Layout::Gradescope => {
+            File::open(path).and_then(gradescope::teams).map_err(|error| unreadable(path, &error))?
+        }
+        _ => Teams::new(),
+    };
+    Ok(roster::by_student(uploads, layout, teams))
+}
+
+fn wrapped(folder: Upload, holder: &Upload, others: &[&Upload]) -> Finding {
+    let mut note = format!("{} is taken for one hand-in, with its sources in {}", folder.shown(), holder.shown());
+    if !others.is_empty() {
+        note += &format!(" and none in {}", listed(others.iter().map(|other| other.shown())));
+    }
+    Finding::One(folder, Some(note + "."))
+}
+
+fn ambiguity(folder: &Upload, what: &str, holders: &[&Upload]) -> String {
+    let (path, holders) = (folder.path.display(), listed(holders.iter().map(|holder| holder.shown())));
+    format!(
+        "{path} may be one hand-in or a class: it has {what} {holders}. If it is a class, name the hand-ins in it, as in \
+         `{path}/*`. If it is one hand-in, pack it into an archive, or name the folder of its class."
+    )
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> String {
+    format!("{} cannot be read ({error}). Name a folder or an archive with hand-ins.", path.display())
+}

@@ -1,0 +1,320 @@
+//! Collects every copy of a crate's `src` that a hand-in has, and chooses the copy that is graded.
+//!
+//! A copy wins over the copies that lie within its workspace, and over copies with a name such as `old`. Where these rules leave
+//! several copies, the hand-in is refused: they may be the work of several students.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read};
+use std::path::PathBuf;
+
+use course_config::HandInRules;
+use starter::Files;
+
+use super::format::{self, Format};
+use super::names::{self, listed, shown};
+use super::upload::{Kind, Upload};
+use super::{Contents, Defect};
+use crate::grade::Status;
+
+/// The most copies of one crate. With the next limit, it bounds the memory.
+const COPIES_MAX: usize = 10;
+/// The most bytes of all copies together.
+const KEPT_BYTES_MAX: u64 = 6 * HandInRules::BYTES_MAX;
+/// The most bytes of a source's path below `src`. Every system takes a name of this length.
+const PATH_BYTES_MAX: usize = 200;
+/// The most notes of one kind.
+const NOTES_MAX: usize = 5;
+
+/// What an entry means to the hand-in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Skipped,
+    /// The entry is a crate's `src`, or lies below it.
+    Source,
+    /// The entry may have sources within it.
+    Other,
+}
+
+pub(super) struct Copies<'a> {
+    crates: &'a [String],
+    /// The copies of each crate, by the paths of their `src`.
+    copies: Vec<BTreeMap<Vec<String>, Copy>>,
+    kept_bytes: u64,
+    /// The files outside of the sources that could not be looked into.
+    obstacles: Vec<Defect>,
+    /// The first link outside of the sources.
+    link: Option<String>,
+    /// The first Rust file outside of the sources.
+    rust_file: Option<String>,
+    /// What the uploads are that are no archives.
+    documents: Vec<String>,
+}
+
+/// One `src` of a crate.
+#[derive(Default)]
+struct Copy {
+    /// The files by their paths below `src`.
+    files: BTreeMap<String, Vec<u8>>,
+    bytes: u64,
+    notes: Vec<String>,
+    defect: Option<Defect>,
+}
+
+impl<'a> Copies<'a> {
+    pub(super) fn new(crates: &'a [String]) -> Self {
+        let copies = crates.iter().map(|_| BTreeMap::new()).collect();
+        Self { crates, copies, kept_bytes: 0, obstacles: vec![], link: None, rust_file: None, documents: vec![] }
+    }
+
+    /// Returns the role of an entry. The first name of a path is that of the upload.
+    pub(super) fn admit(&mut self, path: &[String], kind: Kind) -> Result<Role, Defect> {
+        let src = self.src_of(path);
+        // Below `src`, `target` is the name of a module.
+        let outside = &path[1..src.map_or(path.len(), |(_, length)| length)];
+        if path[1..].iter().any(|name| names::is_litter(name)) || outside.iter().any(|name| name == "target") {
+            return Ok(Role::Skipped);
+        }
+        match (kind, src) {
+            (Kind::Link | Kind::Special, _) => self.refuse(path, kind)?,
+            (Kind::File, Some((_, length))) if length == path.len() => {}
+            (_, Some(_)) => return Ok(Role::Source),
+            (Kind::File, None) if path.last().is_some_and(|name| name.ends_with(".rs")) => {
+                self.rust_file.get_or_insert_with(|| shown(path));
+            }
+            (_, None) => return Ok(Role::Other),
+        }
+        Ok(Role::Skipped)
+    }
+
+    /// Reads a file whose role is `Source`.
+    pub(super) fn add(&mut self, path: &[String], file: &mut dyn Read) -> Result<io::Result<()>, Defect> {
+        let (index, length) = self.src_of(path).expect("a source lies below a crate's `src`");
+        let (src, name) = (&path[..length], path[length..].join("/"));
+        let copy = self.copy(index, src)?;
+        if copy.defect.is_some() {
+            return Ok(Ok(()));
+        }
+        if name.len() > PATH_BYTES_MAX
+            || name.contains(|letter: char| letter.is_control() || ":*?\"<>|".contains(letter))
+        {
+            copy.note(format!("{} is left out, since its name is too long or has a special character.", shown(path)));
+            return Ok(Ok(()));
+        }
+        let mut contents = Vec::new();
+        if let Err(error) = file.take(HandInRules::BYTES_MAX + 1).read_to_end(&mut contents) {
+            return Ok(Err(error));
+        }
+        let size = contents.len() as u64;
+        copy.bytes += size;
+        if let Some(earlier) = copy.files.insert(name.clone(), contents) {
+            copy.bytes -= earlier.len() as u64;
+            if earlier != copy.files[&name] {
+                copy.note(format!("The archive has {} more than once, and the last entry is graded.", shown(path)));
+            }
+        }
+        copy.defect = excess(copy.files.len(), copy.bytes);
+        self.kept_bytes += size;
+        match excess(0, self.kept_bytes).filter(|_| self.kept_bytes > KEPT_BYTES_MAX) {
+            Some(defect) => Err(defect),
+            None => Ok(Ok(())),
+        }
+    }
+
+    /// Records a file outside of the sources that is no archive which can be read.
+    pub(super) fn pass_over(&mut self, path: &[String], format: Format) {
+        let what = match format {
+            Format::Foreign(name) => format!("an archive in the format {name}"),
+            Format::Other(what) if path.last().is_some_and(|name| format::is_named_as_archive(name)) => what.to_owned(),
+            Format::Other(what) if path.len() <= 2 && self.documents.len() < NOTES_MAX => {
+                return self.documents.push(format!("{} is {what}", shown(path)));
+            }
+            _ => return,
+        };
+        self.obstruct(Defect::new(
+            Status::Damaged,
+            format!("{} is {what}: ask for a zip or tar.gz archive.", shown(path)),
+        ));
+    }
+
+    /// Records that what lies at `path` cannot be read. No copy around it or within it can be graded then.
+    pub(super) fn spoil(&mut self, path: &[String], defect: Defect) -> Result<(), Defect> {
+        if let Some((index, length)) = self.src_of(path) {
+            self.copy(index, &path[..length])?.defect.get_or_insert(defect);
+            return Ok(());
+        }
+        for (_, copy) in self.copies.iter_mut().flatten().filter(|(src, _)| src.starts_with(path)) {
+            copy.defect = Some(defect.clone());
+        }
+        self.obstruct(defect);
+        Ok(())
+    }
+
+    /// Returns the sources of the hand-in.
+    pub(super) fn choose(mut self, uploads: &[Upload]) -> Result<Contents, Defect> {
+        let (mut files, mut notes, mut chosen, mut workspaces) = (Files::new(), vec![], vec![], BTreeSet::new());
+        for (name, copies) in self.crates.iter().zip(&mut self.copies) {
+            copies.retain(|_, copy| !copy.files.is_empty() || copy.defect.is_some());
+            let Some(src) = winner(name, copies, &mut notes)? else { continue };
+            let copy = copies.remove(&src).expect("the winner is one of the copies");
+            if let Some(defect) = copy.defect.clone().or_else(|| copy.clash(&src)) {
+                return Err(defect);
+            }
+            files
+                .extend(copy.files.into_iter().map(|(path, text)| (PathBuf::from(format!("{name}/src/{path}")), text)));
+            notes.extend(copy.notes);
+            workspaces.insert(workspace(name, &src).to_vec());
+            chosen.push(shown(&src));
+        }
+        if files.is_empty() {
+            return Err(self.absence());
+        }
+        if let Some(defect) = excess(files.len(), files.values().map(|text| text.len() as u64).sum()) {
+            return Err(defect);
+        }
+        if uploads.len() > 1 {
+            let all = listed(uploads.iter().map(Upload::shown));
+            notes.push(format!("The hand-in consists of {all}. The sources are taken from {}.", listed(chosen)));
+        } else if workspaces.len() > 1 {
+            notes.push(format!("The crates are taken from different places: {}.", listed(chosen)));
+        }
+        notes.extend(self.obstacles.iter().map(|obstacle| format!("A file is ignored. {}", obstacle.reason)));
+        Ok(Contents { files, notes })
+    }
+
+    /// Returns the crate of the outermost `src` on `path`, and the length of the path of that `src`.
+    fn src_of(&self, path: &[String]) -> Option<(usize, usize)> {
+        (1..=path.len()).filter(|length| path[length - 1] == "src").find_map(|length| {
+            // The archive `raft.zip` may stand for the folder `raft`.
+            let is_match = |name: &String| {
+                let mut folders = path[..length - 1].iter().rev();
+                name.rsplit('/').all(|wanted| folders.next().is_some_and(|folder| names::stem(folder) == wanted))
+            };
+            let matches = self.crates.iter().enumerate().filter(|(_, name)| is_match(name));
+            matches.max_by_key(|(_, name)| name.len()).map(|(index, _)| (index, length))
+        })
+    }
+
+    fn copy(&mut self, index: usize, src: &[String]) -> Result<&mut Copy, Defect> {
+        let copies = &mut self.copies[index];
+        if copies.len() == COPIES_MAX && !copies.contains_key(src) {
+            return Err(ambiguity(&self.crates[index], copies.keys().take(2)));
+        }
+        Ok(copies.entry(src.to_vec()).or_default())
+    }
+
+    /// Records a link or a special file. It spoils the sources that it is among, or whose folder it stands for.
+    fn refuse(&mut self, path: &[String], kind: Kind) -> Result<(), Defect> {
+        let what = if kind == Kind::Link { "a link" } else { "no regular file" };
+        let reason = format!("{} is {what}: ask for a hand-in that has the files themselves.", shown(path));
+        let defect = Defect::new(Status::Refused, reason);
+        if self.src_of(path).is_some() {
+            return self.spoil(path, defect);
+        }
+        for (index, name) in self.crates.iter().enumerate() {
+            let folders = Vec::from_iter(name.split('/').chain(["src"]).map(String::from));
+            if let Some(count) = (1..folders.len()).rfind(|count| path.ends_with(&folders[..*count])) {
+                self.copy(index, &[path, &folders[count..]].concat())?.defect = Some(defect.clone());
+            }
+        }
+        self.link.get_or_insert(defect.reason);
+        Ok(())
+    }
+
+    fn obstruct(&mut self, defect: Defect) {
+        if self.obstacles.len() < NOTES_MAX {
+            self.obstacles.push(defect);
+        }
+    }
+
+    /// Returns the most telling reason why there are no sources.
+    fn absence(mut self) -> Defect {
+        if !self.obstacles.is_empty() {
+            return self.obstacles.swap_remove(0);
+        }
+        let wanted = Vec::from_iter(self.crates.iter().map(|name| format!("`{name}/src`"))).join(" or ");
+        let instead = match (self.rust_file, self.link) {
+            (Some(file), _) => format!(", only Rust files elsewhere, such as {file}"),
+            (None, Some(reason)) => return Defect::new(Status::Refused, reason),
+            (None, None) if self.documents.is_empty() => String::new(),
+            (None, None) => format!(" ({})", listed(self.documents)),
+        };
+        let reason = format!(
+            "The hand-in has no files in {wanted}{instead}: ask for an archive that `cargo lab submit` has made."
+        );
+        Defect::new(Status::Empty, reason)
+    }
+}
+
+impl Copy {
+    fn note(&mut self, note: String) {
+        if self.notes.len() < NOTES_MAX {
+            self.notes.push(note);
+        }
+    }
+
+    fn is_same_as(&self, other: &Self) -> bool {
+        self.files == other.files && self.defect.is_none() && other.defect.is_none()
+    }
+
+    /// Finds a name that is both a file and a folder, also for a file system that ignores case.
+    fn clash(&self, src: &[String]) -> Option<Defect> {
+        let files = BTreeSet::from_iter(self.files.keys().map(|path| path.to_lowercase()));
+        let mut folders = files.iter().flat_map(|path| path.match_indices('/').map(|(at, _)| &path[..at]));
+        let path = shown(&[src, &[folders.find(|folder| files.contains(*folder))?.to_owned()]].concat());
+        Some(Defect::new(Status::Damaged, format!("{path} is both a file and a folder: ask for a new archive.")))
+    }
+}
+
+/// Returns the path of the copy of the crate `name` that is graded.
+fn winner(
+    name: &str,
+    copies: &BTreeMap<Vec<String>, Copy>,
+    notes: &mut Vec<String>,
+) -> Result<Option<Vec<String>>, Defect> {
+    let beats = |one: &[String], other: &[String]| {
+        let (one, other) = (workspace(name, one), workspace(name, other));
+        let common = one.iter().zip(other).take_while(|(a, b)| a == b).count();
+        let is_spare = |path: &[String]| path[common..].iter().any(|name| names::is_spare(name));
+        (common == one.len() && common < other.len()) || (is_spare(other) && !is_spare(one))
+    };
+    let unbeaten = Vec::from_iter(copies.keys().filter(|src| !copies.keys().any(|other| beats(other, src))));
+    let src = match unbeaten[..] {
+        _ if copies.is_empty() => return Ok(None),
+        [src] => src,
+        // An archive often lies beside the folder that it was unpacked to.
+        [src, twin] if copies[src].is_same_as(&copies[twin]) => src,
+        _ => return Err(ambiguity(name, copies.keys())),
+    };
+    if copies.len() > 1 {
+        let others = || copies.iter().filter(|(other, _)| *other != src);
+        let how =
+            if others().all(|(_, other)| other.is_same_as(&copies[src])) { "the same files" } else { "other files" };
+        let others = listed(others().map(|(other, _)| shown(other)));
+        notes.push(format!("{} is graded, and not {others}, with {how}.", shown(src)));
+    }
+    Ok(Some(src.clone()))
+}
+
+/// Returns the folder that has the crate `name` with this `src`.
+fn workspace<'p>(name: &str, src: &'p [String]) -> &'p [String] {
+    &src[..src.len() - 1 - name.split('/').count()]
+}
+
+fn ambiguity<'p>(name: &str, copies: impl Iterator<Item = &'p Vec<String>>) -> Defect {
+    let reason = format!(
+        "There are several copies of `{name}/src`, such as {}: unpack them, and name the copy that counts or, if they are a \
+         class, their folder.",
+        listed(copies.map(|src| shown(src)))
+    );
+    Defect::new(Status::Refused, reason)
+}
+
+fn excess(file_count: usize, bytes: u64) -> Option<Defect> {
+    let limit = match (file_count > HandInRules::FILES_MAX, bytes > HandInRules::BYTES_MAX) {
+        (true, _) => format!("{} files", HandInRules::FILES_MAX),
+        (_, true) => format!("{} MiB", HandInRules::BYTES_MAX >> 20),
+        _ => return None,
+    };
+    let reason = format!("The sources have more than {limit}: ask for a hand-in without logs and data in `src`.");
+    Some(Defect::new(Status::TooLarge, reason))
+}

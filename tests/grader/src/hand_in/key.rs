@@ -1,0 +1,35 @@
+//! Makes the key of a hand-in from a name: lower-case ASCII that any file system and any shell takes as it is.
+
+use sha2::{Digest, Sha256};
+
+/// The most bytes that a name contributes to a key.
+const NAME_MAX: usize = 56;
+
+/// Returns the key of a student whom only a name tells from others. A name that has to be changed gets a digest, so that
+/// `Zoë` and `zoe` stay two students.
+pub(super) fn of_name(name: &str) -> String {
+    let slug = slug(name);
+    if slug == name && !is_device_of_windows(name) {
+        return slug;
+    }
+    let digest = String::from_iter(Sha256::digest(name)[..4].iter().map(|byte| format!("{byte:02x}")));
+    format!("{slug}-{digest}")
+}
+
+/// Returns the key of a student whom a platform has given a number of at most 20 digits.
+pub(super) fn of_number(name: &str, number: &str) -> String {
+    format!("{}-{number}", slug(name))
+}
+
+fn slug(name: &str) -> String {
+    let ascii = deunicode::deunicode_with_tofu(name, "-").to_ascii_lowercase();
+    let words = ascii.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    let mut slug = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+    slug.truncate(NAME_MAX);
+    if slug.is_empty() { "student".to_owned() } else { slug.trim_end_matches('-').to_owned() }
+}
+
+fn is_device_of_windows(name: &str) -> bool {
+    matches!(name, "con" | "prn" | "aux" | "nul")
+        || matches!(name.as_bytes(), [b'c', b'o', b'm', b'0'..=b'9'] | [b'l', b'p', b't', b'0'..=b'9'])
+}

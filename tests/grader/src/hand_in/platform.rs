@@ -1,0 +1,85 @@
+//! Reads whose upload a file is from the name that a learning platform has given it.
+
+use super::names::printable;
+use super::{Account, Identity, Submitter, key};
+
+/// The parts of a name in a download of Canvas.
+pub(super) struct CanvasName<'a> {
+    pub(super) identity: Identity,
+    /// The user's id, or the code of anonymous grading.
+    pub(super) user: &'a str,
+    /// The id of the file. A typed text and a link have none.
+    pub(super) file: Option<&'a str>,
+}
+
+/// Returns the identity of a student who is known only by the name of a folder or an archive.
+pub(super) fn plain(name: &str) -> Identity {
+    Identity { key: key::of_name(name), name: printable(name), account: Account::None, is_late: false }
+}
+
+/// Parses `NAME_[LATE_]USER_FILE_ORIGINAL`, as `lib/content_zipper.rb` of Canvas writes it. Anonymous grading has no `NAME`, and
+/// `anon_CODE` as the user. A typed text or a link has `text.html` or `link.html` after the user.
+pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
+    let words = Vec::from_iter(name.split('_'));
+    let file_after = |at: usize| match words[at + 1..] {
+        ["text.html" | "link.html"] => Some(None),
+        [file, _, ..] if is_number(file) => Some(Some(file)),
+        _ => None,
+    };
+    // The first match counts: Canvas removes `_DIGITS_` from the student's name, but not from the original name of the file.
+    let (at, file) = (1..words.len()).find_map(|at| {
+        let is_user = is_number(words[at]) || matches!(words[..at], ["anon"] | ["LATE", "anon"]);
+        // It does leave the number at the end of `team_7`, which shows by being far shorter than the two ids after it.
+        let is_id = |word: &str| is_number(word) && word.len() > 3;
+        let ends_name = words[at].len() < 3
+            && matches!(words[at + 1..], [user, next, ..] if is_id(user) && (is_id(next) || next.ends_with(".html")))
+            && file_after(at + 1).is_some();
+        Some((at, (is_user && !ends_name).then(|| file_after(at))??))
+    })?;
+    let user = words[at];
+    // A code has five letters or digits.
+    let identity = if user.len() == 5 && matches!(words[..at], ["anon"] | ["LATE", "anon"]) {
+        let account = Account::Canvas { id: None };
+        Identity { account, is_late: at == 2, ..plain(&format!("anon_{user}")) }
+    } else {
+        let is_late = words[at - 1] == "LATE";
+        let student = words[..at - usize::from(is_late)].join("_");
+        let is_foreign = |letter: char| letter.is_ascii() && !matches!(letter, 'a'..='z' | '0'..='9' | '_');
+        if student.contains(is_foreign) || !is_number(user) {
+            return None;
+        }
+        let account = Account::Canvas { id: Some(user.to_owned()) };
+        Identity { key: key::of_number(&student, user), name: printable(&student), account, is_late }
+    };
+    Some(CanvasName { identity, user, file })
+}
+
+/// Parses `NAME_NUMBER_assignsubmission_PLUGIN..`, as `mod/assign/classes/downloader.php` of Moodle writes it for a folder or a
+/// file. The team of the students who are in no group has no number.
+pub(super) fn moodle(name: &str) -> Option<Identity> {
+    let (owner, _) = name.split_once("_assignsubmission_")?;
+    let Some((student, number)) = owner.rsplit_once('_').filter(|(_, number)| is_number(number)) else {
+        return Some(plain(owner));
+    };
+    let account = Account::Moodle { participant: number.to_owned() };
+    Some(Identity { key: key::of_number(student, number), name: printable(student), account, is_late: false })
+}
+
+/// Returns the number in the name of a folder of Gradescope, which is `submission_NUMBER`.
+pub(super) fn gradescope_number(name: &str) -> Option<&str> {
+    name.strip_prefix("submission_").filter(|number| is_number(number))
+}
+
+/// Returns the identity of the team that has handed in the submission with `number`.
+pub(super) fn gradescope(number: &str, submitters: Vec<Submitter>) -> Identity {
+    let name = match &submitters[..] {
+        [] => format!("submission_{number}"),
+        team => printable(&Vec::from_iter(team.iter().map(|member| member.name.as_str())).join(", ")),
+    };
+    let key = key::of_number(if submitters.is_empty() { "submission" } else { &name }, number);
+    Identity { key, name, account: Account::Gradescope { submitters }, is_late: false }
+}
+
+fn is_number(text: &str) -> bool {
+    (1..=20).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
+}

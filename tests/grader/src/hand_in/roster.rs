@@ -1,0 +1,118 @@
+//! Sorts the uploads of one folder or download by their students, and notices a student who is given twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::gradescope::{METADATA, Teams};
+use super::upload::{Kind, Upload};
+use super::{Account, HandIn, Identity, platform};
+
+/// How the uploads of a folder are named.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Layout {
+    Plain,
+    Canvas,
+    Moodle,
+    Gradescope,
+}
+
+impl Layout {
+    pub(super) fn of(uploads: &[Upload]) -> Self {
+        let has = |is_match: fn(&str) -> bool| uploads.iter().any(|upload| is_match(&upload.name));
+        if has(|name| name == METADATA) && has(|name| platform::gradescope_number(name).is_some()) {
+            Self::Gradescope
+        } else if is_from_canvas(uploads) {
+            Self::Canvas
+        } else if has(|name| platform::moodle(name).is_some()) {
+            Self::Moodle
+        } else {
+            Self::Plain
+        }
+    }
+}
+
+/// Returns true if most names are those of Canvas. Names such as `ada_2026_12_01.zip` and `lab_2_1_ada.zip` have the same form,
+/// but then the numbers repeat as the ids of Canvas never do.
+fn is_from_canvas(uploads: &[Upload]) -> bool {
+    let (mut students, mut files, mut count) = (BTreeMap::new(), BTreeSet::new(), 0);
+    for upload in uploads {
+        let Some(name) = platform::canvas(&upload.name) else { continue };
+        let is_new_file = upload.kind == Kind::Folder || name.file.is_none() || files.insert((name.user, name.file));
+        if *students.entry(name.user).or_insert(name.identity.key.clone()) != name.identity.key || !is_new_file {
+            return false;
+        }
+        count += 1;
+    }
+    2 * count > uploads.len()
+}
+
+/// Returns one hand-in for each student. An upload whose name does not fit the layout is a student of its own.
+pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams) -> Vec<HandIn> {
+    let mut hand_ins = BTreeMap::new();
+    for upload in uploads {
+        let mut notes = Vec::new();
+        let identity = match layout {
+            Layout::Plain => None,
+            Layout::Canvas => platform::canvas(&upload.name).map(|name| name.identity),
+            Layout::Moodle => platform::moodle(&upload.name),
+            Layout::Gradescope if upload.stem().starts_with("submission_metadata.") => continue,
+            Layout::Gradescope => platform::gradescope_number(&upload.name).map(|number| {
+                let team = teams.remove(number).unwrap_or_default();
+                if team.is_empty() {
+                    notes.push(format!("{METADATA} names no submitter: look up submission {number} on Gradescope."));
+                }
+                platform::gradescope(number, team)
+            }),
+        };
+        let identity = identity.unwrap_or_else(|| platform::plain(upload.stem()));
+        // Two students stay apart even if their keys should be the same.
+        let student = (identity.key.clone(), identity.name.clone());
+        hand_ins.entry(student).or_insert(HandIn { identity, uploads: Vec::new(), notes }).uploads.push(upload);
+    }
+    // A submission without files has no folder.
+    let without_files = teams.into_iter().map(|(number, team)| platform::gradescope(&number, team));
+    let without_files = without_files.map(|identity| HandIn { identity, uploads: Vec::new(), notes: Vec::new() });
+    hand_ins.into_values().chain(without_files).collect()
+}
+
+/// Sorts the hand-ins by their keys, and refuses a student who has two.
+pub(super) fn without_doubles(mut hand_ins: Vec<HandIn>) -> Result<Vec<HandIn>, String> {
+    hand_ins.sort_by(|a, b| a.identity.key.cmp(&b.identity.key));
+    let mut owners = BTreeMap::new();
+    for hand_in in &hand_ins {
+        for mark in marks(&hand_in.identity) {
+            if let Some(other) = owners.insert(mark, hand_in) {
+                return Err(format!(
+                    "{} has two hand-ins, {} and {}. Leave one of them out, or rename it if it is another student's.",
+                    hand_in.identity.name,
+                    origin(other),
+                    origin(hand_in)
+                ));
+            }
+        }
+    }
+    Ok(hand_ins)
+}
+
+/// Returns what no two hand-ins may have in common.
+fn marks(identity: &Identity) -> BTreeSet<(&'static str, &str)> {
+    let mut marks = BTreeSet::from([("key", identity.key.as_str())]);
+    match &identity.account {
+        Account::None => {}
+        Account::Canvas { id } => marks.extend(id.as_deref().map(|id| ("Canvas", id))),
+        Account::Moodle { participant } => _ = marks.insert(("Moodle", participant)),
+        Account::Gradescope { submitters } => {
+            marks.extend(submitters.iter().filter_map(|member| Some(("Gradescope", member.email.as_deref()?))));
+        }
+    }
+    marks
+}
+
+fn origin(hand_in: &HandIn) -> String {
+    match hand_in.uploads.first() {
+        None => format!("a record of {METADATA}"),
+        Some(upload) => {
+            let folder = if upload.packed.is_some() { Some(&*upload.path) } else { upload.path.parent() };
+            format!("{} in {}", upload.shown(), folder.unwrap_or(&upload.path).display())
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Reads the bulk downloads of the platforms.
+
+use super::super::{Account, Identity, Submitter, gradescope};
+use super::*;
+
+/// Checks a download as an archive and unpacked, each also within one more folder. Returns the identities.
+#[track_caller]
+fn check(entries: Entries<'_>, rows: &[&str]) -> Vec<Identity> {
+    let within = |folder: &str| Vec::from_iter(entries.iter().map(|(name, file)| (format!("{folder}/{name}"), *file)));
+    let wrapped = within("wrapped/Lab 2");
+    let mut wrapped = Vec::from_iter(wrapped.iter().map(|(name, file)| (name.as_str(), *file)));
+    wrapped.push(("__MACOSX/wrapped/._Lab 2", b""));
+    let archives = [zip(entries), zip(&wrapped)];
+    wrapped.extend([("download/all.zip", &archives[0][..]), ("wrapped.zip", &archives[1])]);
+    let folder = Folder::with(&wrapped);
+    let identities = |name| Vec::from_iter(folder.find(&[name]).unwrap().into_iter().map(|hand_in| hand_in.identity));
+    for name in ["download/all.zip", "download", "wrapped.zip", "wrapped", "wrapped/Lab 2"] {
+        assert_eq!(folder.rows(&[name]), rows, "{name}");
+        assert_eq!(identities(name), identities("wrapped"));
+    }
+    identities("wrapped")
+}
+
+#[test]
+fn a_download_of_canvas_has_one_row_for_each_user() {
+    let identities = check(
+        &[
+            ("müllerzoë_LATE_11_901_lab_2_3_final.zip", &zipped_raft("z")),
+            ("kimlee_12_902_lab.tgz", &gzip(&tar(&[(LIB, b"12")]))),
+            ("kimlee_13_903_lab.zip", &zipped_raft("13")),
+            ("kimlee_12_904_report.pdf", b"%PDF"),
+            ("loose_14_905_lib.rs", b""),
+            ("loose_14_906_log.rs", b""),
+            ("team_7_4711_text.html", b"<html>"),
+            ("team_8_4712_90001_lab.zip", &zipped_raft("t")),
+            ("two_16_907_lab.zip", &zipped_raft("first")),
+            ("two_16_908_lab-1.zip", &zipped_raft("second")),
+        ],
+        &["kimlee: 12", "kimlee: 13", "loose: empty", "müllerzoë: z", "team_7: empty", "team_8: t", "two: refused"],
+    );
+    let account = Account::Canvas { id: Some("11".into()) };
+    assert_eq!(
+        identities[3],
+        Identity { key: "mullerzoe-11".into(), name: "müllerzoë".into(), account, is_late: true }
+    );
+    let anonymous = check(
+        &[("LATE_anon_aB3dE_1_a.zip", &zipped_raft("a")), ("anon_ab3de_2_a.zip", &zipped_raft("b"))],
+        &["anon_ab3de: b", "anon_aB3dE: a"],
+    );
+    assert_eq!((&anonymous[1].account, anonymous[1].is_late), (&Account::Canvas { id: None }, true));
+}
+
+#[test]
+fn names_with_dates_are_not_taken_for_those_of_canvas() {
+    for names in [["ada_2026_12_01", "bob_2026_11_01"], ["lab_2_1_ada", "lab_2_1_bob"]] {
+        let files = names.map(|name| format!("class/{name}.zip"));
+        let folder = Folder::with(&[(&files[0], &zipped_raft("x")), (&files[1], &zipped_raft("x"))]);
+        assert_eq!(folder.rows(&["class"]), names.map(|name| format!("{name}: x")));
+    }
+}
+
+#[test]
+fn a_download_of_moodle_is_read_with_and_without_folders() {
+    for separator in ["/", "_/", "_"] {
+        let name = |owner: &str, file: &str| format!("{owner}{separator}{file}");
+        let identities = check(
+            &[
+                (&name("Zoë O'Neil_31_assignsubmission_file", "lab_1_2_a.zip"), &zipped_raft("z")),
+                (&name("Ada_32_assignsubmission_onlinetext", "onlinetext.html"), b"<p>"),
+                (&name("Zoë O'Neil_31_assignsubmission_onlinetext", "onlinetext.html"), b"<p>"),
+                (&name("Default group_assignsubmission_file", "lab.zip"), &zipped_raft("d")),
+            ],
+            &["Ada: empty", "Default group: d", "Zoë O'Neil: z"],
+        );
+        assert_eq!(identities[2].key, "zoe-o-neil-31");
+        assert_eq!(identities[2].account, Account::Moodle { participant: "31".into() });
+    }
+    check(&[("Ada_32_assignsubmission_file/raft/src/lib.rs", b"alone")], &["Ada: alone"]);
+}
+
+const METADATA: &str = "---
+submission_1:
+  :history:
+  - :submitters: &1
+    - :name: !binary |-
+        Wm/Dqw==
+      :sid: &3 '007'
+      :email: zoe@example.org
+    - :name: \"Bob: \\\"B\\\"\"
+      :sid:
+    :results: &2
+      tests:
+      - name: a test
+        output: |
+          submission_9:
+          ...
+  :submitters: *1
+  :created_at: 2026-01-01 10:00:00.000000000 Z
+  :results: *2
+...
+submission_2:
+  :submitters:
+  - :name: Cy
+    :sid: *3
+  :results: [ } not YAML
+submission_3:
+  :submitters:
+  - :name: Dee
+";
+
+#[test]
+fn an_export_of_gradescope_has_the_names_of_its_metadata() {
+    let identities = check(
+        &[
+            ("submission_1/raft/src/lib.rs", b"z"),
+            ("submission_2/lab.tar.gz", &gzip(&tar(&[(LIB, b"c")]))),
+            ("submission_metadata.yml", METADATA.as_bytes()),
+            ("submission_4/raft/src/lib.rs", b"4"),
+            ("submission_1/raft/src/log.rs", b""),
+        ],
+        &["Cy: c", "Dee: empty", "submission_4: 4", "Zoë, Bob: \"B\": z"],
+    );
+    let submitters = vec![
+        Submitter { name: "Zoë".into(), sid: Some("007".into()), email: Some("zoe@example.org".into()) },
+        Submitter { name: "Bob: \"B\"".into(), sid: None, email: None },
+    ];
+    assert_eq!(identities[3].account, Account::Gradescope { submitters });
+    let teams = |text: &str| gradescope::teams(text.as_bytes()).unwrap();
+    assert_eq!(teams(&format!("\u{feff}{}", METADATA.replace('\n', "\r\n"))), teams(METADATA));
+}
+
+#[test]
+fn a_bad_entry_of_a_download_costs_only_its_student() {
+    let download = stored(&[
+        ("all/A_1_assignsubmission_file/raft/src/lib.rs", b"spoiled"),
+        ("all/B_2_assignsubmission_file/raft/src/lib.rs", b"b"),
+        ("all/C_3_assignsubmission_file/../B_2_assignsubmission_file/raft/src/lib.rs", b"c"),
+        ("all/B_2_assignsubmission_file/raft/src/log.rs", b""),
+        ("all/B_2_assignsubmission_onlinetext/text.html", b"<p>"),
+    ]);
+    let folder = Folder::with(&[("all.zip", &edited(download, b"spoiled", b"SPOILED")), ("d.zip", &zipped_raft("d"))]);
+    assert_eq!(folder.rows(&["d.zip", "all.zip"]), ["A: damaged", "B: b", "C: refused", "d: d"]);
+    let hand_ins = folder.find(&["all.zip"]).unwrap();
+    let contents = std::thread::scope(|scope| scope.spawn(|| hand_ins[1].read(&crates())).join().unwrap()).unwrap();
+    assert_eq!(paths(&contents), [LIB, "raft/src/log.rs"]);
+    assert_note(&contents, "consists of");
+}
+
+/// Reading a hand-in must not list the records of the other students, or a class would take quadratic time.
+#[test]
+fn a_hand_in_is_read_without_the_rest_of_the_directory() {
+    let names = Vec::from_iter((0..2000).map(|number| format!("S_{number:04}_assignsubmission_file/{LIB}")));
+    let mut download = stored(&Vec::from_iter(names.iter().map(|name| (name.as_str(), name.as_bytes()))));
+    let folder = Folder::with(&[("all.zip", &download)]);
+    let hand_ins = folder.find(&["all.zip"]).unwrap();
+    let second = (0..download.len()).filter(|at| download[*at..].starts_with(b"PK\x01\x02")).nth(1).unwrap();
+    download[second] = 0;
+    fs::write(folder.path("all.zip"), download).unwrap();
+    for number in [0, 2, 1000, 1999] {
+        assert_eq!(lib(&hand_ins[number].read(&crates()).unwrap()), names[number]);
+    }
+}

@@ -1,0 +1,85 @@
+//! Defines [`Upload`], a file or folder that a student has handed in, wherever it lies.
+
+use std::ffi::OsStr;
+use std::fs::{self, FileType};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::names;
+use super::zip_file::Run;
+
+#[derive(Clone, Debug)]
+pub(super) struct Upload {
+    pub(super) name: String,
+    pub(super) kind: Kind,
+    /// The upload itself, or the bulk download that contains it.
+    pub(super) path: PathBuf,
+    /// Where the upload is within the bulk download, if it is packed.
+    pub(super) packed: Option<Packed>,
+}
+
+/// The entries of a zip archive that make up an upload.
+#[derive(Clone, Debug)]
+pub(super) struct Packed {
+    /// The number of folders that the archive has around the upload.
+    pub(super) depth: usize,
+    pub(super) runs: Vec<Run>,
+}
+
+/// The type of an entry in a folder or an archive.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    File,
+    Folder,
+    /// A symbolic link, or a hard link in an archive.
+    Link,
+    /// A FIFO, a device, a socket or a sparse file of tar.
+    Special,
+}
+
+impl Upload {
+    /// Returns the upload at a path that the instructor has named. Such a path may be a link.
+    pub(super) fn named(path: &Path) -> Self {
+        let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        let name = decoded(path.file_name().or(real.file_name()).unwrap_or(real.as_os_str()));
+        let kind = fs::metadata(&real).map_or(Kind::File, |metadata| metadata.file_type().into());
+        Self { name, kind, path: real, packed: None }
+    }
+
+    /// Returns the first `count_max` entries of a folder, in the order of their names. It follows no link among them.
+    pub(super) fn all_in(folder: &Path, count_max: usize) -> io::Result<Vec<Self>> {
+        let mut uploads = Vec::new();
+        for entry in fs::read_dir(folder)?.take(count_max) {
+            let entry = entry?;
+            let kind = entry.file_type()?.into();
+            uploads.push(Self { name: decoded(&entry.file_name()), kind, path: entry.path(), packed: None });
+        }
+        uploads.sort_by(|a, b| (&a.name, &a.path).cmp(&(&b.name, &b.path)));
+        Ok(uploads)
+    }
+
+    /// Returns the name without the ending of a file.
+    pub(super) fn stem(&self) -> &str {
+        if self.kind == Kind::Folder { &self.name } else { names::stem(&self.name) }
+    }
+
+    /// Quotes the name for a message.
+    pub(super) fn shown(&self) -> String {
+        names::shown(std::slice::from_ref(&self.name))
+    }
+}
+
+impl From<FileType> for Kind {
+    fn from(kind: FileType) -> Self {
+        match (kind.is_file(), kind.is_dir(), kind.is_symlink()) {
+            (true, _, _) => Self::File,
+            (_, true, _) => Self::Folder,
+            (_, _, true) => Self::Link,
+            _ => Self::Special,
+        }
+    }
+}
+
+fn decoded(name: &OsStr) -> String {
+    names::decoded(name.as_encoded_bytes())
+}

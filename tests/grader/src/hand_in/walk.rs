@@ -1,0 +1,316 @@
+//! Goes once through the uploads of a student, and into the archives among them, within limits on the work.
+//!
+//! An archive counts as a folder with the archive's name, so every file has one path, such as `lab.zip/raft/src/lib.rs`. A
+//! function here returns an error only for what decides the whole hand-in. Other trouble is told to [`Copies`], where it matters
+//! only if it concerns the sources that are chosen.
+
+use std::cell::Cell;
+use std::fs::File;
+use std::io::{self, BufReader, Read, Write};
+
+use flate2::read::GzDecoder;
+
+use super::copies::{Copies, Role};
+use super::format::{self, Format};
+use super::names::{self, EntryPath, shown};
+use super::upload::{Kind, Packed, Upload};
+use super::zip_file::{ZipEntry, ZipFile};
+use super::{Contents, Defect};
+use crate::grade::Status;
+
+/// The most archives that may lie within each other, without the bulk download.
+const NESTING_MAX: usize = 3;
+/// The most folders on disk that may lie within each other.
+const DEPTH_MAX: usize = 64;
+/// The most bytes of the headers of one entry of a tar archive. The library reads them into memory.
+const TAR_HEADERS_MAX: u64 = 1 << 20;
+
+/// The limits on the work for one hand-in.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    /// The most bytes that are read and unpacked together. This is also the limit on the size of an archive.
+    pub(super) bytes: u64,
+    /// The most bytes that the entries of zip archives may claim to have. An entry that is skipped costs no work.
+    pub(super) claimed_bytes: u64,
+    pub(super) entries: usize,
+}
+
+/// Counts the bytes that readers deliver, and makes them fail at a limit.
+pub(super) struct Meter {
+    /// The bytes that remain, or `None` once a reader has gone past the limit.
+    left: Cell<Option<u64>>,
+    /// True once a reader has come to its end.
+    has_ended: Cell<bool>,
+}
+
+struct Metered<'a, R> {
+    reader: R,
+    meter: &'a Meter,
+}
+
+struct Walk<'a> {
+    copies: Copies<'a>,
+    limits: Limits,
+    meter: &'a Meter,
+    entry_count: usize,
+    claimed_bytes: u64,
+    nesting: usize,
+}
+
+/// Reads the sources of `crates` from the uploads of one student.
+pub(super) fn read(uploads: &[Upload], crates: &[String], limits: Limits) -> Result<Contents, Defect> {
+    let meter = &Meter::new(limits.bytes);
+    let mut walk = Walk { copies: Copies::new(crates), limits, meter, entry_count: 0, claimed_bytes: 0, nesting: 0 };
+    for upload in uploads {
+        match &upload.packed {
+            None => walk.on_disk(std::slice::from_ref(&upload.name), upload)?,
+            Some(packed) => walk.in_bulk(upload, packed)?,
+        }
+    }
+    walk.copies.choose(uploads)
+}
+
+impl Limits {
+    pub(super) const USUAL: Self = Self { bytes: 2 << 30, claimed_bytes: 4 << 30, entries: 200_000 };
+}
+
+impl Walk<'_> {
+    fn on_disk(&mut self, path: &[String], upload: &Upload) -> Result<(), Defect> {
+        let role = self.admit(path, upload.kind)?;
+        match upload.kind {
+            _ if role == Role::Skipped => Ok(()),
+            Kind::File if role == Role::Other => self.archive_on_disk(path, upload),
+            Kind::Folder if path.len() > DEPTH_MAX => self.fail(path, &io::Error::other("it lies too deep")),
+            Kind::Folder => {
+                let children = match Upload::all_in(&upload.path, self.limits.entries) {
+                    Ok(children) => children,
+                    Err(error) => return self.fail(path, &error),
+                };
+                children.iter().try_for_each(|child| {
+                    // Some programs unpack an archive from Windows into files with names such as `raft\src\lib.rs`.
+                    self.on_disk(&joined(path, &EntryPath::parse(&child.name))?, child)
+                })
+            }
+            _ => self.file(path, role, File::open(&upload.path)),
+        }
+    }
+
+    /// Looks into a file on disk. A zip archive is read where it is.
+    fn archive_on_disk(&mut self, path: &[String], upload: &Upload) -> Result<(), Defect> {
+        let opened =
+            File::open(&upload.path).and_then(|mut file| Ok((format::sniff(&mut file)?, file.metadata()?.len(), file)));
+        match opened {
+            Err(error) => self.fail(path, &error),
+            Ok(((Format::Zip | Format::Tar | Format::Gzip, _), size, _)) if size > self.limits.bytes => {
+                Err(self.too_many_bytes())
+            }
+            Ok(((Format::Zip, _), _, file)) => self.nested(path, |walk| walk.zip(path, file)),
+            Ok(((_, head), _, file)) => self.archive(path, &mut self.meter.count(head.chain(BufReader::new(file)))),
+        }
+    }
+
+    fn in_bulk(&mut self, upload: &Upload, packed: &Packed) -> Result<(), Defect> {
+        let path = std::slice::from_ref(&upload.name);
+        let walked = File::open(&upload.path).and_then(ZipFile::open).and_then(|zip| {
+            for run in &packed.runs {
+                let walked = zip.each(Some(*run), |entry| {
+                    let whole = joined(&[], &entry.path)?;
+                    match whole.get(packed.depth..).filter(|own| own.starts_with(path)) {
+                        Some(own) => self.zip_entry(own, &entry),
+                        None => {
+                            let reason = "The download has changed during the grading: grade again.";
+                            Err(Defect::new(Status::MachineFault, reason.to_owned()))
+                        }
+                    }
+                })?;
+                if walked.is_err() {
+                    return Ok(walked);
+                }
+            }
+            Ok(Ok(()))
+        });
+        walked.unwrap_or_else(|error| self.fail(path, &error))
+    }
+
+    /// Counts an entry, and returns what is to be done with it. Links and special files end here.
+    fn admit(&mut self, path: &[String], kind: Kind) -> Result<Role, Defect> {
+        self.entry_count += 1;
+        if self.entry_count > self.limits.entries {
+            return Err(too_large(&format!("has more than {} files and folders", self.limits.entries)));
+        }
+        self.copies.admit(path, kind)
+    }
+
+    fn file(&mut self, path: &[String], role: Role, file: io::Result<impl Read>) -> Result<(), Defect> {
+        match (file, role) {
+            (Err(error), _) => self.fail(path, &error),
+            (Ok(mut file), Role::Source) => self.copies.add(path, &mut file)?.or_else(|error| self.fail(path, &error)),
+            (Ok(mut file), _) => self.archive(path, &mut file),
+        }
+    }
+
+    /// Looks into a file outside of the sources, in case it is an archive.
+    fn archive(&mut self, path: &[String], file: &mut dyn Read) -> Result<(), Defect> {
+        let (format, head) = match format::sniff(file) {
+            Ok(sniffed) => sniffed,
+            Err(error) => return self.fail(path, &error),
+        };
+        let file = &mut head.chain(file);
+        match format {
+            Format::Zip => self.nested(path, |walk| match spool(file)? {
+                Ok(file) => walk.zip(path, file),
+                Err(defect) => Ok(Err(defect)),
+            }),
+            Format::Tar => self.nested(path, |walk| walk.tar(path, file)),
+            Format::Gzip => self.nested(path, |walk| walk.gzip(path, file)),
+            Format::Foreign(_) | Format::Other(_) => {
+                self.copies.pass_over(path, format);
+                Ok(())
+            }
+        }
+    }
+
+    /// Goes into the archive at `path`. The outer result of `enter` says whether the archive could be read.
+    fn nested(
+        &mut self,
+        path: &[String],
+        enter: impl FnOnce(&mut Self) -> io::Result<Result<(), Defect>>,
+    ) -> Result<(), Defect> {
+        if self.nesting == NESTING_MAX {
+            return self.fail(path, &io::Error::other(format!("it lies within {NESTING_MAX} other archives")));
+        }
+        self.nesting += 1;
+        let walked = enter(self);
+        self.nesting -= 1;
+        walked.unwrap_or_else(|error| self.fail(path, &error))
+    }
+
+    fn zip(&mut self, path: &[String], file: File) -> io::Result<Result<(), Defect>> {
+        ZipFile::open(file)?.each(None, |entry| self.zip_entry(&joined(path, &entry.path)?, &entry))
+    }
+
+    fn zip_entry(&mut self, path: &[String], entry: &ZipEntry<'_>) -> Result<(), Defect> {
+        self.claimed_bytes = self.claimed_bytes.saturating_add(entry.claimed_size());
+        if self.claimed_bytes > self.limits.claimed_bytes {
+            return Err(too_large(&format!("unpacks to more than {} MiB", self.limits.claimed_bytes >> 20)));
+        }
+        match self.admit(path, entry.kind)? {
+            role if role != Role::Skipped && entry.kind == Kind::File => self.file(path, role, entry.open(self.meter)),
+            _ => Ok(()),
+        }
+    }
+
+    fn gzip(&mut self, path: &[String], file: &mut dyn Read) -> io::Result<Result<(), Defect>> {
+        let mut unpacked = self.meter.count(GzDecoder::new(file));
+        let (format, head) = format::sniff(&mut unpacked)?;
+        let unpacked = &mut head.chain(unpacked);
+        if format == Format::Tar { self.tar(path, unpacked) } else { Ok(self.archive(path, unpacked)) }
+    }
+
+    fn tar(&mut self, path: &[String], file: &mut dyn Read) -> io::Result<Result<(), Defect>> {
+        let headers = Meter::new(TAR_HEADERS_MAX);
+        let mut archive = tar::Archive::new(headers.count(&mut *file));
+        for entry in archive.entries()? {
+            let mut entry = entry?;
+            headers.left.set(Some(u64::MAX));
+            let (kind, skipped) = match entry.header().entry_type() {
+                tar::EntryType::Regular | tar::EntryType::Continuous => (Kind::File, 0),
+                tar::EntryType::Directory | tar::EntryType::XGlobalHeader => (Kind::Folder, 0),
+                tar::EntryType::Link | tar::EntryType::Symlink => (Kind::Link, 0),
+                _ => (Kind::Special, entry.header().entry_size()?),
+            };
+            let name = EntryPath::parse(&names::decoded(&entry.path_bytes()));
+            let walked = joined(path, &name).and_then(|path| match self.admit(&path, kind)? {
+                // All of a tar archive has to be unpacked, so an entry that is too large need not be tried.
+                _ if entry.size() > self.limits.bytes => Err(self.too_many_bytes()),
+                role if role != Role::Skipped && kind == Kind::File => self.file(&path, role, Ok(&mut entry)),
+                _ => Ok(()),
+            });
+            if walked.is_err() {
+                return Ok(walked);
+            }
+            // The holes of a sparse file would be read as zeros that no meter sees, so the library skips such a file.
+            if kind != Kind::Special {
+                io::copy(&mut entry, &mut io::sink())?;
+            }
+            headers.left.set(Some(TAR_HEADERS_MAX.saturating_add(skipped)));
+        }
+        drop(archive);
+        if headers.has_ended.get() {
+            return Err(io::Error::other("the end of the archive is missing"));
+        }
+        // The checksum of gzip or zip comes after the archive.
+        io::copy(file, &mut io::sink())?;
+        Ok(Ok(()))
+    }
+
+    /// Records that the file, folder or archive at `path` cannot be read.
+    fn fail(&mut self, path: &[String], error: &io::Error) -> Result<(), Defect> {
+        if self.meter.left.get().is_none() {
+            return Err(self.too_many_bytes());
+        }
+        let cause = names::printable(&error.to_string());
+        let reason = format!("{} cannot be read ({cause}): download it again, or ask for a new archive.", shown(path));
+        self.copies.spoil(path, Defect::new(Status::Damaged, reason))
+    }
+
+    fn too_many_bytes(&self) -> Defect {
+        too_large(&format!("has more than {} MiB to read and unpack", self.limits.bytes >> 20))
+    }
+}
+
+impl Meter {
+    pub(super) fn new(bytes_max: u64) -> Self {
+        Self { left: Cell::new(Some(bytes_max)), has_ended: Cell::new(false) }
+    }
+
+    pub(super) fn count<R: Read>(&self, reader: R) -> impl Read {
+        Metered { reader, meter: self }
+    }
+}
+
+impl<R: Read> Read for Metered<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(buffer)?;
+        if count == 0 && !buffer.is_empty() {
+            self.meter.has_ended.set(true);
+        }
+        let left = self.meter.left.get().and_then(|left| left.checked_sub(count as u64));
+        self.meter.left.set(left);
+        left.map(|_| count).ok_or_else(|| io::Error::other("a part of it is too long"))
+    }
+}
+
+/// Returns the path of an entry of the folder or archive at `path`.
+fn joined(path: &[String], entry: &EntryPath) -> Result<Vec<String>, Defect> {
+    if entry.escapes {
+        let reason = format!(
+            "The path {} is absolute or has `..`: ask for an archive that `cargo lab submit` has made.",
+            shown(&entry.names)
+        );
+        return Err(Defect::new(Status::Refused, reason));
+    }
+    Ok([path, &entry.names].concat())
+}
+
+/// Copies a zip archive into a temporary file, since its directory is at its end. The outer error is one of reading.
+fn spool(archive: &mut dyn Read) -> io::Result<Result<File, Defect>> {
+    let mut file = tempfile::tempfile();
+    let mut buffer = vec![0; 1 << 16];
+    while let Ok(open) = &mut file {
+        match archive.read(&mut buffer)? {
+            0 => break,
+            count => file = open.write_all(&buffer[..count]).and(file),
+        }
+    }
+    Ok(file.map_err(|error| {
+        let reason =
+            format!("A temporary file cannot be written ({error}): make room, or set TMPDIR, and grade again.");
+        Defect::new(Status::MachineFault, reason)
+    }))
+}
+
+fn too_large(excess: &str) -> Defect {
+    let reason = format!("The hand-in {excess}: ask for an archive that `cargo lab submit` has made.");
+    Defect::new(Status::TooLarge, reason)
+}
