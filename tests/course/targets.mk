@@ -1,4 +1,4 @@
-.PHONY: thorough cluster tls bugs habits hashes pictures bench package
+.PHONY: thorough cluster tls bugs habits hashes pictures bench package installed-lock
 
 help: help-course
 .PHONY: help-course
@@ -12,7 +12,7 @@ help-course:
 	@echo "make pictures the pictures of runs in the handouts, drawn anew"
 	@echo "make bench    what the first build, the simulator and a seed of each part cost"
 	@echo "              LAB_PEER names a lab program to compare with, and LAB_PEER_WORKSPACE its clone"
-	@echo "make package  the lab command as a package, for machines without a clone"
+	@echo "make package  the instructor's package of the lab command; cargo lab package makes the students'"
 
 thorough:
 	cargo test --workspace --no-fail-fast --tests -- --ignored
@@ -44,8 +44,18 @@ bench:
 	cargo bench -p labsim-tests
 	cargo bench -p course
 
+# It prints only the path of the archive, and leaves the unpacked package beside it.
+INSTALLED := --quiet --locked --manifest-path tests/starter/Cargo.toml
 package:
-	tests/course/package
+	@set -e; export CARGO_TARGET_DIR="$$PWD/target/raftlab"; \
+	folder="$$CARGO_TARGET_DIR/package/raftlab-$$(cargo pkgid $(INSTALLED) | sed 's/.*[@#]//')"; rm -rf "$$folder"; \
+	for place in "$$folder" "$$folder.crate"; do cargo run $(INSTALLED) -- package --instructor "$$place" >/dev/null; done; \
+	echo "$$folder.crate"
+
+# Gives the installed `lab` the versions that the workspace has, after a change of its dependencies or the grader's.
+installed-lock:
+	cp Cargo.lock tests/starter/Cargo.lock
+	cargo metadata --format-version 1 --manifest-path tests/starter/Cargo.toml >/dev/null
 
 # The installed `lab` is a package outside of the workspace.
 check: check-starter
@@ -53,3 +63,4 @@ check: check-starter
 check-starter:
 	cargo fmt --manifest-path tests/starter/Cargo.toml --check
 	CARGO_TARGET_DIR=target/raftlab cargo clippy --locked --manifest-path tests/starter/Cargo.toml -- -D warnings
+	CARGO_TARGET_DIR=target/raftlab cargo clippy $(INSTALLED) --no-default-features -- -D warnings

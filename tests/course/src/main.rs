@@ -1,5 +1,5 @@
-//! The `lab` command plus the maintainers' subcommands `bugs`, `habits`, `mutants` and `starter`. `cargo lab bugs`
-//! starts it.
+//! The `lab` command plus the maintainers' subcommands `bugs`, `habits`, `mutants`, `package` and `starter`.
+//! `cargo lab bugs` starts it.
 //!
 //! Boundary: arguments in, an exit code out.
 
@@ -7,10 +7,11 @@ mod bugs_command;
 mod habits_command;
 mod mutants_command;
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use starter::{Sources, StarterArguments};
+use starter::{PackageArguments, Sources, StarterArguments};
 use tests::cli;
 use tests::suites::Registry;
 
@@ -30,6 +31,7 @@ enum Verb {
     Bugs(Bugs),
     Habits(Habits),
     Mutants(Mutants),
+    Package(PackageArguments),
     Starter(StarterArguments),
 }
 
@@ -42,10 +44,16 @@ fn main() -> ExitCode {
         Verb::Bugs(bugs) => cli::finish(cli::with_own_code().and_then(|()| bugs.execute(&Registry::labs()))),
         Verb::Habits(habits) => cli::finish(habits.execute()),
         Verb::Mutants(mutants) => cli::finish(mutants.execute()),
-        Verb::Starter(starter) => cli::finish(cli::workspace().and_then(|root| {
-            grading::suites::check_course()?;
-            starter.execute(&Sources::read(&root)?, Some(&root))?;
-            Ok(ExitCode::SUCCESS)
-        })),
+        Verb::Package(package) => hand_out(|sources, root| package.execute(sources, Some(root))),
+        Verb::Starter(starter) => hand_out(|sources, root| starter.execute(sources, Some(root))),
     }
+}
+
+/// Checks the course, and calls `write` with the sources and the root of this workspace.
+fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCode {
+    cli::finish(cli::workspace().and_then(|root| {
+        grading::suites::check_course()?;
+        write(&Sources::read(&root)?, &root)?;
+        Ok(ExitCode::SUCCESS)
+    }))
 }

@@ -1,19 +1,20 @@
-//! Implements the installed `lab` command, which creates a student's workspace without a clone of the repository.
+//! Implements the installed `lab` command, which works without a clone of the repository.
 //!
-//! `lab starter my-raft` makes a workspace. All other commands are those of the workspace in which it is called: cargo
-//! builds that workspace's own program, and runs it. So it grades only the Raft that is there.
+//! `lab starter my-raft` makes a workspace. With the feature `grader`, which a course package lacks, `lab package` makes
+//! packages and `lab grade` grades a class. All other commands are those of the workspace in which it is called: cargo
+//! builds that workspace's own program, and runs it.
 //!
-//! Boundary: makes workspaces and starts cargo. Contains no test.
+//! Boundary: chooses who carries out a command. Contains no test and no code of a student.
 
 use std::ffi::OsString;
+use std::io::Write;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use clap::{Parser, Subcommand};
-use flate2::read::GzDecoder;
-use starter::{Files, Sources, StarterArguments, workspace_around};
+use clap::{CommandFactory, Parser, Subcommand};
+use starter::{Sources, StarterArguments, workspace_around};
 
-/// The embedded archive of the files from which students' workspaces are generated.
+/// The embedded archive of the files from which workspaces and packages are made.
 const COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.tar.gz"));
 /// The exit code for a usage error, as in all commands of the labs.
 const USAGE: u8 = 2;
@@ -30,31 +31,18 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     Starter(StarterArguments),
+    #[cfg(feature = "grader")]
+    Package(starter::PackageArguments),
     /// In a workspace: any command of its own `lab`, such as `watch` or `run 2a`. `lab list --help` says more
     #[command(external_subcommand)]
     Other(Vec<OsString>),
 }
 
 fn main() -> ExitCode {
-    let here = std::env::current_dir().unwrap_or_default();
-    // In a workspace, its own program says which version it has, and which commands.
-    let is_general =
-        std::env::args().nth(1).is_none_or(|word| ["--version", "-V", "--help", "-h", "help"].contains(&&*word));
-    let done = match workspace_around(&here) {
-        Some(workspace) if is_general => start(&workspace, std::env::args_os().skip(1).collect()),
-        workspace => match (Arguments::parse().verb, workspace) {
-            (Verb::Starter(starter), workspace) => {
-                // In a clone of the repository, its own files are the ones to hand out.
-                let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
-                let sources = clone.as_deref().map_or_else(carried, Sources::read);
-                sources.and_then(|sources| starter.execute(&sources, clone.as_deref())).map(|()| ExitCode::SUCCESS)
-            }
-            (Verb::Other(words), Some(workspace)) => start(&workspace, words),
-            (Verb::Other(words), None) => Err(format!(
-                "`lab {}` needs a workspace, and this folder is in none; make one: lab starter my-raft",
-                words.first().map(|word| word.to_string_lossy()).unwrap_or_default()
-            )),
-        },
+    let words = Vec::from_iter(std::env::args_os().skip(1));
+    let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
+        Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
+        workspace => execute(Arguments::parse().verb, workspace.as_deref()),
     };
     done.unwrap_or_else(|message| {
         eprintln!("error: {message}");
@@ -62,28 +50,58 @@ fn main() -> ExitCode {
     })
 }
 
-/// Unpacks the course files that are embedded in this program.
-fn carried() -> Result<Sources, String> {
-    let mut files = Files::new();
-    let damaged = |error: std::io::Error| format!("this program is damaged; install it again: {error}");
-    let mut archive = tar::Archive::new(GzDecoder::new(COURSE));
-    for entry in archive.entries().map_err(damaged)? {
-        let mut entry = entry.map_err(damaged)?;
-        let mut bytes = Vec::new();
-        std::io::copy(&mut entry, &mut bytes).map_err(damaged)?;
-        files.insert(entry.path().map_err(damaged)?.into_owned(), bytes);
+/// True if a workspace's own program answers these arguments, although this program understands them too. That program
+/// says which version and which commands the workspace has, and it reports on sweeps.
+fn is_for_workspace(words: &[OsString]) -> bool {
+    let word = |position: usize| words.get(position).map(|word| word.to_string_lossy());
+    match word(0).as_deref() {
+        None | Some("--version" | "-V" | "--help" | "-h") => true,
+        Some("help") => word(1).is_none_or(|verb| !["starter", "package", "grade"].contains(&&*verb)),
+        Some(_) => false,
     }
-    Ok(Sources { files, untracked: None })
+}
+
+fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
+    // In a clone of the repository, its own files are the ones to hand out and to grade with.
+    let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
+    let carried =
+        || Sources::unpack(COURSE).map_err(|error| format!("this program is damaged; install it again: {error}"));
+    let sources = || clone.map_or_else(carried, Sources::read);
+    match verb {
+        Verb::Starter(starter) => starter.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
+        #[cfg(feature = "grader")]
+        Verb::Package(package) => package.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
+        Verb::Other(words) => match (&*words[0].to_string_lossy(), workspace) {
+            (verb @ ("grade" | "package"), _) => Err(format!(
+                "`lab {verb}` is for instructors, and this `lab` is from a course package; to see your own points, run \
+                 `lab run` in your workspace"
+            )),
+            (_, Some(workspace)) => start(workspace, &words),
+            (verb, None) => Err(format!(
+                "`lab {verb}` needs a workspace, and this folder is in none; make one: lab starter my-raft"
+            )),
+        },
+    }
 }
 
 /// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
-fn start(workspace: &Path, words: Vec<OsString>) -> Result<ExitCode, String> {
+fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
+    let verb = words.first().and_then(|verb| verb.to_str());
+    if words.len() <= 1 && matches!(verb, None | Some("--help" | "-h" | "help")) {
+        list_own_commands();
+    }
+    let has = |package: &str| workspace.join("tests").join(package).join("Cargo.toml").is_file();
+    // Some commands have a program of their own, which starts even if the student's code does not compile.
+    let (package, program) = match verb {
+        Some("watch" | "next") if has("guide") => ("guide", "lab-guide"),
+        Some("submit") if has("submit") => ("submit", "lab-submit"),
+        Some("submit") => {
+            return Err("this workspace is older than `lab submit`; in its folder, run: lab starter . --update".into());
+        }
+        _ => ("tests", "lab"),
+    };
     let mut cargo = Command::new("cargo");
     cargo.arg("run").arg("--manifest-path").arg(workspace.join("Cargo.toml"));
-    // These commands also have a program of their own, which starts even if the student's code does not compile.
-    let is_guided = words.first().is_some_and(|verb| verb == "watch" || verb == "next");
-    let has_guide = workspace.join("tests/guide/Cargo.toml").is_file();
-    let (package, program) = if is_guided && has_guide { ("guide", "lab-guide") } else { ("tests", "lab") };
     cargo.args(["--package", package, "--bin", program, "--"]).args(words);
     let failed = |error: std::io::Error| match error.kind() {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
@@ -94,4 +112,12 @@ fn start(workspace: &Path, words: Vec<OsString>) -> Result<ExitCode, String> {
     return Err(failed(std::os::unix::process::CommandExt::exec(&mut cargo)));
     #[cfg(not(unix))]
     cargo.status().map_err(failed).map(|status| ExitCode::from(u8::try_from(status.code().unwrap_or(1)).unwrap_or(1)))
+}
+
+/// Prints the commands of this program, which the help of a workspace does not know.
+fn list_own_commands() {
+    let template = "Commands of the installed `lab`, which work in any folder:\n{subcommands}\n";
+    let help = Arguments::command().disable_help_subcommand(true).help_template(template).render_help();
+    // The workspace's program reports an output that is closed.
+    let _ = writeln!(std::io::stdout(), "{help}");
 }

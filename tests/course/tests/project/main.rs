@@ -23,6 +23,7 @@ mod mutant_list;
 mod muted_leader_example;
 mod other_labs;
 mod other_systems;
+mod packages;
 mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;

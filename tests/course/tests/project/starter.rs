@@ -29,18 +29,21 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
 
 /// Code that the student's skeleton may share with the solution. The test for leaked solution code ignores any passage
 /// that contains one of these strings.
-const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
+pub(crate) const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
 
 /// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.
-fn passages(bytes: &[u8]) -> Vec<String> {
+pub(crate) fn passages(bytes: &[u8]) -> Vec<String> {
     const LETTERS_MIN: usize = 50;
-    let text = String::from_utf8_lossy(bytes);
+    let is_long = |passage: &String| passage.chars().filter(char::is_ascii_alphanumeric).count() >= LETTERS_MIN;
+    code_lines(&String::from_utf8_lossy(bytes)).windows(3).map(|lines| lines.join(" ")).filter(is_long).collect()
+}
+
+/// Returns the lines of a file without their indentation, except for comments, attributes and imports.
+pub(crate) fn code_lines(text: &str) -> Vec<&str> {
     // A debugger puts the line's number first.
     let lines = text.lines().map(|line| line.split_once('\t').map_or(line, |(_, code)| code).trim());
     let is_code = |line: &&str| !["//", "#[", "use ", "pub use ", "mod "].iter().any(|start| line.starts_with(start));
-    let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).filter(is_code).collect();
-    let is_long = |passage: &String| passage.chars().filter(char::is_ascii_alphanumeric).count() >= LETTERS_MIN;
-    lines.windows(3).map(|lines| lines.join(" ")).filter(is_long).collect()
+    lines.filter(|line| !line.is_empty()).filter(is_code).collect()
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub struct StarterArguments {
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// The parts that the student writes, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives
-    /// Raft [default: all, with the optional warm-up 1a,1b]
+    /// Raft [default: all parts of the course]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
     /// Update an existing workspace to the current tests. The student's own files stay
@@ -31,7 +31,7 @@ impl StarterArguments {
     /// Creates or updates a student's workspace from `sources`. `clone` is the repository that the sources were read
     /// from, if any. The workspace must lie outside it.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
-        let all: Vec<String> = sources.course()?.parts.into_iter().map(|part| part.name).collect();
+        let all = sources.part_names()?;
         let starter =
             (!self.update).then(|| Starter::new(sources, if self.parts.is_empty() { &all } else { &self.parts }));
         let (starter, folder) = (starter.transpose()?, self.folder_outside_of(clone)?);
@@ -75,7 +75,7 @@ impl StarterArguments {
 
 /// Warns about files that git does not track, which students do not get. Without a git repository, it warns that they
 /// get all files.
-fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
+pub(crate) fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     match sources.untracked.as_deref() {
         None if clone.is_some() => {
             eprintln!("warning: git does not know this workspace, so all that lies in it is handed out");
@@ -89,14 +89,14 @@ fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
 }
 
 /// Prints to standard output, and returns an error instead of panicking if that is closed or full.
-fn print(text: &str) -> Result<(), String> {
+pub(crate) fn print(text: &str) -> Result<(), String> {
     let mut out = std::io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
     written.map_err(|error| format!("what there is to say cannot be written: {error}"))
 }
 
 /// Quotes the path of a folder so that a shell reads it as one word.
-fn shell_word(folder: &Path) -> String {
+pub(crate) fn shell_word(folder: &Path) -> String {
     let name = folder.as_os_str();
     // `cd` would take such a name for an option.
     let prefix = if name.as_encoded_bytes().starts_with(b"-") { "./" } else { "" };

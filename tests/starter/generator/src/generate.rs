@@ -9,12 +9,9 @@ use std::path::{Path, PathBuf};
 use course_config::{COURSE_FILE, Course, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
-use crate::sources::{Files, Sources, TEMPLATES};
+use crate::sources::{DEBUGGER, Files, Sources, TEMPLATES, is_program};
 use crate::test_list_codegen::{LABS_FILE, step_names};
 use crate::{manifest_trimming, markdown_docs, rust_files};
-
-/// The path of the debugger guide, which quotes source lines of the Raft solution.
-const DEBUGGER: &str = "labsim/docs/debugger.md";
 
 /// The files of a student's workspace, held in memory before they are written to disk.
 #[derive(Clone, Debug)]
@@ -23,6 +20,8 @@ pub struct Starter {
     parts: Vec<Part>,
     /// The names of the optional crates that this workspace lacks.
     pub(crate) absent_crates: Vec<String>,
+    /// The folders of the crates that the student gets with their solution.
+    pub(crate) solved_crates: Vec<String>,
 }
 
 impl Starter {
@@ -32,15 +31,22 @@ impl Starter {
     ///
     /// # Errors
     ///
-    /// If a part is unknown or lacks a part that it needs, or if the sources are not those of a repository with the
-    /// solution.
+    /// If a part is unknown or lacks a part that it needs, or if the sources lack a part or a solution that the starter
+    /// would have.
     pub fn new(sources: &Sources, names: &[impl AsRef<str>]) -> Result<Self, String> {
-        refuse_marks(&sources.files)?;
+        let mut files = sources.files.clone();
+        files.retain(|path, _| !is_program(path));
+        refuse_marks(&files)?;
         let course = sources.course()?;
         let parts = course.select(names)?;
-        let solved = solved_crates(&course, &parts)?;
-        let (files, absent_crates) = (sources.files.clone(), Vec::new());
-        let mut starter = Self { files, parts: parts.iter().copied().cloned().collect(), absent_crates };
+        refuse_other_parts(sources, &parts)?;
+        let solved = solved_crates(sources, &course, &parts)?;
+        let mut starter = Self {
+            files,
+            parts: parts.iter().copied().cloned().collect(),
+            absent_crates: Vec::new(),
+            solved_crates: solved.iter().copied().map(str::to_owned).collect(),
+        };
         for package in &sources.student_crates(&course) {
             let is_used = solved.contains(package.as_str()) || parts.iter().any(|part| part.package == *package);
             if let Some(name) = manifest_trimming::optional_crate(&starter.files, package)?.filter(|_| !is_used) {
@@ -162,8 +168,20 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
     ))
 }
 
+/// Fails if the sources are those of a course package, and that course lacks one of the `parts`.
+fn refuse_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> {
+    let offered = sources.part_names()?;
+    let Some(part) = parts.iter().find(|part| !offered.contains(&part.name)) else { return Ok(()) };
+    Err(format!(
+        "this `lab` is for a course with the parts {}, and lacks part {}; choose among these parts, or ask your \
+         instructor for a newer package",
+        offered.join(", "),
+        part.name
+    ))
+}
+
 /// Returns the crates that the student gets with their solution: those that the lab `parts` need but do not lie in.
-fn solved_crates<'a>(course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
+fn solved_crates<'a>(sources: &Sources, course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
     let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
     while let Some(part) = due.pop() {
         for needed in part.needs.iter().filter_map(|name| course.part(name)).filter(|part| !parts.contains(part)) {
@@ -173,6 +191,13 @@ fn solved_crates<'a>(course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<
             }
             if !course.starter.given_solved.contains(&needed.package) {
                 return Err(format!("{lack}, since `given_solved` in {COURSE_FILE} lacks {}", needed.package));
+            }
+            if !sources.has_solution(&needed.package) {
+                return Err(format!(
+                    "part {} builds on the crate {}, which you write yourself in this course, so this `lab` has no \
+                     solution of it; name its parts too, or leave out --parts to get the whole course",
+                    part.name, needed.package
+                ));
             }
             solved.insert(needed.package.as_str());
             due.push(needed);

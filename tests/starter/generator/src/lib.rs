@@ -1,12 +1,14 @@
 //! Makes and updates a starter: a student's workspace, which has everything except the solution.
 //!
 //! `cargo lab starter` reads the [`Sources`] from the repository. The installed `lab` (`tests/starter`) carries them,
-//! for machines without a clone. `tests/course.toml` says which files they are.
+//! for machines without a clone. `tests/course.toml` says which files they are. A [`Package`] is that program with its
+//! sources, ready for `cargo install`.
 //!
 //! Boundary: files in, files out. Builds nothing, and neither parses nor edits Rust.
 
 #![warn(missing_docs, unreachable_pub)]
 
+mod archive;
 mod command;
 mod file_list;
 mod generate;
@@ -14,6 +16,8 @@ mod git;
 mod manifest_merge;
 mod manifest_trimming;
 mod markdown_docs;
+mod package;
+mod package_command;
 mod sources;
 mod test_list_codegen;
 mod update;
@@ -23,6 +27,8 @@ pub use course_config::workspace_around;
 
 pub use self::command::StarterArguments;
 pub use self::generate::Starter;
+pub use self::package::Package;
+pub use self::package_command::PackageArguments;
 pub use self::sources::{Files, Sources, collect};
 pub use self::test_list_codegen::rust_files;
 pub use self::write::write_over;

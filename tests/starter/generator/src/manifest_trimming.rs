@@ -1,4 +1,4 @@
-//! Trims the `Cargo.toml` files and the `Cargo.lock` to what a student's workspace contains.
+//! Trims the `Cargo.toml` files and the `Cargo.lock` to what a student's workspace or a package contains.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -7,6 +7,7 @@ use course_config::Part;
 use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value, value};
 
 use crate::Files;
+use crate::sources::with_slashes;
 
 /// The version of the lab assignment that is written into a new student workspace's `Cargo.toml`. It selects which
 /// requirements the tests enforce there.
@@ -28,13 +29,18 @@ pub(crate) fn optional_crate(files: &Files, folder: &str) -> Result<Option<Strin
 
 /// Removes the optional dependency `name` from the tests. Its feature stays, since their code names it, and is off.
 pub(crate) fn unlink(files: &mut Files, name: &str) -> Result<(), String> {
+    unlink_from(files, Path::new(TESTS_MANIFEST), name)
+}
+
+/// Removes the optional dependency `name` from the manifest at `path`, and from the lock file.
+fn unlink_from(files: &mut Files, path: &Path, name: &str) -> Result<(), String> {
     let is_other = |word: &Value| word.as_str().is_none_or(|word| word.trim_start_matches("dep:") != name);
-    let mut manifest = read(files, Path::new(TESTS_MANIFEST))?;
+    let mut manifest = read(files, path)?;
     table(&mut manifest, "dependencies")?.remove(name);
     for enabled in table(&mut manifest, "features")?.iter_mut().filter_map(|(_, list)| list.as_array_mut()) {
         enabled.retain(is_other);
     }
-    write(files, Path::new(TESTS_MANIFEST), &manifest);
+    write(files, path, &manifest);
 
     let mut lock = read(files, Path::new("Cargo.lock"))?;
     let packages = lock.get_mut("package").and_then(Item::as_array_of_tables_mut).into_iter();
@@ -62,6 +68,37 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     raftlab.decor_mut().clear(); // Its comment is about the repository.
     raftlab.insert("handout", value(HANDOUT));
     raftlab.insert("parts", value(Array::from_iter(parts.iter().map(|part| &part.name))));
+    write(files, Path::new("Cargo.toml"), &workspace);
+    trim_lock(files)?;
+    keep_all_targets(files)
+}
+
+/// Rewrites the manifests and the lock file of a package, whose root has the files of the repository's `folder`. A
+/// dependency whose folder is not among the `files` is removed.
+pub(crate) fn for_package(files: &mut Files, folder: &str) -> Result<(), String> {
+    let root = Path::new("Cargo.toml");
+    let (mut manifest, mut absent) = (read(files, root)?, Vec::new());
+    for kind in ["dependencies", "build-dependencies"] {
+        for (name, needed) in table(&mut manifest, kind)?.iter_mut() {
+            let Some(path) = needed.get("path").and_then(Item::as_str) else { continue };
+            let path = within(Path::new(folder), Path::new(path));
+            if !files.contains_key(&path.join(root)) {
+                absent.push(name.to_owned());
+            }
+            needed["path"] = value(with_slashes(&path));
+        }
+    }
+    // As members of the workspace, the other crates would need the dependencies of their tests in the lock file.
+    table(&mut manifest, "workspace")?.insert("exclude", value(Array::from_iter(["tests"])));
+    write(files, root, &manifest);
+    absent.iter().try_for_each(|name| unlink_from(files, root, name))?;
+    trim_lock(files)?;
+    keep_all_targets(files)
+}
+
+/// Removes the packages that no manifest in `files` needs from the lock file, and from the profiles of the workspace.
+fn trim_lock(files: &mut Files) -> Result<(), String> {
+    let mut workspace = read(files, Path::new("Cargo.toml"))?;
     let lock = pruned(read(files, Path::new("Cargo.lock"))?, &names_in(files)?)?;
     let locked = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
     let locked: BTreeSet<String> = locked.map(name_of).collect();
@@ -72,7 +109,11 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     }
     write(files, Path::new("Cargo.lock"), &lock);
     write(files, Path::new("Cargo.toml"), &workspace);
+    Ok(())
+}
 
+/// Removes each target whose source file is missing from the manifests below the root.
+fn keep_all_targets(files: &mut Files) -> Result<(), String> {
     let manifests: Vec<PathBuf> = files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned().collect();
     for path in manifests.into_iter().skip(1) {
         let mut manifest = read(files, &path)?;

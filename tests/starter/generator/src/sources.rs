@@ -7,17 +7,28 @@ use std::path::{Path, PathBuf};
 use course_config::{COURSE_FILE, Course};
 
 use crate::git::tracked;
+use crate::{archive, markdown_docs};
 
 /// The contents of files, keyed by their paths from the root of a workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// The folder of the files that go to the root of a student's workspace.
 pub(crate) const TEMPLATES: &str = "tests/starter/templates";
+/// The folder of the installed `lab`, with this crate in it.
+pub(crate) const PROGRAM: &str = "tests/starter";
+/// The folder of the crate that is `lab grade`.
+pub(crate) const GRADER: &str = "tests/grader";
+/// The folders of the grader that only its tests need. They may quote the solution.
+const GRADER_TESTS: [&str; 2] = ["tests/grader/browser", "tests/grader/tests"];
+/// The file that lists the parts of a course package, one on each line. Only the sources of such a package have it.
+pub(crate) const COURSE_PARTS: &str = "tests/starter/course-parts.txt";
+/// The path of the debugger guide, which quotes source lines of the Raft solution.
+pub(crate) const DEBUGGER: &str = "labsim/docs/debugger.md";
 
-/// Everything that a student's workspace may be made from.
+/// Everything that a student's workspace or a package of the installed `lab` may be made from.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
-    /// The contents of all source files by path, including the solution.
+    /// The contents of all source files by path, including the solution and the sources of the installed `lab`.
     pub files: Files,
     /// The files that are left out because git does not track them. It is `None` if there is no repository, and then
     /// nothing is left out.
@@ -45,7 +56,9 @@ impl Sources {
             ));
         }
         let mut files = collect(root, copied.iter().map(String::as_str))?;
-        files.retain(|path, _| path.starts_with(TEMPLATES) || !left_out.iter().any(|name| path.starts_with(name)));
+        files.retain(|path, _| !left_out.iter().any(|name| path.starts_with(name)));
+        files.extend(collect(root, [PROGRAM, GRADER].into_iter().filter(|folder| root.join(folder).is_dir()))?);
+        files.retain(|path, _| !GRADER_TESTS.iter().any(|folder| path.starts_with(folder)));
         // An editor may have left a copy of the solution beside it.
         let untracked = tracked(root)?.map(|tracked| {
             let untracked = files.keys().filter(|path| !tracked.contains(*path)).cloned().collect();
@@ -53,6 +66,32 @@ impl Sources {
             untracked
         });
         Ok(Self { files, untracked })
+    }
+
+    /// Returns the files as one archive, which the installed `lab` carries. The same files give the same bytes.
+    pub fn pack(&self) -> Vec<u8> {
+        archive::pack(&self.files, "", 0)
+    }
+
+    /// Reads the sources from an archive that [`Self::pack`] has made.
+    ///
+    /// # Errors
+    ///
+    /// If the archive is damaged.
+    pub fn unpack(bytes: &[u8]) -> std::io::Result<Self> {
+        Ok(Self { files: archive::unpack(bytes)?, untracked: None })
+    }
+
+    /// Returns the names of the parts that starters can be made of: those of a course package, or else all parts.
+    ///
+    /// # Errors
+    ///
+    /// If the course's file has a mistake.
+    pub fn part_names(&self) -> Result<Vec<String>, String> {
+        Ok(match self.files.get(Path::new(COURSE_PARTS)) {
+            Some(names) => String::from_utf8_lossy(names).lines().map(str::to_owned).collect(),
+            None => self.course()?.parts.into_iter().map(|part| part.name).collect(),
+        })
     }
 
     /// Parses the course's configuration, `tests/course.toml`, from the source files.
@@ -68,9 +107,26 @@ impl Sources {
     /// Removes the solution of each crate that is never handed to students in solved form (those not in `given_solved`
     /// of `course.toml`), so that the remaining files can be published.
     pub fn remove_secret_solutions(&mut self, course: &Course) {
-        for package in self.student_crates(course).iter().filter(|name| !course.starter.given_solved.contains(name)) {
-            self.files.retain(|path, _| !path.starts_with(Path::new(package).join("src")));
+        self.keep_solutions(course, &course.starter.given_solved);
+    }
+
+    /// Removes the solutions of all crates except `kept`, and the lines of them that the debugger guide quotes.
+    pub(crate) fn keep_solutions(&mut self, course: &Course, kept: &[String]) {
+        for package in self.student_crates(course).iter().filter(|name| !kept.contains(name)) {
+            let solution = Path::new(package).join("src");
+            self.files.retain(|path, _| !path.starts_with(&solution));
         }
+        if !self.has_solution("raft")
+            && let Some(page) = self.files.get_mut(Path::new(DEBUGGER))
+        {
+            *page = markdown_docs::without_source(&String::from_utf8_lossy(page)).into_bytes();
+        }
+    }
+
+    /// True if the sources have the solution of the crate in the folder `package`.
+    pub(crate) fn has_solution(&self, package: &str) -> bool {
+        let solution = Path::new(package).join("src");
+        self.files.keys().any(|path| path.starts_with(&solution))
     }
 
     /// Returns the folders of the crates that students write. In the repository, their `src` holds the solution.
@@ -81,6 +137,11 @@ impl Sources {
         let packages = skeletons.filter_map(|skeleton| Some(skeleton.ancestors().nth(2)?.to_str()?.to_owned()));
         packages.chain(course.parts.iter().map(|part| part.package.clone())).collect()
     }
+}
+
+/// True for a file of the installed `lab` or of its grader. No starter has these files, whatever the course says.
+pub(crate) fn is_program(path: &Path) -> bool {
+    (path.starts_with(PROGRAM) || path.starts_with(GRADER)) && !path.starts_with(TEMPLATES)
 }
 
 /// Reads the named files in `root`, and all files in the named folders. Text gets the line ends of Unix.

@@ -14,6 +14,13 @@ use crate::git::git;
 ///
 /// If the folder is not empty, or cannot be written. Then no new files are left in it.
 pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, String> {
+    write_new(files, folder, "or add --update if it is a workspace of the labs")?;
+    Ok(make_repository(folder).err())
+}
+
+/// Writes the files into a new or empty folder, or writes nothing. `advice` ends the error about a folder that is not
+/// empty.
+pub(crate) fn write_new(files: &Files, folder: &Path, advice: &str) -> Result<(), String> {
     let failed = |path: &Path, error: std::io::Error| format!("{}: {error}", path.display());
     let is_free = match fs::read_dir(folder) {
         Ok(mut entries) => entries.next().is_none(),
@@ -21,10 +28,7 @@ pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, Stri
         Err(error) => return Err(failed(folder, error)),
     };
     if !is_free {
-        return Err(format!(
-            "{} is not empty; name a folder that does not exist yet, or add --update if it is a workspace of the labs",
-            folder.display()
-        ));
+        return Err(format!("{} is not empty; name a folder that does not exist yet, {advice}", folder.display()));
     }
     let was_there = folder.exists();
     if let Err(error) = write_over(files, folder) {
@@ -37,7 +41,7 @@ pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, Stri
         }
         return Err(error);
     }
-    Ok(make_repository(folder).err())
+    Ok(())
 }
 
 /// Writes the files below `folder`, and replaces files that are there.

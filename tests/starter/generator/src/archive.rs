@@ -1,0 +1,36 @@
+//! Packs files into a gzipped tar archive in memory, and unpacks them again.
+
+use std::io::{self, Read};
+use std::path::Path;
+
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+
+use crate::Files;
+
+/// Returns an archive that has the files in `folder`, with `time` as their date, in seconds since 1970.
+pub(crate) fn pack(files: &Files, folder: &str, time: u64) -> Vec<u8> {
+    let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
+    for (path, bytes) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len() as u64);
+        header.set_mode(0o644);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_mtime(time);
+        archive.append_data(&mut header, Path::new(folder).join(path), &bytes[..]).expect("the path is relative");
+    }
+    archive.into_inner().and_then(GzEncoder::finish).expect("memory can be written")
+}
+
+/// Returns the files of an archive that [`pack`] has made.
+pub(crate) fn unpack(archive: &[u8]) -> io::Result<Files> {
+    let mut files = Files::new();
+    for entry in tar::Archive::new(GzDecoder::new(archive)).entries()? {
+        let (mut entry, mut bytes) = (entry?, Vec::new());
+        entry.read_to_end(&mut bytes)?;
+        files.insert(entry.path()?.into_owned(), bytes);
+    }
+    Ok(files)
+}

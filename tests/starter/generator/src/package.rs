@@ -1,0 +1,118 @@
+//! Assembles a package of the installed `lab`: a folder that `cargo install --locked --path` installs.
+//!
+//! The files of `tests/starter` are at the root of a package. The crates that they depend on lie where they do in the
+//! repository, so their manifests need no change. `course.tar.gz` has the [`Sources`] that the program carries.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
+use crate::{Files, Sources, Starter, archive, manifest_trimming};
+
+/// The crate that the program shares with a starter.
+const COURSE_CONFIG: &str = "tests/course-config";
+const GENERATOR: &str = "tests/starter/generator";
+
+/// The files of a package of the installed `lab`.
+#[derive(Clone, Debug)]
+pub struct Package {
+    files: Files,
+    solved_crates: Vec<String>,
+}
+
+impl Package {
+    /// The name of the folder that a package's archive unpacks to.
+    pub const NAME: &str = concat!("raftlab-", env!("CARGO_PKG_VERSION"));
+    /// The name of the file in a package that has the [packed](Sources::pack) sources.
+    pub const SOURCES_FILE: &str = "course.tar.gz";
+
+    /// Assembles the instructor's package. Its `lab` grades, makes packages, and makes starters of any parts, so it
+    /// carries the solutions of `given_solved`.
+    ///
+    /// # Errors
+    ///
+    /// If the course has a mistake, or the sources are those of a course package.
+    pub fn for_instructor(sources: &Sources) -> Result<Self, String> {
+        let mut carried = sources.clone();
+        carried.remove_secret_solutions(&sources.course()?);
+        Self::new(sources, &carried, true)
+    }
+
+    /// Assembles the package for the students of a course with these `parts`. Its `lab` makes and updates their
+    /// starters. It carries a solution only if the course's starter has that solution.
+    ///
+    /// # Errors
+    ///
+    /// If the parts make no starter, or the sources are those of a course package.
+    pub fn for_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Self, String> {
+        Self::new(sources, &of_course(sources, parts)?, false)
+    }
+
+    /// Assembles a package like [`Self::for_course`] whose `lab` also grades, for a machine that runs students' code.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::for_course`].
+    pub fn for_grading(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Self, String> {
+        Self::new(sources, &of_course(sources, parts)?, true)
+    }
+
+    /// The files of the package, by their paths from the folder that has its `Cargo.toml`.
+    pub fn files(&self) -> &Files {
+        &self.files
+    }
+
+    /// The folders of the crates whose solution the package carries.
+    pub fn solved_crates(&self) -> &[String] {
+        &self.solved_crates
+    }
+
+    /// Returns the package as a gzipped tar archive, which unpacks to the folder [`Self::NAME`].
+    pub fn archive(&self) -> Vec<u8> {
+        // If the files had a fixed date, cargo would not build a package that is unpacked over an older package.
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        archive::pack(&self.files, Self::NAME, now.as_secs())
+    }
+
+    /// Assembles the program from `sources`, and gives it the `carried` sources to make starters from.
+    fn new(sources: &Sources, carried: &Sources, has_grader: bool) -> Result<Self, String> {
+        if !sources.files.contains_key(&Path::new(PROGRAM).join("Cargo.toml")) {
+            return Err("this `lab` is from a course package, and makes no packages; use the instructor's `lab`".into());
+        }
+        let place = |path: &Path| -> Option<PathBuf> {
+            let is_in = |folder: &str| path.starts_with(folder);
+            if is_in(GENERATOR) || is_in(COURSE_CONFIG) || has_grader && is_in(GRADER) || is_in("LICENSE") {
+                return Some(path.to_owned());
+            }
+            path.strip_prefix(PROGRAM).ok().filter(|_| !is_in(TEMPLATES)).map(Path::to_owned)
+        };
+        let mut files: Files =
+            sources.files.iter().filter_map(|(path, bytes)| Some((place(path)?, bytes.clone()))).collect();
+        manifest_trimming::for_package(&mut files, PROGRAM)?;
+        files.insert(Self::SOURCES_FILE.into(), carried.pack());
+        let crates = carried.student_crates(&carried.course()?).into_iter();
+        Ok(Self { files, solved_crates: crates.filter(|package| carried.has_solution(package)).collect() })
+    }
+}
+
+/// Returns the sources that make the starter of `parts`, and nothing more.
+///
+/// A file stays only if that starter has it, or if it is a skeleton or a template. So a file that is kept from students
+/// is kept out of their package too, without a second list that could lack it.
+fn of_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Sources, String> {
+    let (starter, course) = (Starter::new(sources, parts)?, sources.course()?);
+    let crates = sources.student_crates(&course);
+    let is_present = |package: &&String| starter.files().contains_key(&Path::new(package).join("Cargo.toml"));
+    let skeletons =
+        BTreeSet::from_iter(crates.iter().filter(is_present).map(|package| format!("{package}/skeleton/src")));
+    let mut kept = sources.clone();
+    kept.keep_solutions(&course, &starter.solved_crates);
+    kept.files.retain(|path, _| {
+        let is_given = !is_program(path) && starter.files().contains_key(path);
+        is_given || path.starts_with(TEMPLATES) || skeletons.iter().any(|skeleton| path.starts_with(skeleton))
+    });
+    let names = Vec::from_iter(starter.parts().iter().map(|part| part.name.as_str()));
+    kept.files.insert(COURSE_PARTS.into(), names.join("\n").into_bytes());
+    Ok(kept)
+}

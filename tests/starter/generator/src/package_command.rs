@@ -1,0 +1,78 @@
+//! Implements `lab package`, which writes a package of the installed `lab`, for students or for an instructor.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+
+use crate::command::{print, shell_word, warn_of_untracked};
+use crate::write::write_new;
+use crate::{Package, Sources};
+
+/// The endings of the file names that stand for a gzipped tar archive.
+const ARCHIVES: [&str; 3] = [".tar.gz", ".tgz", ".crate"];
+/// The endings of other archives. A folder of such a name would be a surprise.
+const OTHER_ARCHIVES: [&str; 7] = [".zip", ".tar", ".gz", ".xz", ".bz2", ".zst", ".7z"];
+
+/// Make the package of `lab` that the students of a course install: without the grader, and without the solution.
+///
+/// Its `lab starter` makes and updates the workspaces of that course.
+#[derive(Args, Debug)]
+pub struct PackageArguments {
+    /// The archive to write, such as raftlab.tar.gz, or a folder that does not exist yet or is empty
+    #[arg(value_name = "FILE_OR_DIR")]
+    place: PathBuf,
+    /// The parts of the course, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives Raft
+    /// [default: all, with the optional warm-up 1a,1b]
+    #[arg(long, value_name = "PARTS", value_delimiter = ',')]
+    parts: Vec<String>,
+    /// Make the instructor's package instead, which has the grader and the solved Raft
+    #[arg(long, conflicts_with = "parts")]
+    instructor: bool,
+}
+
+impl PackageArguments {
+    /// Writes the package from `sources`. `clone` is the repository that the sources were read from, if any.
+    ///
+    /// # Errors
+    ///
+    /// If the parts make no starter, or the package cannot be written.
+    pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
+        let parts = if self.parts.is_empty() { sources.part_names()? } else { self.parts.clone() };
+        let (package, purpose) = if self.instructor {
+            (
+                Package::for_instructor(sources)?,
+                "the instructor's package, with the grader. Keep it from students".into(),
+            )
+        } else {
+            let names = Vec::from_iter(sources.course()?.select(&parts)?.iter().map(|part| part.name.clone()));
+            (Package::for_course(sources, &parts)?, format!("the package for students of parts {}", names.join(", ")))
+        };
+        warn_of_untracked(sources, clone);
+        let steps = self.write(&package)?;
+        let solution = match package.solved_crates() {
+            [] => "It carries no solution.".to_owned(),
+            crates => format!("It carries the solution of {}, which whoever has it can read.", crates.join(" and ")),
+        };
+        let shown = shell_word(&self.place);
+        print(&format!("{shown} is {purpose}.\n{solution}\nTo install it and begin:\n{steps}\n  lab starter my-raft\n"))
+    }
+
+    /// Writes the package, and returns the commands that install it.
+    fn write(&self, package: &Package) -> Result<String, String> {
+        let name = self.place.to_string_lossy().to_lowercase();
+        let ends_with = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
+        let (shown, install) = (shell_word(&self.place), "cargo install --locked --path");
+        if ends_with(&ARCHIVES) {
+            let folder = self.place.parent().map_or(Ok(()), fs::create_dir_all);
+            let written = folder.and_then(|()| fs::write(&self.place, package.archive()));
+            written.map_err(|error| format!("{shown} cannot be written: {error}"))?;
+            Ok(format!("  tar -xf {shown}\n  {install} {}", Package::NAME))
+        } else if ends_with(&OTHER_ARCHIVES) {
+            Err(format!("{shown}: a package is a gzipped tar archive or a folder; end the name with .tar.gz"))
+        } else {
+            write_new(package.files(), &self.place, "or a file that ends with .tar.gz")?;
+            Ok(format!("  {install} {shown}"))
+        }
+    }
+}
