@@ -1,4 +1,5 @@
-// Opens pages of runs in a browser, and compares what they show with what Rust has written beside them.
+// Opens pages of runs and of classes in a browser, and compares what they show with what Rust has written beside them.
+// The arguments are the folder of the classes and the folder of the runs. Without the second, only the classes are checked.
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
@@ -6,7 +7,7 @@ const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
 const { drawn, uses } = require("./uses.js");
 
-const folder = path.resolve(process.argv[2]);
+const [classes, folder] = process.argv.slice(2).map((argument) => path.resolve(argument));
 
 // In the page: compares its states and messages with those that Rust has counted, and returns what differs. The states of
 // a long run are too large to be handed over.
@@ -45,7 +46,7 @@ const visit = async (page, file, use) => {
   await page.goto("about:blank");
   await page.setViewportSize({ width: 1440, height: 900 });
   await page.emulateMedia({ colorScheme: "light", media: "screen" });
-  const address = `file://${path.join(folder, file)}`;
+  const address = `file://${path.resolve(folder ?? "", file)}`;
   await page.goto(address);
   assert.deepEqual(complaints, [], file);
   await use(page, file, address);
@@ -101,27 +102,97 @@ const check = async (page, file, address) => {
   assert.ok(await page.locator("#picture path").count() > 0, `${file}: nothing is drawn`);
 };
 
-(async () => {
+// What holds for the page of every class, by the grades.json beside it.
+const checkClass = async (page, file) => {
+  const { assignment, grades } = JSON.parse(fs.readFileSync(path.join(path.dirname(file), "grades.json")));
+  const texts = (selector) => page.locator(selector).allTextContents();
+  assert.equal(await page.locator("script, #markup").count(), 0, `${file}: a text has become markup`);
+  assert.doesNotMatch(await page.locator("body").textContent(), /\u202e/, file);
+  assert.equal(/secret seeds/.test(await page.locator("#seeds").innerText()), !assignment.public_seeds, file);
+
+  // The table, and where its links lead.
+  assert.deepEqual(await texts("tbody td:nth-last-child(3)"), grades.map(({ points }) => points?.toFixed(1) ?? "-"), file);
+  const links = await page.locator("tbody a").evaluateAll((all) => all.map((link) => decodeURIComponent(link.pathname)));
+  const targets = grades.flatMap((grade) => [grade.report, grade.page ?? []].flat());
+  assert.deepEqual(links, targets.map((target) => path.join(path.dirname(file), target)), file);
+
+  // The distributions: the numbers, and the heights of their bars.
+  const closed = grades.filter(({ points }) => points !== null);
+  const columns = [[assignment.of, closed], ...assignment.parts.map(({ of }, index) => [of, closed.map(({ parts }) => parts[index])])];
+  assert.equal(await page.locator("figure").count(), closed.length > 0 ? columns.length : 0, file);
+  for (const [index, [of, results]] of closed.length > 0 ? columns.entries() : []) {
+    const figure = page.locator("figure").nth(index);
+    const tenths = results.map(({ points }) => Math.round(points * 10)).sort((one, other) => one - other);
+    const bins = Array.from({ length: 11 }, (_, bin) => tenths.filter((one) => Math.floor(one / of) === bin).length);
+    assert.deepEqual((await figure.locator("li b").allTextContents()).map(Number), bins, file);
+    const heights = await figure.locator("li i").evaluateAll((bars) => bars.map((bar) => bar.offsetHeight));
+    const [highest, most] = [Math.max(...heights), Math.max(...bins)];
+    assert.ok(highest > 50 && bins.every((count, bin) => Math.abs(heights[bin] - highest * count / most) < 4), `${file}: ${heights}`);
+    const median = Math.round((tenths[tenths.length >> 1] + tenths[(tenths.length - 1) >> 1]) / 2) / 10;
+    const mean = Math.round(tenths.reduce((sum, one) => sum + one) / tenths.length) / 10;
+    assert.ok((await figure.textContent()).includes(`median ${median.toFixed(1)}, mean ${mean.toFixed(1)}`), file);
+  }
+
+  // The rankings, and the hand-ins that need attention.
+  const ranking = (names) => [...new Set(names)].map((name) => names.filter((other) => other === name).length).sort((one, other) => other - one);
+  const codes = grades.flatMap(({ mistakes }) => mistakes.map(({ code }) => code));
+  const failed = grades.flatMap(({ parts }) => parts.flatMap(({ tests }) => tests.filter((test) => test.failed > 0).map(({ name }) => name)));
+  assert.deepEqual((await texts("#mistakes .share b")).map(Number), ranking(codes), file);
+  assert.deepEqual((await texts("#tests .share b")).map(Number), ranking(failed), file);
+  assert.equal(await page.locator("#attention .row").count(), grades.filter(({ status, notes }) => status !== "graded" || notes.length > 0).length, file);
+  assert.ok((await page.locator("#grades").boundingBox()).y < 3000, `${file}: the summary is too long`);
+  if (codes.length > 0) {
+    const first = page.locator("#mistakes article").first();
+    const [, code] = (await first.innerText()).match(/cargo lab explain (\S+)/);
+    assert.equal(await first.locator(".names a").first().isVisible(), false, file);
+    await first.locator("summary").click();
+    assert.equal(await first.locator(".names a:visible").count(), codes.filter((other) => other === code).length, file);
+  }
+
+  const ground = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const light = await ground();
+  await page.emulateMedia({ colorScheme: "dark" });
+  assert.notEqual(await ground(), light, file);
+  for (const width of [1024, 400]) {
+    await page.setViewportSize({ width, height: 700 });
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${file} is wider than ${width} pixels`);
+  }
+};
+
+const checkClasses = async (browser) => {
+  const names = fs.readdirSync(classes);
+  assert.ok(names.length > 0, `no pages in ${classes}`);
+  const tab = await browser.newPage();
+  for (const name of names) await visit(tab, path.join(classes, name, "class.html"), checkClass);
+  console.log(`the pages of ${names.length} classes show their grades`);
+};
+
+const checkRuns = async (browser) => {
   const pages = fs.readdirSync(folder).filter((file) => file.endsWith(".html"));
   assert.ok(pages.length > 0, `no pages in ${folder}`);
   const generated = path.join(folder, "generated");
   const runs = fs.readdirSync(generated);
+  const tab = await browser.newPage();
+  for (const file of pages) await visit(tab, file, check);
+  for (const [file, use] of uses) await visit(tab, file, use);
+  // A page loads no other file: this is the test's own doing.
+  const page = await browser.newPage({ bypassCSP: true });
+  await page.goto(`file://${path.join(folder, pages[0])}`);
+  for (const file of runs) {
+    // The browser reads them itself: they are too large to be handed over.
+    const script = await page.addScriptTag({ url: `file://${path.join(generated, file)}` });
+    assert.deepEqual(await page.evaluate(differences), [], file);
+    await script.evaluate((element) => element.remove());
+  }
+  console.log(`${pages.length} pages show what they must, ${uses.length} uses work, and the states of ${runs.length} more runs are right`);
+};
+
+(async () => {
   const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox"] });
   try {
-    const tab = await browser.newPage();
-    for (const file of pages) await visit(tab, file, check);
-    for (const [file, use] of uses) await visit(tab, file, use);
-    // A page loads no other file: this is the test's own doing.
-    const page = await browser.newPage({ bypassCSP: true });
-    await page.goto(`file://${path.join(folder, pages[0])}`);
-    for (const file of runs) {
-      // The browser reads them itself: they are too large to be handed over.
-      const script = await page.addScriptTag({ url: `file://${path.join(generated, file)}` });
-      assert.deepEqual(await page.evaluate(differences), [], file);
-      await script.evaluate((element) => element.remove());
-    }
+    await checkClasses(browser);
+    if (folder !== undefined) await checkRuns(browser);
   } finally {
     await browser.close();
   }
-  console.log(`${pages.length} pages show what they must, ${uses.length} uses work, and the states of ${runs.length} more runs are right`);
 })();

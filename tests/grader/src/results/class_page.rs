@@ -120,7 +120,7 @@ fn mistakes(grades: &[Grade]) -> String {
             let rule = mistake.rule.as_ref().map(|rule| format!(" <span class=\"rule\">{}</span>", markup(rule)));
             format!(
                 "<article><div>{share}</div><div><h3>{code} <span class=\"tag {class}\">{class}</span>{rule}</h3>\
-             <p><bdi>{headline}</bdi> <span class=\"muted\">in</span> {author}</p>\
+             <p><bdi>{headline}</bdi> <span class=\"muted\">(from the hand-in of {author})</span></p>\
              <p><code>cargo lab explain {code}</code> <code>{command}</code></p>\
              <details><summary>Who has it</summary><p class=\"names\">{names}</p></details></div></article>\n",
                 share = share(found.len(), grades.len()),

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use unicode_normalization::UnicodeNormalization;
+
 use super::{canvas, moodle, sheet, text, total};
 use crate::grade::{Assignment, Grade};
 use crate::hand_in::{Account, Identity};
@@ -61,7 +63,7 @@ impl Roster {
         let roster = readings.iter().find_map(|rows| canvas::read(rows, column).or_else(|| moodle::read(rows, column)));
         let roster = roster.ok_or(
             "this is neither a gradebook of Canvas (Grades, Export) nor a grading worksheet of Moodle (in the \
-             assignment, Download grading worksheet) with students in it; download the sheet again",
+             assignment, Download grading worksheet) with students and the original order of columns; download the sheet again",
         )??;
         let mut ids = BTreeSet::new();
         match roster.students.iter().find(|student| !ids.insert(&student.id)) {
@@ -188,7 +190,7 @@ impl Student {
     }
 }
 
-/// Returns the form in which logins, addresses and ids are compared.
-fn comparable(alias: &str) -> String {
-    sheet::id(alias.trim()).unwrap_or(alias.trim()).to_lowercase()
+/// Returns the form in which names, logins and ids are compared. A Mac may have split the accents off a folder's name.
+pub(super) fn comparable(alias: &str) -> String {
+    sheet::id(alias.trim()).unwrap_or(alias.trim()).to_lowercase().nfc().collect()
 }

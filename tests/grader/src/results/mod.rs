@@ -15,6 +15,8 @@ mod sheet;
 mod similarity;
 mod statistics;
 mod table;
+#[cfg(test)]
+mod tests;
 mod text;
 
 use std::fs;
@@ -117,6 +119,7 @@ impl ResultOptions {
 
 /// Exports the sources of the hand-in `key` for a similarity checker.
 pub(crate) fn export_sources(out: &Path, key: &str, files: &Files) -> Result<(), String> {
+    similarity::check_relative(Path::new(key))?;
     similarity::export(out, &format!("folders/{key}"), &format!("joined/{key}.rs"), files)
 }
 

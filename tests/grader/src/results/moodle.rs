@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::import::{Import, Platform, Roster, Student};
+use super::import::{Import, Platform, Roster, Student, comparable};
 use super::{sheet, text};
 use crate::grade::{Assignment, Grade};
 use crate::hand_in::Account;
@@ -40,9 +40,11 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option
 
 /// Reads a worksheet. Returns `None` if the rows are no worksheet.
 pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
-    let is_student = |row: &[String]| row.len() > 3 && participant(&row[0]).is_some() && !row[1].is_empty();
-    let first = 1 + rows.iter().skip(1).position(|row| is_student(row))?;
-    Some(read_students(&rows[first - 1], &rows[first..], wanted))
+    let filled = |row: &&Vec<String>| row.iter().filter(|cell| !cell.is_empty()).count();
+    let first = 1 + rows.iter().skip(1).position(|row| filled(&row) > 2 && participant(&row[0]).is_some())?;
+    // A title or a remark above the students has fewer cells than the header.
+    let header = rows[..first].iter().rev().max_by_key(filled)?;
+    Some(read_students(header, &rows[first..], wanted))
 }
 
 /// Returns the students to whom the hand-in `name` belongs. `numbered` is the student with the hand-in's number.
@@ -100,7 +102,7 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
     let students = rows.iter().map(|row| Student {
         id: participant(&row[0]).unwrap_or_default().to_owned(),
         name: row[1].clone(),
-        aliases: row[1..grade].to_vec(),
+        aliases: row[..grade].iter().skip(2).cloned().collect(),
         grade: row[grade].clone(),
         cells: kept.iter().map(|&column| cell(&row[column])).collect(),
     });
@@ -124,8 +126,9 @@ fn has_year(cell: &str) -> bool {
 }
 
 fn words(name: &str) -> Vec<String> {
+    let name = comparable(name);
     let words = name.split(|character: char| !character.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+    words.filter(|word| !word.is_empty()).map(String::from).collect()
 }
 
 /// Returns a harmless cell. PHP's reader takes a backslash before a closing quote as an escape, and would join two rows.

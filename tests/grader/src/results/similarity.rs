@@ -14,7 +14,7 @@ use super::{files, text};
 
 /// Replaces the `folder` and the `joined` file, which are named relative to the export in `out`.
 pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) -> Result<(), String> {
-    sources.keys().map(PathBuf::as_path).chain([Path::new(folder)]).try_for_each(check_relative)?;
+    sources.keys().map(PathBuf::as_path).try_for_each(check_relative)?;
     let root = &out.join("similarity");
     let is_rust = |path: &Path| path.extension().is_some_and(|extension| extension == "rs");
     // A module can be in a file of any name, so only binary files are left out. The checkers need valid UTF-8.
@@ -38,7 +38,8 @@ pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) ->
     wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes(), root))
 }
 
-fn check_relative(path: &Path) -> Result<(), String> {
+/// Fails unless `path` leads to something below the folder that it is joined to.
+pub(super) fn check_relative(path: &Path) -> Result<(), String> {
     if path.file_name().is_some() && path.components().all(|component| matches!(component, Component::Normal(_))) {
         return Ok(());
     }

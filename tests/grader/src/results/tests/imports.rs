@@ -1,0 +1,161 @@
+//! Tests the files that Canvas and Moodle import.
+
+use super::*;
+
+pub(super) const GRADEBOOK: &str = "\
+Student,ID,SIS User ID,SIS Login ID,Section,Notes,\"Lab 1, warm-up (70)\",Lab 2 (71),Labs Current Score,Override Score (2026)
+,,,,,,Manual Posting,,,
+    Points Possible,,,,,,10.00,100.00,(read only),(read only)
+\"Núñez, José\",11,007,jose,A,\"two
+lines\",9.00,,90.00,
+\"Lovelace, Ada\",12,008,ada@example.edu,A,,8.00,40.00,80.00,
+\"Absent, Al\",13,009,al,B,,7.00,55.00,70.00,
+\"Excused, Eve\",14,010,eve,B,,7.00,EX,70.00,
+\"Fault, Fay\",15,011,fay,B,,7.00,12.00,70.00,
+";
+
+pub(super) const WORKSHEET: &str = "\
+\u{feff}ID,Vollständiger Name,Matrikelnummer,E-Mail-Adresse,Status,Gruppe,Bewerter/in,Bewertung,Bestwertung,Bewertung kann geändert werden,Zuletzt geändert (Abgabe),Texteingabe online,Zuletzt geändert (Bewertung),Feedback als Kommentar
+Teilnehmer/in21,Jörg Müller,501,j@example.edu,Abgegeben,Rot/Blau,,,\"15,00\",Ja,\"Montag, 2. März 2026, 09:00\",=1+1,-,\"- gut,
+weiter so\"
+Teilnehmer/in22,Ada Lovelace,502,a@example.edu,Abgegeben,Rot/Blau,,\"15,00\",\"15,00\",Ja,-,,\"Montag, 2. März 2026, 10:00\",
+Teilnehmer/in23,Al Absent,503,al@example.edu,Keine Abgabe,Gelb,,,\"15,00\",Ja,-,,-,
+";
+
+const NO_ROW: &str = "A hand-in fits no single student, so enter its points yourself";
+
+fn fill_in(grades: &[Grade], sheet: &str, column: Option<&str>) -> Written {
+    try_write(grades, Some(sheet.as_bytes()), column).unwrap()
+}
+
+/// Returns the first and the last cell of each student's row.
+fn points_by_row(written: &Written, file: &str) -> Vec<String> {
+    let text = written.file(file);
+    let rows = csv::Reader::from_reader(text.as_bytes()).into_records().map(Result::unwrap);
+    rows.map(|row| format!("{}: {}", &row[0], &row[row.len() - 1])).collect()
+}
+
+#[test]
+fn a_download_from_canvas_is_enough() {
+    let grades = [
+        grade("=cmd", canvas("11"), [192, 300, 100]),
+        grade("Points Possible", canvas("12"), [0; 3]),
+        grade("anon", Account::Canvas { id: None }, [200; 3]),
+        not_run("fay", canvas("15"), Status::MachineFault, "The disk is full."),
+    ];
+    let written = try_write(&grades, None, Some("Lab 2")).unwrap();
+    assert_eq!(written.lines("canvas.csv"), ["Student,ID,Section,Lab 2", "'=cmd,11,,49.2", "points possible,12,,0"]);
+    written.says("2 students in the column \"Lab 2\", out of 50 points and not scaled.");
+    written.says(&format!("{NO_ROW} (1): anon"));
+    written.says("run `lab grade` again (1): fay (15)");
+    written.says("only one member of a team");
+    assert!(!written.folder.path().join("moodle.csv").exists());
+}
+
+#[test]
+fn a_download_from_moodle_is_enough() {
+    let written = write(&[grade("@Ada, \\", moodle("22"), [192, 300, 0])]);
+    let expected = ["Identifier,Full name,Last modified (grade),Grade", "Participant 22,\"'@Ada, /\",-,49.2"];
+    assert_eq!(written.lines("moodle.csv"), expected);
+    written.says("a Moodle in English, and an assignment without groups");
+}
+
+#[test]
+fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
+    let grades = [
+        grade("nunezjose", canvas("11"), [192, 300, 100]),
+        grade("lovelaceada", canvas("12"), [200, 300, 0]),
+        grade("eve", canvas("14"), [0; 3]),
+        not_run("fay", canvas("15"), Status::MachineFault, "The disk is full."),
+        grade("dropped", canvas("99"), [200; 3]),
+    ];
+    for column in ["lab 2", "71", "Lab 2 (71)"] {
+        let written = fill_in(&grades, GRADEBOOK, Some(column));
+        let expected = ["Student,ID,Section,Lab 2 (71)", "\"Núñez, José\",11,A,98.4", "\"Lovelace, Ada\",12,A,100"];
+        assert_eq!(written.lines("canvas.csv"), expected);
+        written.says("scaled from 50 to the sheet's 100 points");
+        written.says("No hand-in, so the grade stays as it is (1): Absent, Al (13)");
+        written.says("Excused, so the grade stays as it is (1): Excused, Eve (14)");
+        written.says("run `lab grade` again (1): Fault, Fay (15)");
+        written.says("replaces an earlier grade (1): Lovelace, Ada (12)");
+        written.says(&format!("{NO_ROW} (1): dropped"));
+        assert_eq!(written.file("sheet.csv"), GRADEBOOK);
+    }
+    let split_names = "LastName,FirstName,ID,Section,Lab (1)\nNúñez,José,11,A,\n";
+    assert_eq!(points_by_row(&fill_in(&grades, split_names, None), "canvas.csv"), ["Núñez, José: 49.2"]);
+}
+
+#[test]
+fn a_translated_worksheet_keeps_its_headings_and_loses_its_feedback() {
+    let grades = [
+        grade("Jo\u{308}rg Mu\u{308}ller", moodle("21"), [191, 300, 0]),
+        grade("Ada Lovelace", moodle("22"), [200, 300, 0]),
+    ];
+    let written = fill_in(&grades, WORKSHEET, None);
+    let expected = [
+        "ID,Vollständiger Name,Zuletzt geändert (Abgabe),Zuletzt geändert (Bewertung),Bewertung",
+        "Teilnehmer/in21,Jörg Müller,\"Montag, 2. März 2026, 09:00\",-,14.73",
+        "Teilnehmer/in22,Ada Lovelace,-,\"Montag, 2. März 2026, 10:00\",15",
+    ];
+    assert_eq!(written.lines("moodle.csv"), expected);
+    written.says("No hand-in, so the grade stays as it is (1): Al Absent (23)");
+    assert!(!written.output.contains("replaces"), "{}", written.output);
+
+    let blind = "Identifier,Status,Grade,Maximum grade,Last modified (grade)\nParticipant 5,Submitted,,0.996,-\n";
+    let written = fill_in(&[grade("Participant", moodle("5"), [200, 300, 0])], blind, Some("grade"));
+    assert_eq!(points_by_row(&written, "moodle.csv"), ["Participant 5: 0.996"]);
+}
+
+#[test]
+fn a_moodle_group_gets_its_points_and_a_stranger_with_its_number_does_not() {
+    let written = fill_in(&[grade("RotBlau", moodle("23"), [200, 0, 0])], WORKSHEET, None);
+    assert_eq!(points_by_row(&written, "moodle.csv"), ["Teilnehmer/in21: 6", "Teilnehmer/in22: 6"]);
+
+    // In the worksheet of another assignment, the same student has another number.
+    let written = fill_in(&[grade("Ada Lovelace", moodle("922"), [200, 0, 0])], WORKSHEET, None);
+    assert_eq!(points_by_row(&written, "moodle.csv"), [""; 0]);
+    written.says(&format!("{NO_ROW} (1): adalovelace"));
+}
+
+#[test]
+fn teams_of_gradescope_and_plain_folders_are_found_by_login_address_or_id() {
+    let team =
+        gradescope(&[("José", Some("7"), None), ("Ada", None, Some("Ada@Example.edu")), ("Absent, Al", None, None)]);
+    let grades = [
+        grade("team", team, [200, 0, 0]),
+        grade("fay", Account::None, [100, 0, 0]),
+        grade("al", Account::None, [0; 3]),
+        grade("009", Account::None, [200; 3]),
+    ];
+    let written = fill_in(&grades, GRADEBOOK, Some("Lab 1, warm-up"));
+    assert_eq!(points_by_row(&written, "canvas.csv"), ["Núñez, José: 4", "Lovelace, Ada: 4", "Fault, Fay: 2"]);
+    written.says(&format!("{NO_ROW} (1): Absent, Al in team"));
+    written.says("Several hand-ins, so enter the points yourself (1): Absent, Al (13)");
+
+    let namesakes = "Student,ID,Section,Lab (1)\nLi Wei,1,A,\nLi Wei,2,A,\n";
+    fill_in(&[grade("Li Wei", Account::None, [0; 3])], namesakes, None).says(&format!("{NO_ROW} (1): liwei"));
+}
+
+#[test]
+fn a_wrong_sheet_is_refused_before_the_grading_with_the_next_step() {
+    let scale = "Identifier,Full name,Grade,Scale,Last modified (grade)\nParticipant 5,Ada,,\"bad\ngood\",-\n";
+    let cases = [
+        ("PK\x03\x04[Content_Types].xml", None, "save the sheet as CSV"),
+        ("", None, "download the sheet again"),
+        ("name,points\nada,3\n", None, "neither a gradebook of Canvas"),
+        (GRADEBOOK, None, "several assignments fit; give --column one of \"Lab 1, warm-up (70)\", \"Lab 2 (71)\"$"),
+        (GRADEBOOK, Some("Lab 3"), "no assignment is named \"Lab 3\""),
+        (&GRADEBOOK.replace(",12,", ",1.2E+11,"), Some("71"), "the ID of Lovelace, Ada is \"1.2E+11\""),
+        (&GRADEBOOK.replace(",12,", ",11,"), Some("71"), "Lovelace, Ada (11) has two rows"),
+        (scale, None, "set the assignment's grade type to Point"),
+        (WORKSHEET, Some("Status"), "leave --column out"),
+        ("Identifier,Full name,Grade,Maximum grade\nParticipant 5,Ada,,10\n", None, "Last modified (grade)"),
+    ];
+    for (sheet, column, words) in cases {
+        let error = try_write(&[], Some(sheet.as_bytes()), column).err().expect(words) + "$";
+        assert!(error.contains(words) && error.contains("sheet.csv"), "{error}");
+    }
+    assert!(try_write(&[], None, Some("Final Score")).err().unwrap().contains("Canvas ignores"));
+    let missing = ResultOptions { sheet: Some("no-such.csv".into()), ..ResultOptions::default() };
+    assert!(missing.check().unwrap_err().starts_with("--sheet no-such.csv: "));
+}
