@@ -60,8 +60,10 @@ impl Roster {
     /// Reads a gradebook of Canvas or a grading worksheet of Moodle. `column` is the value of `--column`.
     pub(super) fn read(bytes: &[u8], column: Option<&str>) -> Result<Self, String> {
         let readings = sheet::readings(bytes)?;
-        let roster = readings.iter().find_map(|rows| canvas::read(rows, column).or_else(|| moodle::read(rows, column)));
-        let roster = roster.ok_or(
+        let gradebook = readings.iter().find_map(|rows| canvas::read(rows, column));
+        // Under a wrong separator, a piece of a cell can pass for an identifier. So a reading without an error wins.
+        let worksheet = || readings.iter().filter_map(|rows| moodle::read(rows, column)).min_by_key(Result::is_err);
+        let roster = gradebook.or_else(worksheet).ok_or(
             "this is neither a gradebook of Canvas (Grades, Export) nor a grading worksheet of Moodle (in the \
              assignment, Download grading worksheet) with students and the original order of columns; download the sheet again",
         )??;
