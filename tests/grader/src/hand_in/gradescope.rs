@@ -10,8 +10,7 @@ use std::rc::Rc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use yaml_rust2::parser::{Event, Parser};
-use yaml_rust2::scanner::TScalarStyle;
+use saphyr_parser::{BufferedInput, Event, Parser, ScalarStyle};
 
 use super::{Submitter, names, platform};
 
@@ -46,8 +45,8 @@ struct Text<R> {
     error: Option<io::Error>,
 }
 
-struct Records<I> {
-    parser: Parser<I>,
+struct Records<I: Iterator<Item = char>> {
+    parser: Parser<'static, BufferedInput<I>>,
     anchors: BTreeMap<usize, Node>,
 }
 
@@ -63,7 +62,7 @@ pub(super) fn teams(file: impl Read) -> io::Result<Teams> {
             }
         }
         (begun_at, text.at) = (text.line_count, 0);
-        Records { parser: Parser::new(&mut text), anchors: BTreeMap::new() }.read_into(&mut teams);
+        Records { parser: Parser::new(BufferedInput::new(&mut text)), anchors: BTreeMap::new() }.read_into(&mut teams);
     }
 }
 
@@ -89,8 +88,8 @@ impl<I: Iterator<Item = char>> Records<I> {
     }
 
     /// Returns `None` at a mistake and at the end.
-    fn event(&mut self) -> Option<Event> {
-        self.parser.next_token().ok().map(|(event, _)| event).filter(|event| *event != Event::StreamEnd)
+    fn event(&mut self) -> Option<Event<'static>> {
+        self.parser.next_event()?.ok().map(|(event, _)| event)
     }
 
     /// Reads the next key and value of a map, unless the map ends.
@@ -103,19 +102,19 @@ impl<I: Iterator<Item = char>> Records<I> {
         Some(Some((key, self.node(start, depth + 1)?)))
     }
 
-    fn node(&mut self, start: Event, depth: usize) -> Option<Node> {
+    fn node(&mut self, start: Event<'static>, depth: usize) -> Option<Node> {
         let (node, anchor) = match start {
             _ if depth > DEPTH_MAX => return None,
             Event::Alias(anchor) => return Some(self.anchors.get(&anchor).cloned().unwrap_or(Node::Nothing)),
             Event::Scalar(text, style, anchor, tag) => {
-                let is_null = style == TScalarStyle::Plain && matches!(text.as_str(), "~" | "null");
+                let is_null = style == ScalarStyle::Plain && matches!(&*text, "~" | "null");
                 let bytes = match tag {
                     _ if is_null || text.len() > TEXT_BYTES_MAX => Vec::new(),
                     // Ruby writes a text in Base64 if it does not know the encoding.
                     Some(tag) if tag.suffix == "binary" => {
                         STANDARD.decode(String::from_iter(text.split_whitespace())).unwrap_or_default()
                     }
-                    _ => text.into_bytes(),
+                    _ => text.into_owned().into_bytes(),
                 };
                 (if bytes.is_empty() { Node::Nothing } else { Node::Text(names::decoded(&bytes).into()) }, anchor)
             }

@@ -2,6 +2,8 @@
 
 use unicode_normalization::UnicodeNormalization;
 
+use super::platform::MOODLE_MARK;
+
 /// The upper half of code page 437, which a zip archive uses unless it says otherwise.
 const CP437: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
                      └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}";
@@ -55,9 +57,10 @@ pub(super) fn is_litter(name: &str) -> bool {
         || name.starts_with(".#")
 }
 
-/// Returns true for a name that stands for no student in the folder of a class.
+/// Returns true for a name that stands for no student in the folder of a class. On Moodle, a student who has only one name may
+/// have a dot as the first name.
 pub(super) fn is_hidden(name: &str) -> bool {
-    is_litter(name) || name.starts_with('.')
+    is_litter(name) || (name.starts_with('.') && !name.contains(MOODLE_MARK))
 }
 
 /// Returns the name of a file without endings such as `.tar.gz`.

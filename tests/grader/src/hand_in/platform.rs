@@ -3,6 +3,9 @@
 use super::names::printable;
 use super::{Account, Identity, Submitter, key};
 
+/// What follows the student in each name of a download of Moodle.
+pub(super) const MOODLE_MARK: &str = "_assignsubmission_";
+
 /// The parts of a name in a download of Canvas.
 pub(super) struct CanvasName<'a> {
     pub(super) identity: Identity,
@@ -45,7 +48,7 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
         let is_late = words[at - 1] == "LATE";
         let student = words[..at - usize::from(is_late)].join("_");
         let is_foreign = |letter: char| letter.is_ascii() && !matches!(letter, 'a'..='z' | '0'..='9' | '_');
-        if student.contains(is_foreign) || !is_number(user) {
+        if student.contains(is_foreign) || student.contains(MOODLE_MARK) || !is_number(user) {
             return None;
         }
         let account = Account::Canvas { id: Some(user.to_owned()) };
@@ -57,7 +60,7 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
 /// Parses `NAME_NUMBER_assignsubmission_PLUGIN..`, as `mod/assign/classes/downloader.php` of Moodle writes it for a folder or a
 /// file. The team of the students who are in no group has no number.
 pub(super) fn moodle(name: &str) -> Option<Identity> {
-    let (owner, _) = name.split_once("_assignsubmission_")?;
+    let (owner, _) = name.split_once(MOODLE_MARK)?;
     let Some((student, number)) = owner.rsplit_once('_').filter(|(_, number)| is_number(number)) else {
         return Some(plain(owner));
     };

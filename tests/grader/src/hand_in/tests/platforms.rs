@@ -76,6 +76,8 @@ fn a_download_of_moodle_is_read_with_and_without_folders() {
         assert_eq!(identities[2].account, Account::Moodle { participant: "31".into() });
     }
     check(&[("Ada_32_assignsubmission_file/raft/src/lib.rs", b"alone")], &["Ada: alone"]);
+    check(&[(". Sukarno_33_assignsubmission_file/raft/src/lib.rs", b"s")], &[". Sukarno: s"]);
+    check(&[("张三_34_assignsubmission_file_2026001_2_lab.zip", &zipped_raft("z"))], &["张三: z"]);
 }
 
 const METADATA: &str = "---
