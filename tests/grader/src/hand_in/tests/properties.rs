@@ -60,10 +60,11 @@ proptest! {
 
     #[test]
     fn an_archive_with_a_wrong_byte_has_the_right_text_or_none(is_zip: bool, at: prop::sample::Index, byte: u8) {
-        let mut archive = if is_zip { zipped_raft("text") } else { gzip(&tar(&[(LIB, b"text")])) };
+        let text = Vec::from_iter(0..=u8::MAX);
+        let mut archive = if is_zip { stored(&[(LIB, &text)]) } else { gzip(&tar(&[(LIB, &text)])) };
         *at.get_mut(&mut archive) = byte;
         if let Ok(contents) = read(&archive) {
-            prop_assert_eq!(Vec::from_iter(contents.files.into_values()), [b"text"]);
+            prop_assert_eq!(Vec::from_iter(contents.files.into_values()), [text]);
         }
     }
 
