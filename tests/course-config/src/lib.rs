@@ -1,16 +1,18 @@
 //! Reads a course's configuration from `tests/course.toml`, and from `[workspace.metadata.raftlab]` in `Cargo.toml`.
 //!
 //! The first file describes the whole course, and the second says which parts and which handout one workspace has.
-//! The tests and the starter both read them through this crate.
+//! The tests, the starter and the grader read them through this crate. The tests and the grader also share [`Shard`].
 //!
 //! Boundary: reads and checks the two files. Knows no test.
 
 #![warn(missing_docs, unreachable_pub)]
 
 mod course;
+mod shard;
 mod workspace;
 
 pub use self::course::{COURSE_FILE, Course, HandInRules, Part, Seeds, StarterFiles, Weights};
+pub use self::shard::Shard;
 pub use self::workspace::{Metadata, workspace_around};
 
 /// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.

@@ -544,7 +544,7 @@ pub fn run_line(result: &RunResult) -> String {
 }
 
 pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -> String {
-    report::sweep_summary(card, registry, lenient_scoring(), Lenient, made_from)
+    report::sweep_summary(card, registry, lenient_scoring(), Lenient, made_from, None)
 }
 
 /// Returns the workspace's scoring rules, or the default weights if their configuration cannot be read.

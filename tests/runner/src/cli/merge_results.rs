@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::shards::ShardList;
 use super::sweep_record::{self, RunSet, SweepFile, SweepResults, SweepStore};
 use super::{exit_code, print};
 use crate::report::{Style, sweep_summary};
@@ -29,12 +30,13 @@ impl ReportCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let scoring = Scoring::of_workspace()?;
         let mut results = SweepResults::default();
-        let mut plan = RunSet::default();
+        let (mut plan, mut shards) = (RunSet::default(), ShardList::default());
         let mut first: Option<(&str, SweepFile)> = None;
         for word in &self.files {
             let path = SweepStore::here().map_or_else(|_| Ok(PathBuf::from(word)), |store| store.find(word))?;
             let file = sweep_record::read(&path, registry, &mut results)?;
             file.note_other_points(word);
+            file.shards.iter().for_each(|(label, runs)| shards.add(word, *label, *runs));
             if let Some((count, line)) = file.damaged {
                 eprintln!("note: {word}: {count} damaged lines are left out, the first of them is line {line}");
             }
@@ -71,13 +73,13 @@ impl ReportCommand {
         }
         print(&if self.json {
             let file = first.map(|(_, file)| file).unwrap_or_default();
-            sweep_summary(&results.card, registry, scoring, file.strictness, file.sources.as_deref()) + "\n"
+            sweep_summary(&results.card, registry, scoring, file.strictness, file.sources.as_deref(), None) + "\n"
         } else if self.verbose {
             results.card.long(registry, scoring, results.wall)
         } else {
             results.card.short(registry, scoring, results.wall)
                 + &results.mistakes.render("", None, Style::for_stdout(false))
         });
-        Ok(exit_code(results.card.worst()))
+        shards.check().map(|()| exit_code(results.card.worst()))
     }
 }

@@ -18,6 +18,7 @@ mod run;
 mod run_selector;
 mod saved_run_replay;
 mod scenario;
+mod shards;
 mod shrink;
 mod strict_flag;
 mod sweep;
@@ -78,15 +79,13 @@ pub fn main() -> ExitCode {
 /// Parses and executes the `cargo lab` command line, with the tests in `registry`. Worker processes are started from
 /// the same program, which must call this function with the same registry.
 pub fn main_with(registry: &Registry) -> ExitCode {
-    let course = workspace().ok().filter(|root| course_commands::has_course(root));
-    let command = Arguments::command();
-    let command = if course.is_some() { course_commands::extended(command) } else { command };
-    let matches = command.try_get_matches();
-    if let (Some(root), Some(verb)) = (course, matches.as_ref().ok().and_then(|matches| matches.subcommand_name()))
-        && course_commands::VERBS.iter().any(|(other, _)| *other == verb)
-    {
-        return finish(course_commands::start(&root));
+    let root = workspace().ok();
+    if let Some(done) = root.as_deref().and_then(course_commands::forward) {
+        return finish(done);
     }
+    let command = Arguments::command();
+    let command = if let Some(root) = &root { course_commands::extended(command, root) } else { command };
+    let matches = command.try_get_matches();
     let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments,
         // Clap suggests the nearest valid flag or verb, prints help on request, and has the exit

@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
+use course_config::Shard;
 use labsim::shrink::RunFile;
 
 use super::harm::{HarmOptions, NamedRuns, show_harm};
@@ -26,6 +27,27 @@ use grading::watch::Strictness;
 /// The default seeds for `--real`: only one, because a seed does not reproduce a run on OS threads.
 const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 
+/// The value of `--seeds`.
+#[derive(Clone, Copy)]
+enum Seeds {
+    Range(SeedRange),
+    /// Each test gets as many seeds as in a graded run, from this seed on.
+    From(u64),
+}
+
+impl Seeds {
+    fn parse(text: &str) -> Result<Self, String> {
+        text.strip_suffix("..").map_or_else(|| text.parse().map(Self::Range), |first| parse_seed(first).map(Self::From))
+    }
+
+    fn of(self, case: TestCase) -> SeedRange {
+        match self {
+            Self::Range(range) => range,
+            Self::From(first) => SeedRange { first, end: first.saturating_add(case.test.seeds()) },
+        }
+    }
+}
+
 /// Run tests: all of them, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
@@ -36,9 +58,13 @@ pub(super) struct RunCommand {
     /// Run only this seed, decimal or 0x
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Run each test with the seeds 0..N, or A..B, where the end is excluded [default: 20, and 40 for adversary tests]
-    #[arg(long, value_name = "N or A..B", allow_negative_numbers = true)]
-    seeds: Option<SeedRange>,
+    /// Run each test with the seeds 0..N, or A..B, where the end is excluded; `A..` is the default number of seeds,
+    /// from A on [default: 20, and 40 for adversary tests]
+    #[arg(long, value_name = "N or A..B", value_parser = Seeds::parse, allow_negative_numbers = true)]
+    seeds: Option<Seeds>,
+    /// Make only share I of N of the runs, on one of several machines; `cargo lab report` joins the shards
+    #[arg(long, value_name = "I/N", conflicts_with_all = ["resume", "failed", "harm"])]
+    shard: Option<Shard>,
     /// Play only this scenario of an adversary test, by the number in its report
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     only: Option<u64>,
@@ -86,6 +112,9 @@ pub(super) struct RunCommand {
     /// The memory limit of a worker process, in MiB [default: 2 GiB]
     #[arg(long, hide = true)]
     limit_memory_mib: Option<u32>,
+    /// The wall time limit of the whole sweep, in milliseconds. The runs that are not done by then count as failed
+    #[arg(long, hide = true)]
+    limit_sweep_ms: Option<u32>,
 }
 
 impl RunCommand {
@@ -114,7 +143,7 @@ impl RunCommand {
         }
         let scoring = Scoring::of_workspace()?;
         let mut saved = SavedResults::default();
-        let sweep = if let Some(word) = &self.resume {
+        let mut sweep = if let Some(word) = &self.resume {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
             let plan = failed(word, self.strict, registry)?;
@@ -143,11 +172,13 @@ impl RunCommand {
         } else {
             let cases = select_cases(registry, &self.words, self.only)?;
             let strictness = self.strict.strictness()?;
-            if self.seed.is_none() && !self.real {
+            if self.seed.is_none() && !self.real && self.shard.is_none_or(|shard| shard.has(0)) {
                 saved = run_saved(&cases, registry, &of_files, strictness, self.json, style);
             }
             self.sweep(&cases, strictness, registry)
         };
+        sweep.results.fail_fast.deadline =
+            self.limit_sweep_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
         // On OS threads two clusters at once would disturb each other's timers.
         let is_real = sweep.plan.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if is_real { 1 } else { processors() }, usize::from);
@@ -163,8 +194,8 @@ impl RunCommand {
             !ScenarioFile::is_named(word) && (RunFile::is_at(path) || word.contains(['.', '/', '\\']) && path.is_file())
         };
         let Some(file) = self.words.iter().find(is_file) else { return Ok(false) };
-        let chooses =
-            self.seed.is_some() || self.seeds.is_some() || self.only.is_some() || self.real || self.check_determinism;
+        let has_seeds = self.seed.is_some() || self.seeds.is_some() || self.shard.is_some();
+        let chooses = has_seeds || self.only.is_some() || self.real || self.check_determinism;
         if !RunFile::is_at(Path::new(file)) && !is_json(Path::new(file)) {
             return Err(format!("{file} is no saved run; if it is a scenario file, let its name end in .scenario"));
         }
@@ -179,7 +210,11 @@ impl RunCommand {
     /// Returns the runs in which `--harm` looks for a first violation.
     fn named_runs(&self, registry: &Registry) -> Result<NamedRuns, String> {
         if !self.has_files()? {
-            let seeds = self.seed.map(SeedRange::only).or(self.seeds);
+            let seeds = match self.seeds {
+                Some(Seeds::From(first)) => return Err(format!("--harm needs the end of the seeds: write {first}..B")),
+                Some(Seeds::Range(range)) => Some(range),
+                None => self.seed.map(SeedRange::only),
+            };
             return Ok(NamedRuns::Tests(select_cases(registry, &self.words, self.only)?, seeds));
         }
         let [what] = &self.words[..] else { return Err("--harm begins with one run: name only one file".to_owned()) };
@@ -196,12 +231,16 @@ impl RunCommand {
             (_, true) => Mode::Twice,
             _ => Mode::Simulated,
         };
-        let seeds = self.seed.map(SeedRange::only).or(self.seeds).or(self.real.then_some(REAL_SEEDS));
+        let seeds = self.seeds.or(self.seed.map(SeedRange::only).or(self.real.then_some(REAL_SEEDS)).map(Seeds::Range));
         let mut runs = RunSet::default();
         for case in cases {
-            runs.add(&case.to_string(), seeds.unwrap_or(case.seeds()));
+            runs.add(&case.to_string(), seeds.map_or(case.seeds(), |seeds| seeds.of(*case)));
         }
-        begin(SweepPlan::new(&digest(registry), mode, strictness, runs), registry)
+        let mut plan = SweepPlan::new(&digest(registry), mode, strictness, runs);
+        if let Some((runs, label)) = self.shard.map(|shard| plan.runs.of_shard(shard)) {
+            (plan.runs, plan.shard) = (runs, Some(label));
+        }
+        begin(plan, registry)
     }
 
     /// Plans the runs that an interrupted `lab run` has not made yet, for `--resume`.

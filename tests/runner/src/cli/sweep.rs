@@ -163,7 +163,8 @@ impl Sweep {
         short_card += &card.short(registry, scoring, wall);
         let missing = jobs.len() - (card.total().runs - earlier);
         if json {
-            print(&(report::sweep_summary(&card, registry, scoring, plan.strictness, Some(&plan.sources)) + "\n"));
+            let sources = Some(&*plan.sources);
+            print(&(report::sweep_summary(&card, registry, scoring, plan.strictness, sources, plan.shard) + "\n"));
         } else if is_short {
             print(&short_card);
         } else {

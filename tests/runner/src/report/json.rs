@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
+use course_config::Shard;
+use serde::{Deserialize, Serialize};
 
 use super::card::Card;
 use super::points::{self, PartPoints};
@@ -10,6 +11,16 @@ use crate::run::{sources, strictness};
 use crate::units::micros;
 use grading::suites::{LabTest, Registry, Scoring, points_digest};
 use grading::watch::Strictness;
+
+/// Says which share of a larger sweep a sweep is, so that `lab report` can name a missing shard.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct ShardLabel {
+    pub(crate) shard: Shard,
+    /// A checksum of the tests and seeds of all shards together.
+    pub(crate) sweep: u32,
+    /// The number of runs of this shard.
+    pub(crate) planned: u64,
+}
 
 #[derive(Serialize)]
 struct SummaryLine<'a> {
@@ -31,6 +42,8 @@ struct SummaryLine<'a> {
     /// A hash of the source files. With other sources, the same seeds give different runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     sources: Option<&'a str>,
+    #[serde(flatten)]
+    shard: Option<ShardLabel>,
 }
 
 #[derive(Serialize)]
@@ -79,6 +92,7 @@ pub(crate) fn sweep_summary(
     scoring: Scoring,
     strictness: Strictness,
     made_from: Option<&str>,
+    shard: Option<ShardLabel>,
 ) -> String {
     let (total, parts) = (card.total(), card.points(registry, scoring));
     let earned = points::total(&parts);
@@ -96,6 +110,7 @@ pub(crate) fn sweep_summary(
         tests: sources::version(),
         course: points_digest(),
         sources: made_from,
+        shard,
     })
 }
 

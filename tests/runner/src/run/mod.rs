@@ -8,6 +8,7 @@
 
 mod captured_output;
 mod determinism;
+pub(crate) mod hand_in;
 mod harm_planner;
 mod harm_search;
 mod interrupt;

@@ -18,6 +18,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grading::student::{STUDENTS, digest_of};
 
+use super::hand_in;
+
 /// Returns the packages that were compiled into this program, with their source files, from the build script's list.
 fn compiled_packages() -> Vec<Package<'static>> {
     packages(STUDENTS.first().map_or("", |student| student.sources()))
@@ -190,7 +192,7 @@ pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
     let bytes = fs::read(root()?.join(path)).ok()?;
     let packages = compiled_packages();
     let compiled = packages.iter().flat_map(|package| &package.files).find(|(_, name)| *name == path);
-    compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes)).then_some(bytes)
+    (hand_in::is_graded() || compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes))).then_some(bytes)
 }
 
 /// Returns the name and the number of source files of each package that the build script listed when this program was
@@ -240,9 +242,9 @@ pub fn digest_of_program() -> String {
 }
 
 /// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
-/// they are equal, or if there is no workspace.
+/// they are equal, if there is no workspace, or if `lab grade` has started this program for a hand-in.
 pub fn difference() -> Option<Difference> {
-    compare(&root()?, &compiled_packages())
+    compare(&root().filter(|_| !hand_in::is_graded())?, &compiled_packages())
 }
 
 /// True if the working folder, or the package that cargo runs, lies in a folder that has `raft/src/lib.rs`.

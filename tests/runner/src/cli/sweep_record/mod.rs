@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
 pub(super) use self::writer::RecordWriter;
-use crate::report::{Card, Mistakes, RunLine, RunSummary, Verdict};
+use crate::report::{Card, Mistakes, RunLine, RunSummary, ShardLabel, Verdict};
 use crate::run::{FailFast, Mode, SeedRange, strictness};
 use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
@@ -53,6 +53,9 @@ pub(super) struct SweepPlan {
     /// A checksum of each scenario file in `runs`. With other lines, the same seeds lead to different runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) scenarios: Vec<u32>,
+    /// Which share of a larger sweep `runs` is, with `--shard`.
+    #[serde(flatten)]
+    pub(super) shard: Option<ShardLabel>,
 }
 
 impl SweepPlan {
@@ -66,6 +69,7 @@ impl SweepPlan {
             have_failed: false,
             runs,
             scenarios: Vec::new(),
+            shard: None,
         }
     }
 
@@ -79,7 +83,7 @@ impl SweepPlan {
     /// Returns true if the user has asked for exactly one run, as is done to examine a failure. A `--failed` that
     /// repeats only one run does not count.
     fn is_single(&self) -> bool {
-        self.runs.len() == 1 && !self.have_failed
+        self.runs.len() == 1 && !self.have_failed && self.shard.is_none()
     }
 }
 
@@ -119,6 +123,8 @@ struct SummaryLine {
     course: Option<String>,
     runs: Option<u64>,
     strict: Option<String>,
+    #[serde(flatten)]
+    shard: Option<ShardLabel>,
 }
 
 /// The results of the runs that a `lab run` has finished, and their totals.
@@ -210,6 +216,8 @@ pub(super) struct SweepFile {
     pub(super) end: u64,
     /// The number of damaged lines in the results file, and the line number of the first.
     pub(super) damaged: Option<(u64, u64)>,
+    /// The shards that the file has, each with the number of its runs that are there. Files may have been concatenated.
+    pub(super) shards: Vec<(ShardLabel, u64)>,
 }
 
 /// Reads a results file or the `--json` output of `lab run`, and adds its runs to `results`. A run whose line is
@@ -220,6 +228,8 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
     let mut file = SweepFile::default();
     let (mut line, mut position, mut swept_us) = (Vec::new(), 0, 0);
+    // A record names its shard before the runs, and the output of `--json` names it after them.
+    let (mut is_in_shard, mut unlabelled_runs) = (false, 0);
     let wall_before = results.card.total().wall;
     for number in 1.. {
         line.clear();
@@ -234,13 +244,18 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
                 run.line.kind.get_or_insert(Kind::Harness); // A card with a red run is red.
             }
             file.runs += 1;
+            *file.shards.last_mut().filter(|_| is_in_shard).map_or(&mut unlabelled_runs, |(_, runs)| runs) += 1;
             swept_us = swept_us.max(run.swept_us);
             results.add(&run, file.plan.as_ref());
-        } else if let Ok(SummaryLine { sources, course, runs, strict, .. }) = serde_json::from_slice(&line) {
+        } else if let Ok(SummaryLine { sources, course, runs, strict, shard, .. }) = serde_json::from_slice(&line) {
+            let printed = std::mem::take(&mut unlabelled_runs);
+            file.shards.extend(shard.map(|label| (label, printed)));
             file.strictness = strictness::parse(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
             (file.sources, file.course) = (file.sources.or(sources), file.course.or(course));
             file.summed = Some(file.summed.unwrap_or(0) + runs.unwrap_or(0));
         } else if let Some(plan) = first_line(&line, registry).map_err(|why| format!("{name}: {why}"))? {
+            is_in_shard = plan.shard.is_some();
+            file.shards.extend(plan.shard.map(|label| (label, 0)));
             file.add_plan(plan).map_err(|why| format!("{name}, line {number}: {why}"))?;
         } else if number == 1 {
             return Err(format!("{name} is no record of a sweep, and nothing that `cargo lab run --json` prints"));

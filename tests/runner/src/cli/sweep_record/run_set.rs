@@ -4,9 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use course_config::Shard;
 use rangemap::RangeSet;
 use serde::{Deserialize, Serialize};
 
+use crate::report::ShardLabel;
 use crate::run::{Jobs, SeedRange, TestCase};
 use grading::suites::Registry;
 use grading::watch::Strictness;
@@ -68,6 +70,27 @@ impl RunSet {
     pub(in crate::cli) fn and(mut self, others: &Self) -> Self {
         others.ranges().for_each(|(test, seeds)| self.add(test, seeds));
         self
+    }
+
+    /// Returns the runs of one shard. Each shard gets an equal piece of each test's seeds, since tests differ in cost.
+    pub(in crate::cli) fn of_shard(&self, shard: Shard) -> (Self, ShardLabel) {
+        let (mut runs, mut position) = (Self::default(), 0);
+        for (test, seeds) in self.ranges() {
+            // The seeds that are left over go to the shards in turn, across all tests.
+            let count = u64::from(shard.count);
+            let (each, left_over) = (seeds.len() / count, seeds.len() % count);
+            let first = seeds.first + each * u64::from(shard.number - 1);
+            runs.add(test, SeedRange { first, end: first + each });
+            for seed in seeds.end - left_over..seeds.end {
+                if shard.has(position) {
+                    runs.add(test, SeedRange::only(seed));
+                }
+                position += 1;
+            }
+        }
+        let sweep = crc32fast::hash(&serde_json::to_vec(self).expect("names and ranges are valid JSON"));
+        let label = ShardLabel { shard, sweep, planned: runs.len() };
+        (runs, label)
     }
 
     /// Converts the set to the ordered list of jobs that the worker processes execute. Whole tests come first, in
@@ -141,6 +164,15 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn shards_divide_the_runs_evenly((runs, _) in some(), count in 1..12_u32) {
+            let first: Shard = format!("1/{count}").parse().unwrap();
+            let shards = Vec::from_iter(first.siblings().map(|shard| runs.of_shard(shard).0));
+            prop_assert_eq!(&shards.iter().fold(RunSet::default(), RunSet::and), &runs);
+            prop_assert_eq!(shards.iter().map(RunSet::len).sum::<u64>(), runs.len());
+            prop_assert!(shards.iter().all(|shard| shard.len() <= runs.len().div_ceil(count.into())));
+        }
+
         #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]

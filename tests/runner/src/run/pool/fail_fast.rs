@@ -2,9 +2,10 @@
 //!
 //! A run that spins or blocks costs some seconds until that is certain, and a test that hangs under one seed mostly hangs
 //! under all. So after three runs in a row that had to be stopped, the remaining seeds are not tried, and count as failed.
+//! So do all runs that a sweep has not finished at its deadline, if `lab grade` has set one.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding, Kind};
 
@@ -26,6 +27,8 @@ pub struct FailFast {
     /// The tests that hung so often that their remaining seeds are skipped. Each has the kind of its last failure, and
     /// whether the user has been told of the skipping.
     given_up: BTreeMap<String, (Kind, bool)>,
+    /// When the sweep has to end.
+    pub(crate) deadline: Option<Instant>,
 }
 
 impl FailFast {
@@ -53,11 +56,20 @@ impl FailFast {
     }
 
     pub(super) fn has_given_up(&self, job: Job) -> bool {
-        self.given_up.contains_key(&job.case.to_string())
+        self.given_up.contains_key(&job.case.to_string()) || self.is_past_deadline()
+    }
+
+    fn is_past_deadline(&self) -> bool {
+        self.deadline.is_some_and(|deadline| deadline <= Instant::now())
     }
 
     /// Returns a failed result in place of running `job`, if its test is being skipped.
     pub(super) fn skipped_run(&mut self, job: Job, mode: Mode) -> Option<Run> {
+        if self.is_past_deadline() {
+            let mut finding = Finding::quoting(Code::NotTried, "not tried: the grader's time limit was reached before");
+            finding.figure = Some("deadline".to_owned());
+            return Some(Run::new(job, finding.into()));
+        }
         let (kind, is_announced) = self.given_up.get_mut(&job.case.to_string())?;
         let message = format!("not tried: {STOPPED_MAX} seeds in a row had to be stopped before");
         let remark = format!("{message}; neither are the seeds after it, which count as failed");

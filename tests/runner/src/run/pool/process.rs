@@ -267,6 +267,9 @@ impl Drop for Process {
 /// Returns a command that starts `program`, or else this process's executable. `LAB_EMULATOR` names a program such as
 /// `qemu-aarch64` through which it is started, where the system cannot run it by itself.
 fn command_for(program: Option<&Path>) -> std::io::Result<Command> {
+    if let Some(command) = crate::run::hand_in::command() {
+        return command;
+    }
     let emulator = crate::run::variable("LAB_EMULATOR");
     // This link of Linux works even if another build has replaced the file. To an emulator it means the emulator.
     let link = Some(Path::new("/proc/self/exe")).filter(|link| emulator.is_none() && cfg!(unix) && link.exists());

@@ -1,0 +1,65 @@
+//! Checks for `lab report` that the shards of a sweep are all there, and each only once.
+
+use std::collections::BTreeMap;
+
+use course_config::Shard;
+
+use crate::report::ShardLabel;
+
+/// The shards that were found in the files of `lab report`.
+#[derive(Default)]
+pub(super) struct ShardList(BTreeMap<(u32, u32), BTreeMap<Shard, Vec<Sighting>>>);
+
+/// One file that has runs of a shard.
+struct Sighting {
+    file: String,
+    is_complete: bool,
+}
+
+impl ShardList {
+    /// Notes that `file` has `runs` runs of a shard.
+    pub(super) fn add(&mut self, file: &str, label: ShardLabel, runs: u64) {
+        let of_sweep = self.0.entry((label.sweep, label.shard.count)).or_default();
+        let sighting = Sighting { file: file.to_owned(), is_complete: runs >= label.planned };
+        of_sweep.entry(label.shard).or_default().push(sighting);
+    }
+
+    /// Prints a warning for each shard that is there twice.
+    ///
+    /// # Errors
+    ///
+    /// If a shard is missing, or was stopped before its end.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let mut faults = Vec::new();
+        for found in self.0.values() {
+            let files = |shard| Vec::from_iter(found[shard].iter().map(|sighting| &*sighting.file)).join(" and ");
+            let all = found.keys().take(1).flat_map(|shard| shard.siblings());
+            let missing = Vec::from_iter(all.filter(|shard| !found.contains_key(shard)).map(String::from));
+            match &missing[..] {
+                [] => {}
+                [shard] => faults.push(format!("shard {shard} is missing")),
+                shards => faults.push(format!("the shards {} are missing", shards.join(", "))),
+            }
+            for (shard, sightings) in found {
+                if sightings.len() > 1 {
+                    eprintln!("warning: shard {shard} is doubled, in {}; each run counts once", files(shard));
+                }
+                if !sightings.iter().any(|sighting| sighting.is_complete) {
+                    faults.push(format!("shard {shard} is not finished, in {}", files(shard)));
+                }
+            }
+        }
+        if self.0.len() > 1 && !faults.is_empty() {
+            faults.push(
+                "the files are shards of different sweeps, with other tests, seeds or numbers of shards".to_owned(),
+            );
+        }
+        if faults.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "{}\nthe card lacks those runs; make them with --shard, and name their file too",
+            faults.join("\n")
+        ))
+    }
+}
