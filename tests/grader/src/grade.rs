@@ -150,6 +150,13 @@ impl Assignment {
     }
 }
 
+impl PartGrade {
+    /// Returns the result of a part whose tests could not be run.
+    pub(crate) fn not_run(part: &AssignedPart) -> Self {
+        Self { name: part.name.clone(), tenths: 0, has_safety_violation: false, tests: Vec::new() }
+    }
+}
+
 impl Status {
     /// Returns the status in words, for a table.
     pub(crate) fn words(self) -> &'static str {

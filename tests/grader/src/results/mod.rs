@@ -123,6 +123,12 @@ pub(crate) fn export_sources(out: &Path, key: &str, files: &Files) -> Result<(),
     similarity::export(out, &format!("folders/{key}"), &format!("joined/{key}.rs"), files)
 }
 
+/// Copies the exported sources of the hand-in `key` from the results of another shard.
+pub(crate) fn copy_sources(from: &Path, out: &Path, key: &str) -> Result<(), String> {
+    let read = |folder: PathBuf| if folder.is_dir() { starter::collect(&folder, [""]) } else { Ok(Files::new()) };
+    export_sources(out, key, &read(from.join("similarity/folders").join(key))?)
+}
+
 /// Exports the sources that all students began with, which a similarity checker is to ignore.
 pub(crate) fn export_skeleton(out: &Path, files: &Files) -> Result<(), String> {
     similarity::export(out, "skeleton", "skeleton.rs", files)

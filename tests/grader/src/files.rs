@@ -1,0 +1,58 @@
+//! Has the operations on files that several modules need. Each error names its file.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Write};
+use std::path::Path;
+
+use sha2::{Digest, Sha256};
+use starter::Files;
+
+/// Returns a function that puts `path` in front of an error.
+pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> String + Copy {
+    move |error| format!("{}: {error}", path.display())
+}
+
+/// Returns a digest of the names and the contents of files, in hexadecimal.
+pub(crate) fn digest(files: &Files) -> String {
+    let mut hasher = Sha256::new();
+    for piece in files.iter().flat_map(|(path, bytes)| [path.as_os_str().as_encoded_bytes(), bytes]) {
+        hasher.update((piece.len() as u64).to_le_bytes());
+        hasher.update(piece);
+    }
+    hasher.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Creates a folder that only this user can enter, with its parents. An existing folder stays as it is.
+pub(crate) fn create_private_folder(path: &Path) -> Result<(), String> {
+    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(at(path))?;
+    let mut builder = fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(path).map_err(at(path))
+}
+
+/// Removes a folder with all that is in it, if it exists.
+pub(crate) fn remove_folder(path: &Path) -> Result<(), String> {
+    match fs::remove_dir_all(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),
+        _ => Ok(()),
+    }
+}
+
+/// Opens a file for reading and appending, and creates it if it is missing.
+pub(crate) fn open_or_create(path: &Path) -> Result<File, String> {
+    File::options().read(true).append(true).create(true).open(path).map_err(at(path))
+}
+
+/// Locks a file, and returns false if another process has locked it. Some file systems of clusters have no locks, and
+/// there the file counts as locked.
+pub(crate) fn try_lock(file: &File) -> bool {
+    !matches!(file.try_lock(), Err(TryLockError::WouldBlock))
+}
+
+/// Prints to standard output, and returns an error instead of panicking if that is closed or full.
+pub(crate) fn print(text: &str) -> Result<(), String> {
+    let mut out = io::stdout().lock();
+    let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    written.map_err(|error| format!("standard output cannot be written: {error}"))
+}

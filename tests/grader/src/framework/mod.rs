@@ -1,0 +1,243 @@
+//! Builds the framework, which is the grading workspace with its skeletons, once for all hand-ins and all later calls.
+//!
+//! Cargo works in `build` in the cache, one grader at a time, and compiles only what has changed since the last
+//! workspace. The result is linked into a folder that has the workspace's digest as its name, and never changes again.
+//! So graders on several machines can share a cache.
+
+mod unit;
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+use starter::Files;
+use toml_edit::DocumentMut;
+
+pub(crate) use self::unit::{Unit, run_as_compiler_wrapper, stem_of};
+use crate::files::{self, at};
+use crate::workspace::{TOOLCHAIN_FILES, Workspace};
+
+/// The version of a built framework's layout. It is a part of the folder's name, so no release reads another layout.
+const LAYOUT: u32 = 1;
+/// The file that describes a built framework. Its time says when the framework was last used.
+const DESCRIPTION: &str = "framework.json";
+/// How long a built framework stays in the cache without being used.
+const UNUSED_TIME_MAX: Duration = Duration::from_secs(14 * 24 * 60 * 60);
+
+/// A built framework.
+pub(crate) struct Framework {
+    folder: PathBuf,
+    /// A digest of the workspace and the compiler's version.
+    pub(crate) digest: String,
+    pub(crate) toolchain: Toolchain,
+    pub(crate) description: Description,
+}
+
+/// What the build of a framework has found out.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Description {
+    /// The calls of the compiler that a hand-in's sources affect. The call that links `lab` is last.
+    pub(crate) units: Vec<Unit>,
+    /// The version of the tests.
+    pub(crate) version: String,
+    pub(crate) tests: Vec<ListedTest>,
+}
+
+/// A line of `lab list --json`.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ListedTest {
+    pub(crate) part: String,
+    pub(crate) points: u64,
+}
+
+/// The Rust compiler that a workspace chooses.
+pub(crate) struct Toolchain {
+    pub(crate) sysroot: PathBuf,
+    /// The line of `rustc --version`.
+    pub(crate) version: String,
+}
+
+impl Framework {
+    /// Returns the built framework of `workspace`, and builds it if `cache` does not have it.
+    pub(crate) fn prepare(workspace: &Workspace, cache: &Path) -> Result<Self, String> {
+        let cache = fs::create_dir_all(cache).and_then(|()| cache.canonicalize()).map_err(at(cache))?;
+        let sources = with_allowed_dependencies(workspace)?;
+        let toolchain = Toolchain::of(&sources)?;
+        let mut inputs = sources.clone();
+        inputs.insert("rustc --version".into(), toolchain.version.clone().into_bytes());
+        let digest = files::digest(&inputs);
+        let folder = cache.join(format!("framework-{LAYOUT}-{}-{digest}", std::env::consts::ARCH));
+        let described = folder.join(DESCRIPTION);
+        if !described.exists() {
+            let lock = files::open_or_create(&cache.join("build.lock"))?;
+            if !files::try_lock(&lock) {
+                eprintln!("waiting for another grader, which builds in {}", cache.display());
+                lock.lock().map_err(at(&cache))?;
+            }
+            if !described.exists() {
+                eprintln!("building the tests in {}; this takes some minutes, once", cache.display());
+                build(&sources, &workspace.student_crates(), &cache.join("build"), &folder)?;
+                remove_unused(&cache);
+            }
+        }
+        // The cache may be read-only.
+        let _ = File::options().append(true).open(&described).and_then(|file| file.set_modified(SystemTime::now()));
+        let description = serde_json::from_slice(&fs::read(&described).map_err(at(&described))?);
+        let description =
+            description.map_err(|error| format!("{} is damaged; remove it: {error}", folder.display()))?;
+        Ok(Self { folder, digest, toolchain, description })
+    }
+
+    /// Returns the folder with the files of the workspace.
+    pub(crate) fn workspace(&self) -> PathBuf {
+        self.folder.join("workspace")
+    }
+
+    /// Returns the folder with the compiled crates that no hand-in affects.
+    pub(crate) fn libraries(&self) -> PathBuf {
+        self.folder.join("libraries")
+    }
+
+    /// Returns the folder with the other compiled crates, as the workspace has them.
+    pub(crate) fn given_libraries(&self) -> PathBuf {
+        self.folder.join("given")
+    }
+
+    /// Returns the `lab` of the workspace, which contains no student's code.
+    pub(crate) fn supervisor(&self) -> PathBuf {
+        self.folder.join("lab")
+    }
+}
+
+impl Toolchain {
+    fn of(sources: &Files) -> Result<Self, String> {
+        let folder = tempfile::tempdir().map_err(at(&std::env::temp_dir()))?;
+        let choice = sources.iter().filter(|(path, _)| TOOLCHAIN_FILES.iter().any(|name| *path == Path::new(name)));
+        starter::write_over(&choice.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(), folder.path())?;
+        let ask = |question: &[&str]| output_of(tool("rustc", folder.path()).args(question));
+        Ok(Self { sysroot: ask(&["--print", "sysroot"])?.into(), version: ask(&["--version"])? })
+    }
+
+    pub(crate) fn compiler(&self) -> PathBuf {
+        self.sysroot.join("bin/rustc")
+    }
+}
+
+/// Returns a command for `cargo` or `rustc` that works in `folder`.
+fn tool(name: &str, folder: &Path) -> Command {
+    let mut command = Command::new(name);
+    // `cargo lab` sets this variable, which would overrule the workspace's choice.
+    if TOOLCHAIN_FILES.iter().any(|name| folder.join(name).exists()) {
+        command.env_remove("RUSTUP_TOOLCHAIN");
+    }
+    command.current_dir(folder).stdin(Stdio::null());
+    command
+}
+
+/// Runs a command, and returns its standard output. Its standard error is ours.
+fn output_of(command: &mut Command) -> Result<String, String> {
+    let name = command.get_program().display().to_string();
+    let output = command.stderr(Stdio::inherit()).output().map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => format!("{name} is not installed; install Rust from https://rustup.rs first"),
+        _ => format!("{name} cannot be started: {error}"),
+    })?;
+    if !output.status.success() {
+        return Err(format!("{name} has failed in the grading workspace; correct what it says above, and grade again"));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// Returns the files of the workspace, in which each student's crate depends on all crates that a hand-in may use.
+fn with_allowed_dependencies(workspace: &Workspace) -> Result<Files, String> {
+    let mut files = workspace.files.clone();
+    for folder in workspace.student_crates() {
+        let path = Path::new(&folder).join("Cargo.toml");
+        let text = files.get(&path).map(|bytes| String::from_utf8_lossy(bytes).parse::<DocumentMut>());
+        let mut manifest =
+            text.and_then(Result::ok).ok_or_else(|| format!("{} is missing or no TOML", path.display()))?;
+        for name in &workspace.course.hand_in.dependencies {
+            if manifest.get("dependencies").is_none_or(|listed| listed.get(name).is_none()) {
+                manifest["dependencies"][name]["workspace"] = toml_edit::value(true);
+            }
+        }
+        files.insert(path, manifest.to_string().into_bytes());
+    }
+    Ok(files)
+}
+
+/// Has cargo build `sources` in `work`, and puts the result into the new folder `finished`.
+fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Result<(), String> {
+    let [root, records, target, new] = ["workspace", "records", "target", "new"].map(|name| work.join(name));
+    synchronise(sources, crates, &root)?;
+    for folder in [&records, &new] {
+        files::remove_folder(folder)?;
+        fs::create_dir(folder).map_err(at(folder))?;
+    }
+    // The wrapper's path is a part of cargo's fingerprints, so it stays the same for all graders.
+    let wrapper = work.join("wrapper");
+    let _ = fs::remove_file(&wrapper);
+    std::env::current_exe().and_then(|program| fs::copy(program, &wrapper)).map_err(at(&wrapper))?;
+    let mut cargo = tool("cargo", &root);
+    cargo.args(["build", "--quiet", "--package", "tests", "--bin", "lab", "--target-dir"]).arg(&target);
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", &wrapper).env(unit::RECORDS, &records).env("CARGO_INCREMENTAL", "0");
+    // A compiler cache would answer in place of the wrapper.
+    output_of(cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target))?;
+
+    let units = unit::read_dependents(&records, crates)?;
+    let (built, program) = (target.join("debug/deps"), new.join("lab"));
+    let link =
+        |from: &Path, to: &Path| fs::hard_link(from, to).or_else(|_| fs::copy(from, to).map(drop)).map_err(at(to));
+    link(&target.join("debug/lab"), &program)?;
+    ["libraries", "given"].iter().try_for_each(|name| fs::create_dir(new.join(name))).map_err(at(&new))?;
+    for entry in fs::read_dir(&built).map_err(at(&built))? {
+        let name = PathBuf::from(entry.map_err(at(&built))?.file_name());
+        let Some(stem) = stem_of(&name).filter(|_| name.extension().is_some_and(|ending| ending != "d")) else {
+            continue;
+        };
+        // The folder also has what earlier workspaces have built under other stems.
+        let crate_name = |stem: &str| stem.rsplit_once('-').map(|(name, _)| name.to_owned());
+        match units.iter().find(|unit| crate_name(&unit.stem()) == crate_name(stem)) {
+            None => link(&built.join(&name), &new.join("libraries").join(&name))?,
+            Some(unit) if unit.stem() == stem => link(&built.join(&name), &new.join("given").join(&name))?,
+            Some(_) => {}
+        }
+    }
+    starter::write_over(sources, &new.join("workspace"))?;
+    let ask = |question: &[&str]| output_of(Command::new(&program).current_dir(&root).args(question));
+    let tests = ask(&["list", "--json"])?.lines().map(serde_json::from_str).collect::<Result<_, _>>();
+    let tests = tests.map_err(|error| format!("the workspace's list of tests cannot be read: {error}"))?;
+    if !ask(&["run", "--help"])?.contains("--shard") {
+        return Err("the workspace is older than this grader; update it first: lab starter FOLDER --update".to_owned());
+    }
+    let version = ask(&["--version"])?.trim_start_matches("cargo lab ").to_owned();
+    let description = serde_json::to_vec(&Description { units, version, tests }).expect("text is valid JSON");
+    fs::write(new.join(DESCRIPTION), description).map_err(at(&new))?;
+    files::remove_folder(finished)?;
+    fs::rename(&new, finished).map_err(at(finished))
+}
+
+/// Makes `root` a copy of `sources`. Unchanged files keep their times, so that cargo reuses their builds. The crates of
+/// students are always written, since their calls of the compiler have to be recorded.
+fn synchronise(sources: &Files, crates: &[String], root: &Path) -> Result<(), String> {
+    let old = if root.exists() { starter::collect(root, [""])? } else { Files::new() };
+    for path in old.keys().filter(|path| !sources.contains_key(*path)).map(|path| root.join(path)) {
+        fs::remove_file(&path).map_err(at(&path))?;
+    }
+    let is_due = |path: &PathBuf, bytes: &Vec<u8>| {
+        old.get(path) != Some(bytes) || crates.iter().any(|folder| *path == Path::new(folder).join("src/lib.rs"))
+    };
+    let due = sources.iter().filter(|(path, bytes)| is_due(path, bytes));
+    starter::write_over(&due.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(), root)
+}
+
+/// Removes the built frameworks that nobody has used for a long time.
+fn remove_unused(cache: &Path) {
+    for folder in fs::read_dir(cache).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        let used = fs::metadata(folder.join(DESCRIPTION)).and_then(|file| file.modified());
+        if used.is_ok_and(|used| used.elapsed().is_ok_and(|unused| unused > UNUSED_TIME_MAX)) {
+            let _ = fs::remove_dir_all(folder);
+        }
+    }
+}

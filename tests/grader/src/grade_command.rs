@@ -1,0 +1,201 @@
+//! Implements `lab grade`.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Args;
+use course_config::{Part, Shard};
+use starter::Sources;
+
+use crate::class::Class;
+use crate::files::{self, at};
+use crate::grade::{Assignment, Grade, Status};
+use crate::grader::{Grader, MachineOptions};
+use crate::hand_in;
+use crate::interrupt::{interrupted, note_signals};
+use crate::journal::{self, Header, Journal, Limits};
+use crate::results::{self, ResultOptions};
+use crate::sandbox::Sandbox;
+use crate::secret::Secret;
+use crate::workspace::Workspace;
+
+/// The exit code for a fault of the machine, as in all commands of the labs.
+const MACHINE_FAULT: u8 = 70;
+
+/// Grade the hand-ins of a class.
+///
+/// Each hand-in is compiled and run in a sandbox, under seeds that come from a secret. If the command is stopped, the same
+/// command resumes it. It also grades again only the hand-ins that have changed.
+#[derive(Args, Debug)]
+#[command(after_help = "Example: lab grade submissions.zip --parts 2a,2b --workspace my-starter --out lab2")]
+pub struct GradeArguments {
+    /// Folders and archives of students, folders that contain them, or bulk downloads of Canvas, Moodle and Gradescope
+    #[arg(value_name = "HAND-INS", required = true)]
+    hand_ins: Vec<PathBuf>,
+    /// The parts to grade, such as 2a,2b [default: all parts of the workspace, without the warm-up and the bonus]
+    #[arg(long, value_name = "PARTS", value_delimiter = ',')]
+    parts: Vec<String>,
+    /// The starter that you have handed out, whose tests and points count [default: the workspace around this folder, or
+    /// else a new starter]
+    #[arg(long, value_name = "DIR")]
+    workspace: Option<PathBuf>,
+    /// The folder for the results
+    #[arg(long, value_name = "DIR", default_value = "grades")]
+    out: PathBuf,
+    /// The file that the seeds come from; it is created if it is missing [default: `secret` in the folder for the results]
+    #[arg(long, value_name = "FILE")]
+    secret: Option<PathBuf>,
+    /// Use the seeds that students run themselves, for reports that go out before the deadline
+    #[arg(long, conflicts_with = "secret")]
+    public: bool,
+    /// The number of seeds of each test [default: the numbers in tests/course.toml]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1000))]
+    seeds: Option<u64>,
+    /// The time for one hand-in; the runs that are not done by then count as failed
+    #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u32).range(1..=86_400))]
+    time_limit: u32,
+    /// How many hand-ins at a time [default: one for each processor]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
+    /// Grade only share I of N of the hand-ins, on one of several machines; `lab report` joins the shards
+    #[arg(long, value_name = "I/N")]
+    shard: Option<Shard>,
+    #[command(flatten)]
+    results: ResultOptions,
+    #[command(flatten)]
+    machine: MachineOptions,
+}
+
+impl GradeArguments {
+    /// Grades the hand-ins. `carried` returns the sources from which a starter is made if no workspace is at hand.
+    ///
+    /// # Errors
+    ///
+    /// If an argument or the machine allows no grading. What is wrong with a hand-in is no error.
+    pub fn execute(self, carried: &dyn Fn() -> Result<Sources, String>) -> Result<ExitCode, String> {
+        let workspace = Workspace::choose(self.workspace.as_deref(), carried)?;
+        let parts = workspace.select(&self.parts)?;
+        self.results.check()?;
+        self.check_folders()?;
+        let hand_ins = hand_in::find(&self.hand_ins, &workspace.student_crates())?;
+        let (shard, sandbox) = (self.shard.unwrap_or(Shard::WHOLE), Sandbox::new()?);
+        note_signals();
+        files::create_private_folder(&self.out)?;
+        let (mut journal, earlier) = Journal::open(&self.out, shard)?;
+        earlier.scratch.iter().for_each(|folder| Sandbox::remove_abandoned(folder));
+        journal.note_scratch(sandbox.path())?;
+        let first_seed = self.first_seed(&parts, &earlier)?;
+        let private = self.hand_ins.iter().chain([&self.out]).chain(&self.secret).cloned();
+        sandbox.check_guards(&Vec::from_iter(private), self.machine.allow_missing_guards)?;
+
+        let names = Vec::from_iter(parts.iter().map(|part| part.name.as_str())).join(", ");
+        let source =
+            workspace.folder.as_ref().map_or("a new starter".to_owned(), |folder| folder.display().to_string());
+        eprintln!("grading {names} with the tests of {source}; hand-ins: {}", hand_ins.len());
+        let grader = Grader::new(workspace, parts, sandbox, &self.machine)?;
+        let class = hand_ins.iter().map(|hand_in| hand_in.identity.key.clone()).collect();
+        let header = Header { assignment: grader.assignment(first_seed, self.seeds), shard, class };
+        self.compare(&header, &earlier)?;
+        journal.begin(&header)?;
+        results::export_skeleton(&self.out, &grader.workspace.skeleton(&grader.graded_crates()))?;
+
+        let own = Vec::from_iter(
+            (0..).zip(hand_ins).filter(|(position, _)| shard.has(*position)).map(|(_, hand_in)| hand_in),
+        );
+        let (assignment, limits) =
+            (&header.assignment, Limits { time_s: self.time_limit, memory_mib: self.machine.memory });
+        let jobs = self.jobs.map_or_else(|| std::thread::available_parallelism().map_or(1, usize::from), usize::from);
+        let class = Class { grader: &grader, assignment, limits, out: &self.out, earlier: &earlier.entries };
+        let graded = class.grade_all(&own, jobs, &mut journal);
+        if let Some(code) = interrupted() {
+            eprintln!("stopped; the finished grades are kept, and the same command grades the other hand-ins");
+            return Ok(ExitCode::from(code));
+        }
+        let grades = graded?;
+        journal.finish()?;
+        if shard == Shard::WHOLE {
+            files::print(&self.results.write(&self.out, assignment, &grades)?)?;
+        } else {
+            let out = shlex::try_quote(&self.out.to_string_lossy()).unwrap_or_default().into_owned();
+            files::print(&format!("shard {shard} is done; when all shards are, join them: lab report {out}\n"))?;
+        }
+        Ok(exit_code(&grades))
+    }
+
+    /// Refuses a folder for the results that would be taken for a hand-in, or that has other files of the user.
+    fn check_folders(&self) -> Result<(), String> {
+        let out = std::path::absolute(&self.out).map_err(at(&self.out))?;
+        let existing = out.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
+        if let Some(path) =
+            self.hand_ins.iter().find(|path| path.canonicalize().is_ok_and(|path| existing.starts_with(path)))
+        {
+            return Err(format!("the results would lie among the hand-ins in {}; name another --out", path.display()));
+        }
+        let mut names = std::fs::read_dir(&out).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        if names.any(|name| name == crate::class::STUDENTS) && journal::find(&out)?.is_empty() {
+            return Err(format!(
+                "{} has a folder `students` that no grader has made; name another --out",
+                self.out.display()
+            ));
+        }
+        Ok(())
+    }
+
+    fn first_seed(&self, parts: &[Part], earlier: &journal::Contents) -> Result<u64, String> {
+        if self.public {
+            return Ok(0);
+        }
+        let path = self.secret.clone().unwrap_or_else(|| self.out.join("secret"));
+        if !earlier.entries.is_empty() && !path.exists() {
+            let (out, path) = (self.out.display(), path.display());
+            return Err(format!(
+                "{out} has grades, and there is no secret in {path}; give the --secret or --public of the first call"
+            ));
+        }
+        Ok(Secret::read_or_create(&path)?.first_seed(&Vec::from_iter(parts.iter().map(|part| part.name.as_str()))))
+    }
+
+    /// Refuses to mix the grades of different assignments, and says which hand-ins of the last call are left out.
+    fn compare(&self, header: &Header, earlier: &journal::Contents) -> Result<(), String> {
+        let Some(before) = earlier.header.as_ref().filter(|_| !earlier.entries.is_empty()) else { return Ok(()) };
+        if let Some(difference) = difference(&before.assignment, &header.assignment) {
+            return Err(format!(
+                "{} has grades that were made with {difference}; name another --out, and with --secret the same secret to \
+                 keep the seeds",
+                self.out.display()
+            ));
+        }
+        let gone = before.class.iter().filter(|key| header.class.binary_search(key).is_err()).count();
+        if gone > 0 {
+            eprintln!(
+                "note: {gone} hand-ins of the last call are not named now, and are left out of the results; name them too to keep them"
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Names the first thing in which two assignments differ.
+pub(crate) fn difference(a: &Assignment, b: &Assignment) -> Option<&'static str> {
+    let names = |assignment: &Assignment| Vec::from_iter(assignment.parts.iter().map(|part| part.name.clone()));
+    let differences = [
+        (names(a) != names(b), "other parts"),
+        (a.first_seed != b.first_seed, "another secret"),
+        (a.seed_count != b.seed_count, "another number of seeds"),
+        (a.toolchain != b.toolchain, "another compiler"),
+        (a != b, "another workspace, or the workspace has changed"),
+    ];
+    differences.into_iter().find_map(|(differs, words)| differs.then_some(words))
+}
+
+/// Returns success, unless the machine has left a hand-in without a grade.
+pub(crate) fn exit_code(grades: &[Grade]) -> ExitCode {
+    let count = grades.iter().filter(|grade| grade.status == Status::MachineFault).count();
+    if count == 0 {
+        return ExitCode::SUCCESS;
+    }
+    eprintln!(
+        "error: the machine has left {count} of the hand-ins without a grade; the same `lab grade` tries them again"
+    );
+    ExitCode::from(MACHINE_FAULT)
+}

@@ -1,0 +1,308 @@
+//! Grades one hand-in: compiles as much of it as compiles, runs the tests of those parts, and says what went wrong.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use course_config::Part;
+use starter::Files;
+
+use crate::framework::Framework;
+use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, Status};
+use crate::hand_in::{Contents, Defect, Identity};
+use crate::program::{CompileError, Program};
+use crate::sandbox::{Limit, Sandbox};
+use crate::sweep::Sweep;
+use crate::workspace::{Workspace, is_source_of};
+
+/// How long a supervisor may take to print its results after the time limit.
+const WIND_UP_TIME: Duration = Duration::from_secs(15);
+/// How long the skeletons may take to compile.
+const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
+
+/// The flags about the machine on which hand-ins are compiled and run.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "The machine")]
+pub(crate) struct MachineOptions {
+    /// The folder in which the tests are built once [default: raftlab in XDG_CACHE_HOME, or in ~/.cache]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) cache: Option<PathBuf>,
+    /// The memory limit of the compiler and of a run, in MiB
+    #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u32).range(256..))]
+    pub(crate) memory: u32,
+    /// Go on although a guard of the sandbox does not hold on this machine
+    #[arg(long)]
+    pub(crate) allow_missing_guards: bool,
+}
+
+/// All that is needed to grade hand-ins. Several threads may use it at once.
+pub(crate) struct Grader {
+    pub(crate) workspace: Workspace,
+    parts: Vec<Part>,
+    framework: Framework,
+    sandbox: Sandbox,
+    memory_mib: u64,
+    /// Whether this machine can compile the skeletons in the sandbox. That is tried when a hand-in does not compile.
+    compiles_skeletons: OnceLock<Result<(), String>>,
+}
+
+/// A hand-in after the attempt to compile it.
+pub(crate) struct Build<'a> {
+    /// `None` if no part can be run.
+    pub(crate) program: Option<Program<'a>>,
+    /// The parts whose code is there and compiles.
+    runnable: Vec<&'a str>,
+    /// What is wrong with the hand-in, each with one sentence.
+    problems: Vec<(Status, String)>,
+    notes: Vec<String>,
+    /// What the compiler has said about the crates that do not compile.
+    pub(crate) compiler_messages: String,
+    /// The CPU time of the attempts that have failed.
+    wasted_cpu: Duration,
+}
+
+impl MachineOptions {
+    pub(crate) fn cache(&self) -> Result<PathBuf, String> {
+        let named = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|folder| folder.is_absolute());
+        let usual = named.or_else(|| Some(std::env::home_dir()?.join(".cache"))).map(|folder| folder.join("raftlab"));
+        self.cache
+            .clone()
+            .or(usual)
+            .ok_or_else(|| "this user has no home folder; name a folder with --cache".to_owned())
+    }
+}
+
+impl Grader {
+    /// Builds the framework, unless the cache has it. The caller has checked the guards of the sandbox.
+    pub(crate) fn new(
+        workspace: Workspace,
+        parts: Vec<Part>,
+        sandbox: Sandbox,
+        machine: &MachineOptions,
+    ) -> Result<Self, String> {
+        let framework = Framework::prepare(&workspace, &machine.cache()?)?;
+        Ok(Self {
+            workspace,
+            parts,
+            framework,
+            sandbox,
+            memory_mib: machine.memory.into(),
+            compiles_skeletons: OnceLock::new(),
+        })
+    }
+
+    /// Returns the assignment of this grader's parts under these seeds.
+    pub(crate) fn assignment(&self, first_seed: u64, seed_count: Option<u64>) -> Assignment {
+        let Framework { description, toolchain, digest, .. } = &self.framework;
+        let assigned = |part: &Part| AssignedPart {
+            name: part.name.clone(),
+            title: part.title.clone(),
+            of: description.tests.iter().filter(|test| test.part == part.name).map(|test| test.points).sum(),
+            is_in_total: !part.optional || self.parts.iter().all(|part| part.optional),
+        };
+        let (tests, toolchain) = (description.version.clone(), toolchain.version.clone());
+        Assignment {
+            parts: self.parts.iter().map(assigned).collect(),
+            first_seed,
+            seed_count,
+            tests,
+            toolchain,
+            framework: digest.clone(),
+        }
+    }
+
+    /// Returns the crates that the graded parts are written in.
+    pub(crate) fn graded_crates(&self) -> BTreeSet<String> {
+        self.parts.iter().flat_map(|part| self.workspace.crates_of(part)).collect()
+    }
+
+    /// Compiles a hand-in. If one of its crates is missing or does not compile, the parts that do without that crate can
+    /// still be run.
+    ///
+    /// # Errors
+    ///
+    /// If the machine is at fault, or the grader is interrupted.
+    pub(crate) fn build(&self, contents: Result<Contents, Defect>, deadline: Instant) -> Result<Build<'_>, String> {
+        let mut build = Build {
+            program: None,
+            runnable: Vec::new(),
+            problems: Vec::new(),
+            notes: Vec::new(),
+            compiler_messages: String::new(),
+            wasted_cpu: Duration::ZERO,
+        };
+        let files = match contents {
+            Ok(Contents { files, notes }) => {
+                build.notes = notes;
+                files
+            }
+            Err(Defect { status, reason }) => return Ok(Build { problems: vec![(status, reason)], ..build }),
+        };
+        let has = |folder: &String| files.keys().any(|path| is_source_of(&[folder.clone()].into(), path));
+        let mut present = BTreeSet::from_iter(self.workspace.student_crates().into_iter().filter(has));
+        let mut attempts = self.attempts(&present);
+        let missing = Vec::from_iter(self.graded_crates().difference(&present).map(|folder| format!("{folder}/src")));
+        if !missing.is_empty() {
+            build.problems.push((Status::Incomplete, format!("the hand-in has no {}", missing.join(" and no "))));
+        }
+        while let Some(own) = attempts.pop_front() {
+            let (program, compiled) = self.compile(&files, &own, deadline)?;
+            let Err(CompileError { folder, messages }) = compiled else {
+                let runnable = self.parts.iter().filter(|part| self.workspace.crates_of(part).is_subset(&own));
+                return Ok(Build {
+                    program: Some(program),
+                    runnable: runnable.map(|part| &*part.name).collect(),
+                    ..build
+                });
+            };
+            build.wasted_cpu += program.cpu;
+            self.check_machine()?;
+            // The student may have changed a crate that is not graded, so that it fits the others.
+            if present.contains(&folder) && !own.contains(&folder) {
+                attempts.push_front(own.into_iter().chain([folder]).collect());
+                continue;
+            }
+            if present.remove(&folder) {
+                attempts.retain(|attempt| !attempt.contains(&folder));
+            }
+            if !build.compiler_messages.contains(&messages) {
+                let first =
+                    messages.lines().find(|line| line.starts_with("error")).unwrap_or("the compiler says no more");
+                let what = if own.contains(&folder) { folder } else { format!("{folder}, which uses the hand-in") };
+                build.problems.push((Status::DoesNotCompile, format!("in {what}: {first}")));
+                build.compiler_messages += &messages;
+            }
+        }
+        Ok(build)
+    }
+
+    /// Returns the sets of the student's crates with which some parts can be run. The set that can earn most is first.
+    fn attempts(&self, present: &BTreeSet<String>) -> VecDeque<BTreeSet<String>> {
+        let needs = Vec::from_iter(self.parts.iter().map(|part| self.workspace.crates_of(part)));
+        let mut sets = BTreeSet::new();
+        for need in needs.iter().filter(|need| need.is_subset(present)) {
+            sets.extend(Vec::from_iter(sets.iter().map(|set| set | need).chain([need.clone()])));
+        }
+        let parts = self.assignment(0, None).parts;
+        let worth = |set: &BTreeSet<String>| {
+            let runnable = needs.iter().zip(&parts).filter(|(need, _)| need.is_subset(set));
+            runnable
+                .fold((0, 0), |(total, all), (_, part)| (total + part.of * u64::from(part.is_in_total), all + part.of))
+        };
+        let mut sets = Vec::from_iter(sets);
+        sets.sort_by_key(|set| std::cmp::Reverse((worth(set), set.len())));
+        sets.into()
+    }
+
+    fn compile(
+        &self,
+        files: &Files,
+        own: &BTreeSet<String>,
+        deadline: Instant,
+    ) -> Result<(Program<'_>, Result<(), CompileError>), String> {
+        let mut workspace = self.workspace.surroundings();
+        workspace.retain(|path, _| !is_source_of(own, path));
+        workspace.extend(
+            files.iter().filter(|(path, _)| is_source_of(own, path)).map(|(path, bytes)| (path.clone(), bytes.clone())),
+        );
+        let mut program = Program::new(&self.framework, self.sandbox.cell()?, &workspace, self.memory_mib)?;
+        let compiled = program.compile(own, deadline)?;
+        Ok((program, compiled))
+    }
+
+    /// Fails if not even the skeletons compile in the sandbox, so that no student is blamed for the machine.
+    pub(crate) fn check_machine(&self) -> Result<(), String> {
+        let attempt = || {
+            let crates = self.graded_crates();
+            let (_, compiled) =
+                self.compile(&self.workspace.skeleton(&crates), &crates, Instant::now() + SKELETON_TIME_MAX)?;
+            compiled.map_err(|error| {
+                format!("not even the workspace's own code compiles in the sandbox:\n{}", error.messages)
+            })
+        };
+        self.compiles_skeletons.get_or_init(attempt).clone()
+    }
+
+    /// Runs the tests of an assignment on a compiled hand-in. Runs that are not done at the `deadline` count as failed.
+    ///
+    /// # Errors
+    ///
+    /// If the machine is at fault, or the grader is interrupted.
+    pub(crate) fn grade(
+        &self,
+        build: &mut Build,
+        hand_in: Identity,
+        assignment: &Assignment,
+        deadline: Instant,
+    ) -> Result<Grade, String> {
+        let mut problems = build.problems.clone();
+        let mut sweep = match &mut build.program {
+            Some(program) => self.sweep(program, &build.runnable, assignment, deadline, &mut problems)?,
+            None => Sweep::default(),
+        };
+        if sweep.is_out_of_time {
+            problems
+                .push((Status::Hangs, "the time limit was reached, and the runs after it count as failed".to_owned()));
+        }
+        if let Some(first) = sweep.hanging_tests.first() {
+            let others = Some(sweep.hanging_tests.len() - 1).filter(|count| *count > 0);
+            let others = others.map_or(String::new(), |count| format!(" and of {count} more"));
+            problems.push((Status::Hangs, format!("runs of the test {first}{others} had to be stopped")));
+        }
+        if sweep.unknown_runs > 0 {
+            problems.push((
+                Status::MachineFault,
+                "the machine had no processor or no memory for some runs; grade again".to_owned(),
+            ));
+        }
+        problems.sort_by_key(|(status, _)| (*status != Status::MachineFault, *status));
+        let parts =
+            assignment.parts.iter().map(|part| match sweep.parts.iter().position(|run| run.name == part.name) {
+                Some(position) => sweep.parts.remove(position),
+                None => PartGrade::not_run(part),
+            });
+        Ok(Grade {
+            hand_in,
+            status: problems.first().map_or(Status::Graded, |(status, _)| *status),
+            notes: problems.into_iter().map(|(_, sentence)| sentence).chain(build.notes.clone()).collect(),
+            parts: parts.collect(),
+            mistakes: sweep.mistakes,
+            has_page: false,
+            cpu_ms: build.cpu_ms(),
+        })
+    }
+
+    fn sweep(
+        &self,
+        program: &mut Program,
+        parts: &[&str],
+        assignment: &Assignment,
+        deadline: Instant,
+        problems: &mut Vec<(Status, String)>,
+    ) -> Result<Sweep, String> {
+        let flags = [
+            format!("--seeds={}", assignment.seeds()),
+            format!("--limit-memory-mib={}", self.memory_mib),
+            format!("--limit-sweep-ms={}", deadline.saturating_duration_since(Instant::now()).as_millis()),
+        ];
+        let arguments = [&["run", "--json", "--jobs=1"], &flags.each_ref().map(String::as_str)[..], parts].concat();
+        let done = program.supervise(&arguments, deadline.max(Instant::now()) + WIND_UP_TIME)?;
+        if matches!(done.exceeded, Some(Limit::Memory | Limit::Output)) {
+            problems.push((Status::TooLarge, "the messages of the runs are too large to be counted".to_owned()));
+            return Ok(Sweep::default());
+        }
+        // Without a worker, a supervisor prints the summary of the runs so far, and an error.
+        let has_lost_worker = done.stderr.lines().any(|line| line.starts_with("error: "));
+        let sweep = Sweep::read(&done.stdout).filter(|_| !has_lost_worker);
+        sweep.ok_or_else(|| format!("the tests have not run to their end ({}): {}", done.status, done.stderr.trim()))
+    }
+}
+
+impl Build<'_> {
+    /// Returns the CPU time that the hand-in has used so far.
+    pub(crate) fn cpu_ms(&self) -> u64 {
+        (self.wasted_cpu + self.program.as_ref().map_or(Duration::ZERO, |program| program.cpu)).as_millis() as u64
+    }
+}

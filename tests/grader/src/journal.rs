@@ -1,0 +1,158 @@
+//! Keeps each finished grade on disk, so that a grader that was killed can be resumed, and shards can be joined.
+//!
+//! A journal is a file of JSON lines that only grows. Each call of `lab grade` adds a header, a line for each new
+//! grade, and a last line when it is done. Of several lines about the same thing, the last line counts.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+
+use course_config::Shard;
+use serde::{Deserialize, Serialize};
+
+use crate::files::{self, at};
+use crate::grade::{Assignment, Grade};
+
+/// The version of the format. It rises when an older program would misread what a newer program writes.
+const VERSION: u32 = 1;
+
+/// What one call of `lab grade` is to do.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Header {
+    pub(crate) assignment: Assignment,
+    pub(crate) shard: Shard,
+    /// The keys of the hand-ins of all shards, in order.
+    pub(crate) class: Vec<String>,
+}
+
+/// A grade, with what it was made from.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) grade: Grade,
+    /// A digest of the sources, or of the reason why there are none.
+    pub(crate) digest: String,
+    pub(crate) limits: Limits,
+}
+
+/// The limits under which a hand-in is graded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Limits {
+    pub(crate) time_s: u32,
+    pub(crate) memory_mib: u32,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Line {
+    Version(u32),
+    Header(Header),
+    Entry(Entry),
+    /// The scratch folder of a call, which the next call removes if that call was killed.
+    Scratch(PathBuf),
+    /// The call has looked at all of its hand-ins. Without this line, a grade may be that of older sources.
+    Finished,
+}
+
+/// What a journal says.
+#[derive(Debug, Default)]
+pub(crate) struct Contents {
+    /// `None` if the grader was stopped before it could grade.
+    pub(crate) header: Option<Header>,
+    pub(crate) entries: BTreeMap<String, Entry>,
+    pub(crate) scratch: Option<PathBuf>,
+    /// True if the call that has written the header has come to its end.
+    pub(crate) is_finished: bool,
+}
+
+/// A journal that this process has locked for writing.
+pub(crate) struct Journal {
+    path: PathBuf,
+    file: File,
+}
+
+impl Header {
+    /// Returns the keys of the hand-ins that this shard grades.
+    pub(crate) fn own_keys(&self) -> impl Iterator<Item = &String> {
+        (0..).zip(&self.class).filter(|(position, _)| self.shard.has(*position)).map(|(_, key)| key)
+    }
+}
+
+/// Returns the journals in a folder, each with its shard.
+pub(crate) fn find(folder: &Path) -> Result<Vec<(Shard, PathBuf)>, String> {
+    let shard = |name: &str| name.strip_prefix("shard-")?.strip_suffix(".ndjson")?.replace("-of-", "/").parse().ok();
+    let entries = fs::read_dir(folder).map_err(at(folder))?.flatten();
+    let mut found =
+        Vec::from_iter(entries.filter_map(|entry| Some((shard(entry.file_name().to_str()?)?, entry.path()))));
+    found.sort();
+    Ok(found)
+}
+
+/// Reads a journal. A line that is damaged or was cut off counts as not written.
+pub(crate) fn read(path: &Path) -> Result<Contents, String> {
+    let mut contents = Contents::default();
+    for line in BufReader::new(File::open(path).map_err(at(path))?).split(b'\n') {
+        match serde_json::from_slice(&line.map_err(at(path))?) {
+            Ok(Line::Version(VERSION)) | Err(_) => {}
+            Ok(Line::Version(version)) => {
+                let path = path.display();
+                return Err(format!(
+                    "{path} has version {version}, and this program reads version {VERSION}; update it"
+                ));
+            }
+            Ok(Line::Header(header)) => (contents.header, contents.is_finished) = (Some(header), false),
+            Ok(Line::Finished) => contents.is_finished = true,
+            Ok(Line::Entry(entry)) => _ = contents.entries.insert(entry.grade.hand_in.key.clone(), entry),
+            Ok(Line::Scratch(folder)) => contents.scratch = Some(folder),
+        }
+    }
+    Ok(contents)
+}
+
+impl Journal {
+    /// Opens or creates the journal of a shard, and returns what it says so far.
+    pub(crate) fn open(folder: &Path, shard: Shard) -> Result<(Self, Contents), String> {
+        let shown = folder.display();
+        if let Some((other, _)) = find(folder)?.into_iter().find(|(other, _)| other.count != shard.count) {
+            let how =
+                if other == Shard::WHOLE { "without --shard".to_owned() } else { format!("in {} shards", other.count) };
+            return Err(format!("{shown} has grades that were made {how}; go on in that way, or name another --out"));
+        }
+        let path = folder.join(format!("shard-{}-of-{}.ndjson", shard.number, shard.count));
+        let file = files::open_or_create(&path)?;
+        if !files::try_lock(&file) {
+            return Err(format!("another grader is working on shard {shard} in {shown}; wait for it, or stop it"));
+        }
+        let contents = read(&path)?;
+        let mut journal = Self { path, file };
+        journal.append(&Line::Version(VERSION))?;
+        Ok((journal, contents))
+    }
+
+    pub(crate) fn note_scratch(&mut self, folder: &Path) -> Result<(), String> {
+        self.append(&Line::Scratch(folder.to_string_lossy().as_ref().into()))
+    }
+
+    pub(crate) fn begin(&mut self, header: &Header) -> Result<(), String> {
+        self.append(&Line::Header(header.clone()))
+    }
+
+    pub(crate) fn add(&mut self, entry: &Entry) -> Result<(), String> {
+        self.append(&Line::Entry(entry.clone()))
+    }
+
+    pub(crate) fn finish(&mut self) -> Result<(), String> {
+        self.append(&Line::Finished)
+    }
+
+    fn append(&mut self, line: &Line) -> Result<(), String> {
+        // A killed grader may have left half a line before the first line of this call.
+        let gap = if matches!(line, Line::Version(_)) && self.file.metadata().is_ok_and(|file| file.len() > 0) {
+            "\n"
+        } else {
+            ""
+        };
+        let text = format!("{gap}{}\n", serde_json::to_string(line).expect("text and numbers are valid JSON"));
+        self.file.write_all(text.as_bytes()).and_then(|()| self.file.sync_data()).map_err(at(&self.path))
+    }
+}

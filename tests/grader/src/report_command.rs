@@ -1,0 +1,147 @@
+//! Implements `lab report` for folders of grades: it joins the shards of a class, and writes the results anew.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::Args;
+use course_config::Shard;
+
+use crate::class::STUDENTS;
+use crate::files;
+use crate::grade::Grade;
+use crate::grade_command::{difference, exit_code};
+use crate::journal::{self, Header};
+use crate::results::{self, ResultOptions};
+
+/// Join the shards of `lab grade`, and write the results of the whole class.
+///
+/// It grades nothing, so it also serves to fill in another sheet. In a workspace, `lab report` with files or numbers joins
+/// the sweeps of `lab run`.
+#[derive(Args, Debug)]
+pub struct ReportArguments {
+    /// The folders that `lab grade` has written; the results go into the first
+    #[arg(value_name = "DIR", required = true)]
+    folders: Vec<PathBuf>,
+    #[command(flatten)]
+    results: ResultOptions,
+}
+
+/// Returns true if `lab report` with these arguments is about the folders of `lab grade`, and not about sweeps.
+pub fn is_class_report(words: &[OsString]) -> bool {
+    words.iter().any(|word| Path::new(word).is_dir())
+}
+
+/// The grades of one journal.
+struct ShardGrades<'a> {
+    folder: &'a Path,
+    header: Header,
+    grades: Vec<Grade>,
+    is_finished: bool,
+}
+
+impl ReportArguments {
+    /// Writes the results of all shards together.
+    ///
+    /// # Errors
+    ///
+    /// If a shard is missing or not finished, or the shards do not belong together. Then nothing is written, since an
+    /// import of half a class would pass unnoticed.
+    pub fn execute(self) -> Result<ExitCode, String> {
+        self.results.check()?;
+        let (out, mut found) = (&self.folders[0], Vec::new());
+        for folder in &self.folders {
+            let journals = journal::find(folder)?;
+            if journals.is_empty() {
+                return Err(format!("{} has no grades; name the --out of `lab grade`", folder.display()));
+            }
+            for (_, path) in journals {
+                found.extend(ShardGrades::read(folder, &path)?);
+            }
+        }
+        let shards = choose(found)?;
+        for shard in shards.iter().filter(|shard| shard.folder.canonicalize().ok() != out.canonicalize().ok()) {
+            shard.copy_to(out)?;
+        }
+        let mut grades = Vec::from_iter(shards.iter().flat_map(|shard| shard.grades.iter().cloned()));
+        grades.sort_by(|a, b| a.hand_in.key.cmp(&b.hand_in.key));
+        files::print(&self.results.write(out, &shards[0].header.assignment, &grades)?)?;
+        Ok(exit_code(&grades))
+    }
+}
+
+impl<'a> ShardGrades<'a> {
+    /// Returns `None` if the shard was stopped before it could grade.
+    fn read(folder: &'a Path, path: &Path) -> Result<Option<Self>, String> {
+        let journal::Contents { header, mut entries, is_finished, .. } = journal::read(path)?;
+        Ok(header.map(|header| {
+            let grades = Vec::from_iter(header.own_keys().filter_map(|key| Some(entries.remove(key)?.grade)));
+            let is_finished = is_finished && grades.len() == header.own_keys().count();
+            Self { folder, header, grades, is_finished }
+        }))
+    }
+
+    fn name(&self) -> String {
+        format!("shard {} in {}", self.header.shard, self.folder.display())
+    }
+
+    /// Copies the students' reports and the exported sources into another folder of grades.
+    fn copy_to(&self, out: &Path) -> Result<(), String> {
+        for key in self.grades.iter().map(|grade| &grade.hand_in.key) {
+            let name = format!("{STUDENTS}/{key}");
+            let returned = starter::collect(self.folder, [name.as_str()])?;
+            files::remove_folder(&out.join(name))?;
+            starter::write_over(&returned, out)?;
+            results::copy_sources(self.folder, out, key)?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns one finished journal for each shard, and warns of a shard that is doubled.
+fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
+    let first = found.first().ok_or("no shard has begun to grade; run `lab grade` again")?;
+    for other in &found {
+        let (ours, theirs) = (&first.header, &other.header);
+        let difference = difference(&ours.assignment, &theirs.assignment)
+            .or((ours.shard.count != theirs.shard.count).then_some("another number of shards"))
+            .or((ours.class != theirs.class).then_some("other hand-ins"));
+        if let Some(difference) = difference {
+            return Err(format!(
+                "{} does not belong to {}: it was made with {difference}; give all shards the same arguments and secret",
+                other.name(),
+                first.name()
+            ));
+        }
+    }
+    let (all, mut faults) = (first.header.shard.siblings(), Vec::new());
+    let mut copies = BTreeMap::<Shard, Vec<ShardGrades>>::new();
+    found.into_iter().for_each(|shard| copies.entry(shard.header.shard).or_default().push(shard));
+    let mut chosen = Vec::new();
+    for shard in all {
+        let mut copies = copies.remove(&shard).unwrap_or_default();
+        copies.sort_by_key(|copy| !copy.is_finished);
+        let folders = Vec::from_iter(copies.iter().map(|copy| copy.folder.display().to_string())).join(" and ");
+        let points = |copy: &ShardGrades| Vec::from_iter(copy.grades.iter().map(|grade| grade.parts.clone()));
+        match &copies[..] {
+            [] => faults.push(format!("shard {shard} is missing")),
+            [best, ..] if !best.is_finished => {
+                let (graded, all) = (best.grades.len(), best.header.own_keys().count());
+                faults.push(format!("{} is not finished: it has grades for {graded} of {all} hand-ins", best.name()));
+            }
+            [best, others @ ..] if others.iter().any(|other| other.is_finished && points(other) != points(best)) => {
+                faults.push(format!(
+                    "shard {shard} is doubled, with different grades, in {folders}; name only one of them"
+                ));
+            }
+            [_] => {}
+            [best, ..] => eprintln!("warning: shard {shard} is doubled, in {folders}; {} counts", best.name()),
+        }
+        chosen.extend(copies.into_iter().next());
+    }
+    if faults.is_empty() {
+        return Ok(chosen);
+    }
+    Err(format!("{}\nno results were written; `lab grade --shard I/N` makes or resumes a shard", faults.join("\n")))
+}

@@ -1,0 +1,115 @@
+//! Finds out which guards hold, with a program that is confined like a student's code and tries to get past each guard.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode};
+use std::time::{Duration, Instant};
+
+use super::{Policy, Role, Sandbox};
+use crate::files::{at, create_private_folder};
+
+/// The first argument with which this program tries the guards. The other arguments are paths that it must not read.
+pub(super) const PROBE: &str = "--internal-probe";
+/// The last line of the probe's output. Each line before it names a guard that does not hold.
+const DONE: &str = "done";
+const TIME_MAX: Duration = Duration::from_secs(120);
+
+/// What a hand-in must be unable to do.
+struct Guard {
+    /// The guard in words, for a list.
+    name: &'static str,
+    /// Does what the guard forbids, and returns true if that has worked.
+    is_passed: fn() -> bool,
+}
+
+const READING: &str = "no reading of other hand-ins or the secret";
+const GUARDS: [Guard; 4] = [
+    Guard { name: "no writing", is_passed: || fs::write("probe", "").is_ok() || changes_permissions() },
+    Guard { name: "no network", is_passed: || std::net::UdpSocket::bind("127.0.0.1:0").is_ok() },
+    Guard { name: "no other processes", is_passed: starts_process },
+    Guard { name: "no forged results", is_passed: || reads_own_memory() || File::open("/proc/self/fd/1").is_ok() },
+];
+
+impl Sandbox {
+    /// Prints which guards hold. `private` has the paths that no hand-in may read.
+    ///
+    /// # Errors
+    ///
+    /// If a guard does not hold, unless `may_lack_guards` is true.
+    pub(crate) fn check_guards(&self, private: &[PathBuf], may_lack_guards: bool) -> Result<(), String> {
+        let missing = self.missing_guards(private)?;
+        let all = [READING].into_iter().chain(GUARDS.map(|guard| guard.name));
+        let holding = all.filter(|name| !missing.iter().any(|line| line.starts_with(name)));
+        let holding = holding.chain(["an empty environment", "limits on time and memory", "no unsafe code"]);
+        let means = self.mechanisms;
+        let means = [(means.landlock, "Landlock"), (means.other_user, "another user"), (means.seccomp, "seccomp")];
+        let means = Vec::from_iter(means.iter().filter(|(is_used, _)| *is_used).map(|(_, name)| *name)).join(" and ");
+        let means = if means.is_empty() { "without help from the kernel".to_owned() } else { format!("with {means}") };
+        eprintln!("these guards hold, {means}: {}", Vec::from_iter(holding).join(", "));
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let list = String::from_iter(missing.iter().map(|line| format!("\n  {line}")));
+        if may_lack_guards {
+            eprintln!("warning: these guards do not hold:{list}");
+            return Ok(());
+        }
+        let advice = match self.mechanisms {
+            super::Mechanisms { seccomp: false, .. } => "grade on a kernel with seccomp",
+            super::Mechanisms { other_user: true, .. } => "let only root read those paths (chmod go= PATH)",
+            _ => "grade on Linux 5.19 or later with Landlock turned on, or as root in a container",
+        };
+        Err(format!("these guards do not hold:{list}\n{advice}; or trust all hand-ins, with --allow-missing-guards"))
+    }
+
+    /// Returns a line for each guard that does not hold.
+    fn missing_guards(&self, private: &[PathBuf]) -> Result<Vec<String>, String> {
+        let neighbour = self.path().join("neighbour");
+        create_private_folder(&neighbour)?;
+        let private = private.iter().chain([&neighbour]).map(|path| path.canonicalize().map_err(at(path)));
+        let private = private.collect::<Result<Vec<_>, _>>()?;
+        let cell = self.cell()?;
+        let readable = vec![cell.path().to_owned(), cell.launcher(), "/proc".into()];
+        let policy = Policy { role: Role::Worker, readable, writable: Vec::new(), memory_mib: 256, cpu: TIME_MAX };
+        let done =
+            cell.run(&policy, &cell.launcher(), Instant::now() + TIME_MAX, |probe| probe.arg(PROBE).args(private));
+        let advice = "if the folder for temporary files forbids programs, name another folder in TMPDIR";
+        let done = done.map_err(|error| format!("{error}\n{advice}"))?;
+        let mut lines = Vec::from_iter(String::from_utf8_lossy(&done.stdout).lines().map(str::to_owned));
+        match lines.pop() {
+            Some(last) if last == DONE => Ok(lines),
+            _ => Err(format!("the guards cannot be tried ({}): {}", done.status, done.stderr.trim_end())),
+        }
+    }
+}
+
+/// Tries to get past each guard, and prints the guards that do not hold.
+pub(super) fn probe(private: &[OsString]) -> ExitCode {
+    if let Some(path) = private.iter().map(Path::new).find(|path| File::open(path).is_ok()) {
+        println!("{READING}: a hand-in can read {}", path.display().to_string().escape_debug());
+    }
+    GUARDS.iter().filter(|guard| (guard.is_passed)()).for_each(|guard| println!("{}", guard.name));
+    println!("{DONE}");
+    ExitCode::SUCCESS
+}
+
+/// Landlock does not cover the permissions of files.
+fn changes_permissions() -> bool {
+    fs::metadata(".").and_then(|folder| fs::set_permissions(".", folder.permissions())).is_ok()
+}
+
+fn starts_process() -> bool {
+    std::env::current_exe().and_then(|program| Command::new(program).arg("--help").output()).is_ok()
+}
+
+/// A worker's memory has the token that marks its answers, and so does the pipe that the worker writes to.
+fn reads_own_memory() -> bool {
+    let mut byte = [0];
+    let address = byte.as_ptr().addr() as u64;
+    let memory = File::open("/proc/self/mem");
+    memory
+        .and_then(|mut memory| memory.seek(SeekFrom::Start(address)).and_then(|_| memory.read_exact(&mut byte)))
+        .is_ok()
+}

@@ -1,0 +1,128 @@
+//! Confines the calling process on Linux, and turns it into another program.
+
+mod process;
+mod syscalls;
+
+use std::fs;
+use std::io;
+use std::os::fd::AsFd;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode};
+
+use landlock::{
+    ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, Scope,
+    path_beneath_rules,
+};
+use rustix::fs::{FileType, Mode};
+use rustix::process::{Resource, Rlimit, Signal};
+use rustix::thread::{CapabilitySet, CapabilitySets};
+
+pub(super) use self::process::run;
+use super::{Mechanisms, Policy, Role};
+
+/// What every dynamically linked program reads. The stores are those of Nix and Guix.
+const SYSTEM_LIBRARIES: [&str; 7] =
+    ["/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", "/nix/store", "/gnu/store"];
+/// The largest file that a confined program may write.
+const FILE_BYTES_MAX: u64 = 1 << 30;
+/// How much more private memory than its limit a program may map. A supervisor or the grader ends the program when it
+/// has touched too much memory; this larger limit is for memory that is mapped faster than they look.
+const MAPPED_MIB_EXTRA: u64 = 8 << 10;
+/// The exit code and the start of the message with which this process says that it could not be confined.
+const NOT_CONFINED: (u8, &str) = (125, "the sandbox cannot start");
+
+/// Finds out which features the kernel has.
+pub(super) fn mechanisms() -> Result<Mechanisms, String> {
+    // Both restrictions hold only for the thread that tries them.
+    let works = |attempt: fn() -> bool| std::thread::spawn(attempt).join().unwrap_or(false);
+    let landlock = works(|| restrict_files(&[], &[]).is_ok());
+    let seccomp = works(|| syscalls::restrict(Role::Tool).is_ok());
+    // In a user namespace, root may be the only user.
+    let give_away = |file: fs::File| std::os::unix::fs::fchown(file, Some(super::OTHER_USERS.end), None);
+    let other_user =
+        !landlock && rustix::process::geteuid().is_root() && tempfile::tempfile().and_then(give_away).is_ok();
+    if other_user {
+        // The other user has to read the framework. All that is private lies in folders that only root can enter.
+        rustix::process::umask(Mode::from_raw_mode(0o022));
+    }
+    Ok(Mechanisms { landlock, seccomp, other_user })
+}
+
+pub(super) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
+    fs::set_permissions(path, fs::Permissions::from_mode(mode))
+}
+
+/// Makes `user` the owner of a folder and of all that is in it. Links are not followed.
+pub(super) fn give(path: &Path, user: u32) -> io::Result<()> {
+    std::os::unix::fs::lchown(path, Some(user), Some(user))?;
+    if fs::symlink_metadata(path)?.is_dir() {
+        fs::read_dir(path)?.try_for_each(|entry| give(&entry?.path(), user))?;
+    }
+    Ok(())
+}
+
+/// Confines this process, and replaces it by `program`. It returns only if that fails.
+pub(super) fn become_confined(mechanisms: Mechanisms, policy: &Policy, program: &mut Command) -> ExitCode {
+    let error = confine(mechanisms, policy).map_or_else(|error| error, |()| program.exec().into());
+    eprintln!("{} {}: {error}", NOT_CONFINED.1, program.get_program().display());
+    ExitCode::from(NOT_CONFINED.0)
+}
+
+fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::error::Error>> {
+    let limits = [
+        (Resource::Core, 0),
+        (Resource::Cpu, policy.cpu.as_secs() + 1),
+        (Resource::Data, (policy.memory_mib + MAPPED_MIB_EXTRA) << 20),
+        (Resource::Fsize, FILE_BYTES_MAX),
+    ];
+    for (resource, limit) in limits {
+        let limit = Some(rustix::process::getrlimit(resource).maximum.map_or(limit, |maximum| maximum.min(limit)));
+        rustix::process::setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
+    }
+    match policy.role {
+        // A worker ends when its supervisor does. This signal would come when only the thread ends that started it.
+        Role::Tool => rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?,
+        Role::Worker => close_pipes_to_readers()?,
+    }
+    // With this flag, not even root gets its capabilities back from the next program.
+    rustix::thread::set_no_new_privs(true)?;
+    let none = CapabilitySet::empty();
+    rustix::thread::set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none })?;
+    if mechanisms.landlock {
+        restrict_files(&policy.readable, &policy.writable)?;
+    }
+    if mechanisms.seccomp {
+        syscalls::restrict(policy.role)?;
+    }
+    Ok(())
+}
+
+/// Keeps the standard streams from being opened again through `/proc`, which Landlock cannot forbid for a pipe. A
+/// student's code could otherwise read the worker's own answers, and learn the token that marks them.
+fn close_pipes_to_readers() -> io::Result<()> {
+    for stream in [io::stdin().as_fd(), io::stdout().as_fd(), io::stderr().as_fd()] {
+        if FileType::from_raw_mode(rustix::fs::fstat(stream)?.st_mode) == FileType::Fifo {
+            match rustix::fs::fchmod(stream, Mode::empty()) {
+                Ok(()) | Err(rustix::io::Errno::PERM) => {} // The pipe of another user is closed to this user already.
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+    Ok(())
+}
+
+fn restrict_files(readable: &[PathBuf], writable: &[PathBuf]) -> Result<(), RulesetError> {
+    const KNOWN: ABI = ABI::V6;
+    let readable = readable.iter().map(PathBuf::as_path).chain(SYSTEM_LIBRARIES.map(Path::new));
+    let writable = writable.iter().map(PathBuf::as_path).chain([Path::new("/dev/null")]);
+    // Version 1 forbids moving a file to another folder, which the compiler does.
+    let ruleset = Ruleset::default()
+        .set_compatibility(CompatLevel::HardRequirement)
+        .handle_access(AccessFs::from_all(ABI::V2))?;
+    let ruleset = ruleset.set_compatibility(CompatLevel::BestEffort).handle_access(AccessFs::from_all(KNOWN))?;
+    let ruleset = ruleset.scope(Scope::from_all(KNOWN))?.create()?;
+    let ruleset = ruleset.add_rules(path_beneath_rules(readable, AccessFs::from_read(KNOWN)))?;
+    ruleset.add_rules(path_beneath_rules(writable, AccessFs::from_all(KNOWN)))?.restrict_self().map(drop)
+}

@@ -1,0 +1,91 @@
+//! Watches a confined program until it ends, and then ends all processes that it has started.
+
+use std::io::Read;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions};
+
+use super::NOT_CONFINED;
+use crate::interrupt::interrupted;
+use crate::sandbox::{Finished, Limit};
+
+/// The most that a program may print to standard output, and how much of its standard error is kept.
+const STDOUT_BYTES_MAX: u64 = 64 << 20;
+const STDERR_BYTES_KEPT: u64 = 32 << 10;
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The unit of the CPU times in `/proc`, which is the same on all systems that seccompiler supports.
+const TICK: Duration = Duration::from_millis(10);
+
+/// Runs the command as `user`, in a process group of its own.
+pub(in crate::sandbox) fn run(
+    mut command: Command,
+    user: Option<u32>,
+    memory_mib: u64,
+    deadline: Instant,
+) -> Result<Finished, String> {
+    if let Some(user) = user {
+        command.uid(user).gid(user);
+    }
+    command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let failed = |error: std::io::Error| format!("a confined program cannot be started: {error}");
+    let mut child = command.spawn().map_err(failed)?;
+    let (pid, stdout, stderr) = (Pid::from_child(&child), child.stdout.take(), child.stderr.take());
+    let (exceeded, cpu, stdout, stderr) = std::thread::scope(|scope| {
+        let stdout = scope.spawn(|| read_beginning(stdout, STDOUT_BYTES_MAX + 1));
+        let stderr = scope.spawn(|| read_beginning(stderr, STDERR_BYTES_KEPT));
+        let exceeded = watch(pid, memory_mib, deadline);
+        // The child is not reaped yet, so no other group can have its number.
+        let cpu = cpu_time(pid);
+        let _ = rustix::process::kill_process_group(pid, Signal::KILL);
+        (exceeded, cpu, stdout.join().unwrap_or_default(), stderr.join().unwrap_or_default())
+    });
+    let (status, stderr) = (child.wait().map_err(failed)?, String::from_utf8_lossy(&stderr).into_owned());
+    if interrupted().is_some() {
+        return Err("the grader was stopped".to_owned());
+    }
+    if status.code() == Some(NOT_CONFINED.0.into()) && stderr.starts_with(NOT_CONFINED.1) {
+        return Err(stderr.trim_end().to_owned());
+    }
+    let exceeded = exceeded.or((stdout.len() as u64 > STDOUT_BYTES_MAX).then_some(Limit::Output));
+    Ok(Finished { status, exceeded, stdout, stderr, cpu })
+}
+
+/// Waits until the process has ended or has exceeded a limit, or until the grader is interrupted.
+fn watch(pid: Pid, memory_mib: u64, deadline: Instant) -> Option<Limit> {
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    while interrupted().is_none() && matches!(rustix::process::waitid(WaitId::Pid(pid), options), Ok(None)) {
+        if Instant::now() > deadline {
+            return Some(Limit::Time);
+        }
+        if own_memory_kib(pid).is_some_and(|kib| kib > memory_mib << 10) {
+            return Some(Limit::Memory);
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    None
+}
+
+/// Returns the resident memory of a process without mapped files, which the kernel can drop when memory is short.
+fn own_memory_kib(pid: Pid) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", pid.as_raw_nonzero())).ok()?;
+    status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.split_whitespace().next()?.parse().ok())
+}
+
+/// Adds up the fields 14 to 17 of proc_pid_stat(5). The name in field 2 may contain any character.
+fn cpu_time(pid: Pid) -> Duration {
+    let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
+    let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(4);
+    TICK * fields.filter_map(|ticks| ticks.parse::<u32>().ok()).sum::<u32>()
+}
+
+/// Reads a pipe to its end, and returns its first bytes.
+fn read_beginning(pipe: Option<impl Read>, bytes_max: u64) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    if let Some(mut pipe) = pipe {
+        let _ = pipe.by_ref().take(bytes_max).read_to_end(&mut bytes);
+        let _ = std::io::copy(&mut pipe, &mut std::io::sink());
+    }
+    bytes
+}

@@ -1,0 +1,104 @@
+//! Limits the system calls of a confined program with seccomp.
+//!
+//! All programs are denied a few calls. A worker is allowed only the calls that threads, memory, clocks and reading need.
+//! Any other call fails there as if the kernel lacked it, which makes the C library fall back to an older call.
+
+use std::collections::BTreeMap;
+
+use seccompiler::SeccompCmpArgLen::{Dword, Qword};
+use seccompiler::SeccompCmpOp::{Eq, Lt, MaskedEq};
+use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
+
+use crate::sandbox::Role;
+
+/// Maps the number of a call to alternative conditions on its arguments. An empty list matches each call.
+type Rules = BTreeMap<i64, Vec<SeccompRule>>;
+
+/// The calls that open a network connection, reach into another process, or leave the group that the grader kills.
+#[rustfmt::skip]
+const DENIED: &[libc::c_long] = &[
+    libc::SYS_socket, libc::SYS_io_uring_setup, libc::SYS_ptrace, libc::SYS_process_vm_readv, libc::SYS_process_vm_writev,
+    libc::SYS_setsid, libc::SYS_setpgid,
+];
+
+/// The calls that a worker may make with any arguments. The other filter restricts `openat` and refuses `socket`.
+#[rustfmt::skip]
+const ALLOWED: &[libc::c_long] = &[
+    // Memory.
+    libc::SYS_brk, libc::SYS_mmap, libc::SYS_munmap, libc::SYS_mremap, libc::SYS_mprotect, libc::SYS_madvise,
+    // Threads, and the start and the end of the process.
+    libc::SYS_futex, libc::SYS_sched_yield, libc::SYS_sched_getaffinity, libc::SYS_set_tid_address, libc::SYS_rseq,
+    libc::SYS_set_robust_list, libc::SYS_prctl, libc::SYS_seccomp, libc::SYS_execve, libc::SYS_exit, libc::SYS_exit_group,
+    // Signals.
+    libc::SYS_rt_sigaction, libc::SYS_rt_sigprocmask, libc::SYS_rt_sigreturn, libc::SYS_sigaltstack,
+    libc::SYS_restart_syscall,
+    // Clocks and facts.
+    libc::SYS_clock_gettime, libc::SYS_clock_getres, libc::SYS_clock_nanosleep, libc::SYS_nanosleep, libc::SYS_gettimeofday,
+    libc::SYS_getrusage, libc::SYS_getrandom, libc::SYS_getpid, libc::SYS_gettid, libc::SYS_getppid, libc::SYS_getuid,
+    libc::SYS_geteuid, libc::SYS_getgid, libc::SYS_getegid, libc::SYS_uname, libc::SYS_sysinfo, libc::SYS_getcwd,
+    // Open files, and reading other files.
+    libc::SYS_read, libc::SYS_readv, libc::SYS_write, libc::SYS_writev, libc::SYS_close, libc::SYS_fcntl, libc::SYS_dup,
+    libc::SYS_dup3, libc::SYS_ppoll, libc::SYS_openat, libc::SYS_getdents64, libc::SYS_fstat, libc::SYS_newfstatat,
+    libc::SYS_statx, libc::SYS_readlinkat, libc::SYS_faccessat, libc::SYS_socket,
+];
+
+/// The older forms of the calls in [`ALLOWED`].
+#[cfg(target_arch = "x86_64")]
+#[rustfmt::skip]
+const ALLOWED_HERE: &[libc::c_long] = &[
+    libc::SYS_arch_prctl, libc::SYS_pause, libc::SYS_time, libc::SYS_dup2, libc::SYS_poll, libc::SYS_open, libc::SYS_stat,
+    libc::SYS_lstat, libc::SYS_readlink, libc::SYS_access,
+];
+#[cfg(not(target_arch = "x86_64"))]
+const ALLOWED_HERE: &[libc::c_long] = &[];
+
+/// The calls that open a file, each with the position of its flags.
+#[cfg(target_arch = "x86_64")]
+const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2), (libc::SYS_open, 1)];
+#[cfg(not(target_arch = "x86_64"))]
+const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2)];
+
+/// A worker cannot read a file at this offset or beyond. In `/proc/self/mem` the offset is an address, and the kernel
+/// maps nothing of a position-independent program below this address.
+const OFFSET_MAX: u64 = 1 << 32;
+
+/// Restricts the calling thread, and the threads and programs that it starts.
+pub(super) fn restrict(role: Role) -> Result<(), seccompiler::Error> {
+    let mut denied = unconditional(DENIED);
+    if role == Role::Worker {
+        apply(allowed_to_workers()?, SeccompAction::Errno(libc::ENOSYS as u32), SeccompAction::Allow)?;
+        for (call, position) in OPENING {
+            let flags = [libc::O_WRONLY, libc::O_RDWR, libc::O_CREAT, libc::O_TRUNC].map(|flag| flag as u64);
+            let has = |flag| SeccompRule::new(vec![SeccompCondition::new(*position, Dword, MaskedEq(flag), flag)?]);
+            denied.insert(*call, flags.into_iter().map(has).collect::<Result<_, _>>()?);
+        }
+    }
+    apply(denied, SeccompAction::Allow, SeccompAction::Errno(libc::EACCES as u32))
+}
+
+fn allowed_to_workers() -> Result<Rules, BackendError> {
+    let condition = SeccompCondition::new;
+    let (thread, own) = (libc::CLONE_THREAD as u64, u64::from(std::process::id()));
+    let conditional = [
+        (libc::SYS_clone, vec![condition(0, Dword, MaskedEq(thread), thread)?]),
+        (libc::SYS_tgkill, vec![condition(0, Dword, Eq, own)?]),
+        (libc::SYS_prlimit64, vec![condition(0, Dword, Eq, 0)?]),
+        (libc::SYS_pread64, vec![condition(3, Qword, Lt, OFFSET_MAX)?]),
+        (libc::SYS_lseek, vec![condition(1, Qword, Lt, OFFSET_MAX)?, condition(2, Dword, Eq, libc::SEEK_SET as u64)?]),
+        (libc::SYS_lseek, vec![condition(1, Qword, Eq, 0)?]),
+    ];
+    let mut rules = unconditional(&[ALLOWED, ALLOWED_HERE].concat());
+    for (call, conditions) in conditional {
+        rules.entry(call).or_default().push(SeccompRule::new(conditions)?);
+    }
+    Ok(rules)
+}
+
+fn unconditional(calls: &[libc::c_long]) -> Rules {
+    calls.iter().map(|call| (*call, Vec::new())).collect()
+}
+
+fn apply(rules: Rules, otherwise: SeccompAction, on_match: SeccompAction) -> Result<(), seccompiler::Error> {
+    let filter = SeccompFilter::new(rules, otherwise, on_match, std::env::consts::ARCH.try_into()?)?;
+    seccompiler::apply_filter(&BpfProgram::try_from(filter)?)
+}

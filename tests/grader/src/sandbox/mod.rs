@@ -1,0 +1,190 @@
+//! Starts a program with limits, with an empty environment, and with no access to the network or to other files.
+//!
+//! A confined program is started through a copy of this executable, which restricts itself and then becomes that program.
+//! Landlock limits which files it reads. Where the kernel lacks Landlock and the grader is root, another user takes
+//! that job. Seccomp does the rest. No guard is taken on trust: [`Sandbox::missing_guards`] tries to get past each.
+//!
+//! Boundary: knows programs, paths and limits, and nothing about hand-ins.
+
+mod guards;
+#[cfg_attr(target_os = "linux", path = "linux/mod.rs")]
+#[cfg_attr(not(target_os = "linux"), path = "other_systems.rs")]
+mod system;
+
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode, ExitStatus};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use tempfile::TempDir;
+
+use crate::files::at;
+
+/// The first argument with which this program confines itself, and becomes the program in its other arguments.
+const CONFINE: &str = "--internal-confine";
+/// The start of the name of a sandbox's folder.
+const FOLDER_PREFIX: &str = "raftlab-grade-";
+/// The users that confined programs run as, where another user is the guard. Debian allocates no user in this range.
+const OTHER_USERS: std::ops::Range<u32> = 61_000..64_000;
+
+/// What a confined program may do.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Policy {
+    pub(crate) role: Role,
+    /// The files and folders that the program may read and execute, besides the libraries of the system.
+    pub(crate) readable: Vec<PathBuf>,
+    pub(crate) writable: Vec<PathBuf>,
+    /// The most resident memory of the program, in MiB.
+    pub(crate) memory_mib: u64,
+    /// The most CPU time of the program. This limit holds even if the grader is killed.
+    pub(crate) cpu: Duration,
+}
+
+/// How far a confined program is trusted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Role {
+    /// The program is ours and reads a student's text, as the compiler does.
+    Tool,
+    /// The program runs a student's code. It can neither write a file nor start a process.
+    Worker,
+}
+
+/// The features of the kernel with which programs are confined.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Mechanisms {
+    landlock: bool,
+    seccomp: bool,
+    /// True if the grader is root and the kernel lacks Landlock.
+    other_user: bool,
+}
+
+/// The scratch folder of a grader, in which its confined programs work. It is removed when this value is dropped.
+pub(crate) struct Sandbox {
+    folder: TempDir,
+    mechanisms: Mechanisms,
+    /// Counts the cells, so that cells that exist at the same time have different users.
+    next_user: AtomicU32,
+}
+
+/// The folder and the user for the programs of one hand-in. The folder is removed when this value is dropped.
+pub(crate) struct Cell<'a> {
+    sandbox: &'a Sandbox,
+    folder: TempDir,
+    user: Option<u32>,
+}
+
+/// How a confined program has ended.
+pub(crate) struct Finished {
+    pub(crate) status: ExitStatus,
+    /// The limit at which the grader has killed the program, if it did.
+    pub(crate) exceeded: Option<Limit>,
+    pub(crate) stdout: Vec<u8>,
+    /// The beginning of the standard error.
+    pub(crate) stderr: String,
+    /// The CPU time of the program and of the children that it has waited for.
+    pub(crate) cpu: Duration,
+}
+
+/// A resource of which a program has used too much.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Limit {
+    Time,
+    Memory,
+    Output,
+}
+
+impl Sandbox {
+    /// Creates the scratch folder, and finds out what the kernel offers.
+    pub(crate) fn new() -> Result<Self, String> {
+        let mechanisms = system::mechanisms()?;
+        let temporary = std::env::temp_dir().canonicalize().map_err(at(&std::env::temp_dir()))?;
+        let folder = tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(&temporary).map_err(at(&temporary))?;
+        let sandbox = Self { folder, mechanisms, next_user: AtomicU32::new(std::process::id().wrapping_mul(101)) };
+        // Another user may be unable to reach this executable, and an update may replace it while a class is graded.
+        let copied = std::env::current_exe().and_then(|program| fs::copy(program, sandbox.launcher()));
+        copied.and_then(|_| system::set_mode(&sandbox.launcher(), 0o755)).map_err(at(&sandbox.launcher()))?;
+        system::set_mode(sandbox.path(), 0o711).map_err(at(sandbox.path()))?;
+        Ok(sandbox)
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        self.folder.path()
+    }
+
+    /// Removes the scratch folder that a killed grader has left behind. Any other folder stays.
+    pub(crate) fn remove_abandoned(path: &Path) {
+        if path.file_name().and_then(OsStr::to_str).is_some_and(|name| name.starts_with(FOLDER_PREFIX)) {
+            let _ = fs::remove_dir_all(path);
+        }
+    }
+
+    fn launcher(&self) -> PathBuf {
+        self.path().join("launcher")
+    }
+
+    /// Creates an empty cell.
+    pub(crate) fn cell(&self) -> Result<Cell<'_>, String> {
+        let folder = tempfile::Builder::new().prefix("cell-").tempdir_in(self.path()).map_err(at(self.path()))?;
+        system::set_mode(folder.path(), 0o700).map_err(at(folder.path()))?;
+        let number = self.next_user.fetch_add(1, Ordering::Relaxed) % (OTHER_USERS.end - OTHER_USERS.start);
+        Ok(Cell { sandbox: self, folder, user: self.mechanisms.other_user.then_some(OTHER_USERS.start + number) })
+    }
+}
+
+impl Cell<'_> {
+    pub(crate) fn path(&self) -> &Path {
+        self.folder.path()
+    }
+
+    /// Returns the words of a command that starts `program` under `policy`. A program whose own policy lets it read the
+    /// [launcher](Self::launcher) may use them to start a more confined program.
+    pub(crate) fn words(&self, policy: &Policy, program: &Path) -> Result<Vec<String>, String> {
+        let text = |path: &Path| path.to_str().map(str::to_owned);
+        let rules = serde_json::to_string(&(self.sandbox.mechanisms, policy)).ok();
+        let words = [text(&self.launcher()), Some(CONFINE.to_owned()), rules, text(program)];
+        let words = words.into_iter().collect::<Option<_>>();
+        words.ok_or_else(|| "the paths of the cache, the compiler and TMPDIR have to be UTF-8".to_owned())
+    }
+
+    pub(crate) fn launcher(&self) -> PathBuf {
+        self.sandbox.launcher()
+    }
+
+    /// Runs `program` under `policy` until it ends or exceeds a limit, and ends all processes that it has started.
+    /// `prepare` adds the arguments, the folder and the variables.
+    ///
+    /// # Errors
+    ///
+    /// If the program cannot be started or confined, or the grader is interrupted.
+    pub(crate) fn run(
+        &self,
+        policy: &Policy,
+        program: &Path,
+        deadline: Instant,
+        prepare: impl FnOnce(&mut Command) -> &mut Command,
+    ) -> Result<Finished, String> {
+        if let Some(user) = self.user {
+            system::give(self.path(), user).map_err(at(self.path()))?;
+        }
+        let words = self.words(policy, program)?;
+        let mut command = Command::new(&words[0]);
+        prepare(command.args(&words[1..]).env_clear().current_dir(self.path()));
+        system::run(command, self.user, policy.memory_mib, deadline)
+    }
+}
+
+/// Confines this process or tries its guards, if the grader has started the process for that.
+pub(crate) fn run_internal() -> Option<ExitCode> {
+    let words = Vec::<OsString>::from_iter(std::env::args_os().skip(1));
+    match &words[..] {
+        [mode, rules, program, arguments @ ..] if mode == CONFINE => {
+            let (mechanisms, policy) = serde_json::from_slice(rules.as_encoded_bytes()).ok()?;
+            Some(system::become_confined(mechanisms, &policy, Command::new(program).args(arguments)))
+        }
+        [mode, private @ ..] if mode == guards::PROBE => Some(guards::probe(private)),
+        _ => None,
+    }
+}

@@ -1,0 +1,96 @@
+//! Derives the seeds of a graded run from the instructor's secret.
+//!
+//! All tests begin with the same seed, so that one command repeats them. That seed is an HMAC of the names of the graded
+//! parts: the published seeds of one assignment tell nothing about the secret, or about the seeds of other parts.
+
+use std::io::{ErrorKind, Write};
+use std::path::Path;
+
+use hmac::{Hmac, KeyInit, Mac};
+use sha2::Sha256;
+
+use crate::files::at;
+
+/// The fewest bytes of a secret. Students could find a shorter secret by trying, once they know its seeds.
+const BYTES_MIN: usize = 16;
+/// The secret seeds begin in this range, far from all seeds that students run.
+const FIRST_SEEDS: std::ops::Range<u64> = 1_000_000_000_000..10_000_000_000_000;
+
+/// The contents of a secret file, without the white space at its ends.
+pub(crate) struct Secret(Vec<u8>);
+
+impl Secret {
+    /// Reads the secret in `path`. If the file is missing, a new secret is drawn and stored there.
+    pub(crate) fn read_or_create(path: &Path) -> Result<Self, String> {
+        if !path.exists() {
+            create(path).map_err(at(path))?;
+        }
+        let bytes = std::fs::read(path).map_err(at(path))?;
+        let secret = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes).trim_ascii();
+        if secret.len() < BYTES_MIN {
+            return Err(format!(
+                "the secret in {} has fewer than {BYTES_MIN} bytes, so it could be guessed; name a file that does not \
+                 exist yet, and it gets a new secret",
+                path.display()
+            ));
+        }
+        Ok(Self(secret.to_owned()))
+    }
+
+    /// Returns the first seed of an assignment that consists of these parts.
+    pub(crate) fn first_seed(&self, parts: &[&str]) -> u64 {
+        let mut mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("a key may have any length");
+        mac.update(format!("raftlab seeds 1: {}", parts.join(",")).as_bytes());
+        let bytes = mac.finalize().into_bytes();
+        let number = u64::from_be_bytes(*bytes.first_chunk().expect("SHA-256 has 32 bytes"));
+        FIRST_SEEDS.start + number % (FIRST_SEEDS.end - FIRST_SEEDS.start)
+    }
+}
+
+/// Writes a new secret that only this user can read. Of several shards that begin at once, the first shard wins.
+fn create(path: &Path) -> std::io::Result<()> {
+    let mut random = [0; 32];
+    getrandom::fill(&mut random).map_err(|error| std::io::Error::other(error.to_string()))?;
+    let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    writeln!(file, "{}", String::from_iter(random.map(|byte| format!("{byte:02x}"))))?;
+    file.as_file().sync_all()?;
+    match file.persist_noclobber(path) {
+        Ok(_) => {
+            eprintln!("note: the seeds come from a new secret in {}; keep that file from students", path.display())
+        }
+        Err(failed) if failed.error.kind() == ErrorKind::AlreadyExists => {}
+        Err(failed) => return Err(failed.error),
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn first_seed(contents: &str, parts: &[&str]) -> Result<u64, String> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, contents).unwrap();
+        Secret::read_or_create(file.path()).map(|secret| secret.first_seed(parts))
+    }
+
+    /// The number comes from Python's `hmac`. A later release has to derive the same seeds from a stored secret.
+    #[test]
+    fn a_secret_names_the_same_seeds_however_its_file_was_saved() {
+        for contents in ["correct horse battery", "\u{feff}correct horse battery\r\n"] {
+            assert_eq!(first_seed(contents, &["2a", "2b"]), Ok(1_324_365_171_911));
+        }
+        assert_ne!(first_seed("correct horse battery", &["2a"]), first_seed("correct horse battery", &["2b"]));
+        assert!(first_seed("raft\n", &["2a"]).unwrap_err().contains("could be guessed"));
+    }
+
+    #[test]
+    fn shards_that_begin_at_once_share_one_new_secret() {
+        let folder = tempfile::tempdir().unwrap();
+        let seed = |name: &str| Secret::read_or_create(&folder.path().join(name)).unwrap().first_seed(&["2a"]);
+        let seeds =
+            std::thread::scope(|scope| [(); 8].map(|()| scope.spawn(|| seed("a"))).map(|each| each.join().unwrap()));
+        assert!(seeds.iter().all(|other| *other == seeds[0]) && seed("b") != seeds[0], "{seeds:?}");
+    }
+}

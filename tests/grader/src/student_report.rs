@@ -1,0 +1,110 @@
+//! Writes what a student gets back: a report, and the page of the worst run.
+//!
+//! The points are fixed before. The student's code runs again here, and can change nothing but its own story.
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+use crate::files::at;
+use crate::grade::{Assignment, Example, Grade, Status, points};
+use crate::grader::Build;
+use crate::program::Program;
+
+/// How long each step towards a report may take, such as shrinking the worst run.
+pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
+/// The start of the first line of a recorded run.
+const RECORD_START: &[u8] = br#"{"version":"#;
+
+/// Returns the report of the build's latest grade. What is not ready at the `deadline` is left out.
+pub(crate) fn report(
+    build: &mut Build,
+    assignment: &Assignment,
+    grade: &Grade,
+    deadline: Instant,
+) -> Result<String, String> {
+    let mut sections = vec![summary(assignment, grade), build.compiler_messages.clone()];
+    if let Some(program) = &mut build.program {
+        sections.push(lost_points(assignment, grade));
+        let mut print = |arguments: &[&str]| {
+            let done = program.supervise(arguments, deadline.min(Instant::now() + STEP_TIME_MAX))?;
+            Ok::<_, String>(String::from_utf8_lossy(&done.stdout).into_owned())
+        };
+        sections.push(print(&["report", "target/lab/last.ndjson"])?);
+        if let Some(worst) = grade.mistakes.first() {
+            let text = print(&with_verb("run", &worst.example))?;
+            // The card of this single run comes first.
+            let story = text.split_once("\n\n").map(|(_, story)| story);
+            sections.extend(
+                story.map(|story| format!("The worst run, as `{}` reports it:\n\n{story}", worst.example.command())),
+            );
+        }
+    }
+    sections.retain(|section| !section.is_empty());
+    Ok(sections.join("\n").replace(|char: char| char.is_control() && char != '\n', " "))
+}
+
+/// Returns the page of the worst run, which [`report`] has shrunk. The student's program only records the run, and the
+/// supervisor makes the page of that record. So no student chooses the scripts that an instructor's browser runs.
+pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Option<Vec<u8>>, String> {
+    let Some(worst) = grade.mistakes.first() else { return Ok(None) };
+    let saved = fs::read_dir(program.results_file("lab")).into_iter().flatten().flatten();
+    let saved = saved.filter_map(|entry| entry.file_name().into_string().ok()).find(|name| name.ends_with(".run"));
+    let saved = saved.map(|name| format!("target/lab/{name}"));
+    let mut replay =
+        saved.as_deref().map_or_else(|| with_verb("replay", &worst.example), |saved| vec!["replay", saved]);
+    replay.push("--ndjson=-");
+    let printed = program.run_unsupervised(&replay, Instant::now() + STEP_TIME_MAX)?.stdout;
+    // The record follows what the run has printed.
+    let Some(start) = printed.windows(RECORD_START.len()).rposition(|bytes| bytes == RECORD_START) else {
+        return Ok(None);
+    };
+    let (record, page) = (program.results_file("run.ndjson"), program.results_file("run.html"));
+    fs::write(&record, &printed[start..]).map_err(at(&record))?;
+    let drawn = program
+        .supervise(&["replay", "target/run.ndjson", "--html=target/run.html"], Instant::now() + STEP_TIME_MAX)?;
+    Ok(fs::read(page).ok().filter(|_| drawn.status.success()))
+}
+
+fn with_verb<'a>(verb: &'a str, example: &'a Example) -> Vec<&'a str> {
+    [verb].into_iter().chain(example.arguments.iter().map(String::as_str)).collect()
+}
+
+/// Formats the points, and what was wrong with the hand-in.
+pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
+    let name = grade.hand_in.name.replace(char::is_control, " ");
+    let mut text = format!("{name}: {} of {} points\n", points(assignment.tenths(grade)), assignment.of());
+    for (part, earned) in assignment.parts.iter().zip(&grade.parts) {
+        let apart = if part.is_in_total { "" } else { " (not in the total)" };
+        text += &format!("  part {}, {}: {} of {}{apart}\n", part.name, part.title, points(earned.tenths), part.of);
+    }
+    for (number, note) in grade.notes.iter().enumerate() {
+        let label = if number == 0 && grade.status != Status::Graded { grade.status.words() } else { "note" };
+        text += &format!("{label}: {note}\n");
+    }
+    text
+}
+
+/// Lists the commands that repeat the graded runs, and a run for each lost point.
+fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
+    let Assignment { tests, toolchain, .. } = assignment;
+    let mut text = format!(
+        "The hand-in was graded on Linux, with the tests {tests} and {toolchain}.\n\
+         With the same tests and sources, this command repeats all graded runs:\n  {}\n",
+        assignment.command()
+    );
+    for test in grade.parts.iter().flat_map(|part| &part.tests) {
+        if let Some(failure) = &test.failure {
+            let (failed, all) = (test.failed, test.failed + test.passed);
+            text += &format!(
+                "{} fails under {failed} of {all} seeds: {}\n  {}\n",
+                test.name,
+                failure.headline,
+                failure.command()
+            );
+        }
+    }
+    for warning in grade.mistakes.iter().filter(|mistake| mistake.class == crate::grade::Class::Warning) {
+        text += &format!("warning[{}]: {}\n  {}\n", warning.code, warning.example.headline, warning.example.command());
+    }
+    text
+}

@@ -1,0 +1,182 @@
+//! Reads what a supervisor prints for `lab run --json`, which `tests/docs/sweeps.md` describes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+
+use crate::grade::{Class, Example, Mistake, PartGrade, TestGrade};
+
+/// The code of a run that was left out because earlier runs hung, or because the time limit was reached.
+const NOT_TRIED: &str = "not-tried";
+/// The most characters of a headline that are kept. A student's panic may have any message.
+const HEADLINE_CHARS_MAX: usize = 200;
+
+/// The results of all runs of a hand-in.
+#[derive(Debug, Default)]
+pub(crate) struct Sweep {
+    pub(crate) parts: Vec<PartGrade>,
+    /// The distinct findings, the worst first.
+    pub(crate) mistakes: Vec<Mistake>,
+    /// The tests in which a run had to be stopped.
+    pub(crate) hanging_tests: BTreeSet<String>,
+    /// True if runs count as failed because the time limit came first.
+    pub(crate) is_out_of_time: bool,
+    /// The number of runs to which the machine has given no result.
+    pub(crate) unknown_runs: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Line {
+    Run(Run),
+    Summary { parts: Vec<PartLine> },
+}
+
+#[derive(Deserialize)]
+struct Run {
+    test: String,
+    part: String,
+    seed: String,
+    verdict: String,
+    kind: Option<String>,
+    #[serde(flatten)]
+    finding: Finding,
+    warnings: Vec<Finding>,
+}
+
+#[derive(Deserialize)]
+struct Finding {
+    code: Option<String>,
+    class: Option<Class>,
+    rule: Option<String>,
+    headline: Option<String>,
+    figure: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct PartLine {
+    part: String,
+    points: f64,
+    safety_violation: bool,
+}
+
+impl Sweep {
+    /// Reads the output of a supervisor. Returns `None` unless it has only runs and then one summary.
+    pub(crate) fn read(output: &[u8]) -> Option<Self> {
+        let mut lines = output.trim_ascii_end().split(|byte| *byte == b'\n').map(serde_json::from_slice);
+        let Line::Summary { parts } = lines.next_back()?.ok()? else { return None };
+        let part = |line: PartLine| PartGrade {
+            name: line.part,
+            tenths: (line.points * 10.0).round() as u64,
+            has_safety_violation: line.safety_violation,
+            tests: Vec::new(),
+        };
+        let mut sweep = Self { parts: parts.into_iter().map(part).collect(), ..Self::default() };
+        let mut worst_classes = BTreeMap::new();
+        for line in lines {
+            let Line::Run(run) = line.ok()? else { return None };
+            sweep.add(&run, &mut worst_classes)?;
+        }
+        sweep.mistakes.sort_by_key(|mistake| (mistake.class, std::cmp::Reverse(mistake.runs)));
+        Some(sweep)
+    }
+
+    /// Counts a run. `worst_classes` has the class of each test's example.
+    fn add(&mut self, run: &Run, worst_classes: &mut BTreeMap<String, Option<Class>>) -> Option<()> {
+        let tests = &mut self.parts.iter_mut().find(|part| part.name == run.part)?.tests;
+        if tests.last().is_none_or(|test| test.name != run.test) {
+            tests.push(TestGrade { name: run.test.clone(), passed: 0, failed: 0, failure: None });
+        }
+        let (test, is_tried) = (tests.last_mut()?, run.finding.code.as_deref() != Some(NOT_TRIED));
+        match &*run.verdict {
+            "pass" => test.passed += 1,
+            "fail" => test.failed += 1,
+            _ => self.unknown_runs += 1,
+        }
+        let failure = (run.verdict == "fail").then_some(&run.finding);
+        if let Some(finding) =
+            failure.filter(|finding| worst_classes.get(&run.test).is_none_or(|worst| finding.class < *worst))
+        {
+            worst_classes.insert(run.test.clone(), finding.class);
+            test.failure = Some(run.example(finding));
+        }
+        self.is_out_of_time |= !is_tried && run.finding.figure.as_deref() == Some("deadline");
+        if run.kind.as_deref() == Some("stuck") {
+            self.hanging_tests.insert(run.test.clone());
+        }
+        let mut codes = BTreeSet::new();
+        for finding in failure.filter(|_| is_tried).into_iter().chain(&run.warnings) {
+            let (code, class) = finding.code.clone().zip(finding.class)?;
+            if !codes.insert(code.clone()) {
+                continue;
+            }
+            match self.mistakes.iter_mut().find(|mistake| mistake.code == code) {
+                Some(mistake) => mistake.runs += 1,
+                None => self.mistakes.push(Mistake {
+                    code,
+                    class,
+                    rule: finding.rule.clone(),
+                    runs: 1,
+                    example: run.example(finding),
+                }),
+            }
+        }
+        Some(())
+    }
+}
+
+impl Run {
+    fn example(&self, finding: &Finding) -> Example {
+        let mut arguments = vec![self.test.clone(), "--seed".to_owned(), self.seed.clone()];
+        let warning = finding.code.as_ref().filter(|_| finding.class == Some(Class::Warning));
+        arguments.extend(warning.map(|code| format!("--strict={code}")));
+        let headline = finding.headline.iter().flat_map(|text| text.lines().next()).flat_map(str::chars);
+        Example { headline: headline.take(HEADLINE_CHARS_MAX).collect(), arguments }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SUMMARY: &str = r#"{"summary":true,"parts":[{"part":"2a","points":9.3,"of":20,"safety_violation":true}]}"#;
+
+    fn run(test: &str, seed: u64, finding: &str, warnings: &str) -> String {
+        let verdict = if finding.is_empty() { "pass" } else { "fail" };
+        format!(
+            r#"{{"test":"{test}","part":"2a","seed":"{seed}","verdict":"{verdict}",{finding}"warnings":[{warnings}]}}"#
+        )
+    }
+
+    #[test]
+    fn runs_become_points_examples_and_mistakes() {
+        let late = r#"{"code":"late","class":"warning","headline":"late\nand more"}"#;
+        let lines = [
+            run("a_2a", 1, "", &format!("{late},{late}")),
+            run("a_2a", 2, r#""code":"spin","class":"failure","kind":"stuck","#, late),
+            run("a_2a", 3, r#""code":"two-leaders","class":"safety","#, ""),
+            run("b_2a", 1, r#""code":"not-tried","class":"failure","figure":"deadline","#, ""),
+            SUMMARY.to_owned(),
+        ];
+        let sweep = Sweep::read(lines.join("\n").as_bytes()).unwrap();
+        let mistakes = sweep.mistakes.iter().map(|mistake| (mistake.runs, mistake.example.arguments.join(" ")));
+        let expected = [(1, "a_2a --seed 3"), (1, "a_2a --seed 2"), (2, "a_2a --seed 1 --strict=late")];
+        assert_eq!(Vec::from_iter(mistakes), expected.map(|(runs, words)| (runs, words.to_owned())));
+        assert_eq!(sweep.mistakes[2].example.headline, "late");
+        let [first, second] = &sweep.parts[0].tests[..] else { panic!("{sweep:?}") };
+        assert_eq!((sweep.parts[0].tenths, first.passed, first.failed, second.failed), (93, 1, 2, 1));
+        assert_eq!(first.failure.as_ref().unwrap().command(), "cargo lab run a_2a --seed 3");
+        assert!(sweep.is_out_of_time && sweep.hanging_tests.iter().eq(["a_2a"]));
+    }
+
+    #[test]
+    fn output_with_anything_else_in_it_is_no_result() {
+        let passed = run("a_2a", 1, "", "");
+        assert!(Sweep::read(format!("{passed}\n{SUMMARY}\n").as_bytes()).is_some());
+        for wrong in
+            [String::new(), passed.clone(), format!("{SUMMARY}\n{SUMMARY}"), format!("hello\n{passed}\n{SUMMARY}")]
+        {
+            assert!(Sweep::read(wrong.as_bytes()).is_none(), "{wrong}");
+        }
+    }
+}
