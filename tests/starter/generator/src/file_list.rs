@@ -3,7 +3,8 @@
 //!
 //! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
 //! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`. After the path of a file that
-//! is [a student's to edit](is_editable) comes its digest.
+//! is [a student's to edit](is_editable) comes its digest, and so it does after the path of a Rust file, by which
+//! `lab submit` finds edits that the grader would not have.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -41,7 +42,7 @@ impl FileList {
         for (path, bytes) in files {
             let keys = if path.ends_with("Cargo.toml") {
                 manifest_merge::keys(manifest_trimming::read(files, path)?.as_table())
-            } else if is_editable(path) {
+            } else if is_editable(path) || path.extension().is_some_and(|extension| extension == "rs") {
                 vec![digest(bytes)]
             } else {
                 vec![]

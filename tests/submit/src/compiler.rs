@@ -1,0 +1,167 @@
+//! Builds the workspace as usual, and then compiles each of the student's crates once more, as the grader does.
+//!
+//! The second time, rustc is called directly, on the libraries of the first build. So cargo sees no other flags, and
+//! has nothing to build anew afterwards.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use serde::Deserialize;
+
+use crate::hand_in::HandIn;
+use crate::manifest::Manifest;
+use crate::workspace::Workspace;
+
+/// The results of an ordinary build of the workspace's `lab`.
+pub(crate) struct Build {
+    /// The path of `lab`.
+    pub(crate) program: PathBuf,
+    artifacts: Vec<Artifact>,
+}
+
+/// Cargo's message about a target that it has built, or found fresh.
+#[derive(Deserialize)]
+struct Artifact {
+    /// It ends with the version of the package, after `#` or `@`.
+    package_id: String,
+    target: Target,
+    filenames: Vec<PathBuf>,
+    executable: Option<PathBuf>,
+}
+
+#[derive(Deserialize)]
+struct Target {
+    name: String,
+}
+
+/// Something that rustc has read while it compiled a crate.
+#[derive(PartialEq, Eq, Debug)]
+enum Input {
+    File(String),
+    /// A variable of the environment that is set.
+    Variable(String),
+}
+
+impl Build {
+    /// Builds `lab` as `cargo lab` does. Returns `None` if that fails; cargo has then printed the reason.
+    pub(crate) fn of(workspace: &Workspace) -> Result<Option<Self>, String> {
+        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+        cargo.args(["build", "--package", "tests", "--bin", "lab", "--message-format", "json-render-diagnostics"]);
+        cargo.arg("--manifest-path").arg(workspace.root.join("Cargo.toml")).stderr(Stdio::inherit());
+        let output = cargo.output().map_err(|error| format!("cargo cannot be started: {error}"))?;
+        let lines = output.stdout.split(|byte| *byte == b'\n');
+        let artifacts: Vec<Artifact> = lines.filter_map(|line| serde_json::from_slice(line).ok()).collect();
+        let program = artifacts.iter().find_map(|artifact| artifact.executable.clone());
+        Ok(program.filter(|_| output.status.success()).map(|program| Self { program, artifacts }))
+    }
+
+    /// Compiles a student's crate with what the grader has, and adds a line to `errors` for all that it needs besides.
+    pub(crate) fn check(
+        &self,
+        workspace: &Workspace,
+        manifest: &Manifest,
+        hand_in: &HandIn,
+        errors: &mut Vec<String>,
+    ) -> Result<(), String> {
+        let Manifest { folder, edition, .. } = manifest;
+        let (package, scratch) = (folder.rsplit('/').next().unwrap_or(folder), workspace.scratch());
+        let name = package.replace('-', "_");
+        fs::create_dir_all(&scratch).map_err(|error| format!("{}: {error}", scratch.display()))?;
+        let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+        rustc.current_dir(&workspace.root).arg(format!("{folder}/src/lib.rs")).arg("--out-dir").arg(&scratch);
+        rustc.args(["--crate-type", "lib", "--crate-name", &name, "--edition", edition, "--emit", "metadata,dep-info"]);
+        rustc.args(["--allow", "warnings", "--forbid", "unsafe_code"]);
+        let locked = locked_dependencies(workspace, package)?;
+        for dependency in &manifest.dependencies {
+            let version = locked.iter().find_map(|entry| entry.strip_prefix(dependency)?.strip_prefix(' '));
+            let dependency = dependency.replace('-', "_");
+            // A dependency for another system has not been built.
+            let Some(library) = self.library(&dependency, version) else { continue };
+            rustc.arg("--extern").arg(format!("{dependency}={}", library.display()));
+            rustc.arg("-L").arg(format!("dependency={}", library.parent().unwrap_or(library).display()));
+        }
+        if !rustc.status().map_err(|error| format!("rustc cannot be started: {error}"))?.success() {
+            errors.push(format!(
+                "{folder}/src does not compile as the grader compiles it: without `unsafe`, and without your \
+                 Cargo.toml; correct what the compiler says above"
+            ));
+            return Ok(());
+        }
+        let dep_info = scratch.join(format!("{name}.d"));
+        let dep_info = fs::read_to_string(&dep_info).map_err(|error| format!("{}: {error}", dep_info.display()))?;
+        errors.extend(inputs(&dep_info).into_iter().filter_map(|input| match input {
+            Input::File(file) if hand_in.has(&file) || workspace.is_given_page(&file) => None,
+            Input::File(file) => Some(format!(
+                "{folder}/src uses {file}, which is not in the hand-in; make it an ordinary file below {folder}/src, \
+                 and name it by a relative path, with the same capitals"
+            )),
+            Input::Variable(variable) => Some(format!(
+                "{folder}/src reads {variable} with `env!` or `option_env!`, and the grader does not have that \
+                 variable; write its value into your code"
+            )),
+        }));
+        Ok(())
+    }
+
+    /// Returns the file of the library with this name, and with this version if the workspace has several.
+    fn library(&self, name: &str, version: Option<&str>) -> Option<&Path> {
+        let has_version =
+            |id: &str| version.is_none_or(|version| id.rsplit(['#', '@']).next() == version.split(' ').next());
+        let named =
+            self.artifacts.iter().filter(|artifact| artifact.target.name == name && has_version(&artifact.package_id));
+        let mut files = named.flat_map(|artifact| &artifact.filenames);
+        files.find(|file| file.extension().is_some_and(|extension| extension == "rlib")).map(PathBuf::as_path)
+    }
+}
+
+/// Returns the dependencies of a package as `Cargo.lock` has them: each name is followed by a version if there are several.
+fn locked_dependencies(workspace: &Workspace, package: &str) -> Result<Vec<String>, String> {
+    let lock = workspace.toml("Cargo.lock")?;
+    let packages = lock.get("package").and_then(|all| all.as_array_of_tables()).into_iter().flatten();
+    let own = packages.filter(|own| own.get("name").and_then(|name| name.as_str()) == Some(package));
+    let entries = own.filter_map(|own| own.get("dependencies")?.as_array()).flatten();
+    Ok(entries.filter_map(|entry| entry.as_str()).map(str::to_owned).collect())
+}
+
+/// Parses rustc's dep-info. It has a line `PATH:` for each file, with a backslash before each space, and a line
+/// `# env-dep:NAME=VALUE` for each variable that is set.
+fn inputs(dep_info: &str) -> Vec<Input> {
+    let input = |line: &str| match line.strip_prefix("# env-dep:") {
+        Some(variable) => Some(Input::Variable(variable.split_once('=')?.0.to_owned())),
+        None => Some(Input::File(resolved(&line.strip_suffix(':')?.replace("\\ ", " ")))),
+    };
+    dep_info.lines().filter_map(input).collect()
+}
+
+/// Resolves `.` and `..` in a path without touching the disk, and writes it with slashes.
+fn resolved(path: &str) -> String {
+    let mut names = Vec::new();
+    for name in path.split(std::path::is_separator) {
+        match name {
+            "." => {}
+            "" if !names.is_empty() => {}
+            ".." if names.last().is_some_and(|last| !["", ".."].contains(last)) => drop(names.pop()),
+            name => names.push(name),
+        }
+    }
+    names.join("/")
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn a_file_is_found_by_any_detour(name in "[a-z][a-z é:#=]{0,8}", detour in "(\\./|/|[a-z]{1,3}/\\.\\./){0,4}", ups in 0..3_usize) {
+            let above = "../".repeat(ups);
+            let written = format!("{above}raft/{detour}src/{name}.rs").replace(' ', "\\ ");
+            let dep_info = format!("out/raft.d: {written}\n\n{written}:\n\n# env-dep:UNSET\n# env-dep:SET=a:\n");
+            let expected = [Input::File(format!("{above}raft/src/{name}.rs")), Input::Variable("SET".to_owned())];
+            prop_assert_eq!(inputs(&dep_info), expected);
+        }
+    }
+}

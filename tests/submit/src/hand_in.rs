@@ -1,0 +1,127 @@
+//! Reads the files of a hand-in, and writes them into a zip file.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{Cursor, Write};
+use std::path::Path;
+
+use course_config::HandInRules;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, DateTime, System, ZipWriter};
+
+use crate::workspace::Workspace;
+
+/// The path of the hand-in in a workspace. Git ignores its folder.
+pub(crate) const ZIP_FILE: &str = "target/hand-in.zip";
+
+/// The files below `src` of the student's crates, by paths such as `raft/src/lib.rs`.
+pub(crate) struct HandIn(BTreeMap<String, Vec<u8>>);
+
+impl HandIn {
+    /// Reads the hand-in. A file that it cannot have is left out, with a line in `errors`.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read, or if the hand-in is so large that the grader would refuse it.
+    pub(crate) fn read(workspace: &Workspace, errors: &mut Vec<String>) -> Result<Self, String> {
+        let mut sizes = BTreeMap::new();
+        for folder in workspace.crates() {
+            list(&workspace.root, &format!("{folder}/src"), &mut sizes, errors)?;
+        }
+        check_limits(&sizes)?;
+        let read = |path: String| match fs::read(workspace.root.join(&path)) {
+            Ok(bytes) => Ok((path, bytes)),
+            Err(error) => Err(format!("{path}: {error}")),
+        };
+        sizes.into_keys().map(read).collect::<Result<_, _>>().map(Self)
+    }
+
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.0.contains_key(path)
+    }
+
+    /// Writes the zip file into the workspace at `root`. An earlier file is replaced in one step.
+    pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
+        let (file, failed) = (root.join(ZIP_FILE), |error| format!("{ZIP_FILE} cannot be written: {error}"));
+        let unfinished = file.with_extension("part");
+        file.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed)?;
+        self.zip()
+            .and_then(|bytes| fs::write(&unfinished, bytes))
+            .and_then(|()| fs::rename(&unfinished, &file))
+            .map_err(failed)
+    }
+
+    /// The same files give the same bytes, whenever and on whichever system they are packed.
+    fn zip(&self) -> std::io::Result<Vec<u8>> {
+        let options = SimpleFileOptions::default().compression_method(CompressionMethod::Stored);
+        let options = options.last_modified_time(DateTime::default()).system(System::Unix).unix_permissions(0o644);
+        let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+        for (path, bytes) in &self.0 {
+            zip.start_file(path, options)?;
+            zip.write_all(bytes)?;
+        }
+        Ok(zip.finish()?.into_inner())
+    }
+
+    /// Returns lines that name all files of the hand-in, folder by folder.
+    pub(crate) fn contents(&self) -> String {
+        let mut folders = BTreeMap::<&str, String>::new();
+        for (folder, name) in self.0.keys().filter_map(|path| path.rsplit_once('/')) {
+            *folders.entry(folder).or_default() += &format!(" {name}");
+        }
+        let kib = self.0.values().map(Vec::len).sum::<usize>().div_ceil(1024);
+        let lines: String = folders.iter().map(|(folder, names)| format!("  {folder}:{names}\n")).collect();
+        format!("{ZIP_FILE} has {} files, {kib} KiB:\n{lines}", self.0.len())
+    }
+}
+
+/// Adds the size of each file at or below `path` to `sizes`, except for hidden files and the backups of editors.
+fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut Vec<String>) -> Result<(), String> {
+    let failed = |error: std::io::Error| format!("{path}: {error}");
+    let metadata = fs::symlink_metadata(root.join(path)).map_err(failed)?;
+    if metadata.is_file() {
+        sizes.insert(path.to_owned(), metadata.len());
+    } else if metadata.is_dir() {
+        for entry in fs::read_dir(root.join(path)).map_err(failed)? {
+            let name = entry.map_err(failed)?.file_name();
+            match name.to_str().filter(|name| !name.contains(|char: char| char.is_control() || char == '\\')) {
+                Some(name) if name.starts_with(['.', '#']) || name.ends_with('~') => {}
+                Some(name) => list(root, &format!("{path}/{name}"), sizes, errors)?,
+                None => {
+                    errors.push(format!("{path} has a file named {name:?}, which a zip file cannot have; rename it"))
+                }
+            }
+        }
+    } else {
+        let kind = if metadata.is_symlink() { "a link" } else { "no ordinary file" };
+        errors.push(format!("{path} is {kind}, and a hand-in has only files; put a copy of the file in its place"));
+    }
+    Ok(())
+}
+
+fn check_limits(sizes: &BTreeMap<String, u64>) -> Result<(), String> {
+    if sizes.values().sum::<u64>() > HandInRules::BYTES_MAX
+        && let Some((largest, size)) = sizes.iter().max_by_key(|(_, size)| **size)
+    {
+        return Err(format!(
+            "a hand-in may have {} KiB, and yours has more; its largest file is {largest}, with {} KiB: move what your \
+             code does not need out of `src`",
+            HandInRules::BYTES_MAX >> 10,
+            size >> 10
+        ));
+    }
+    let mut counts = BTreeMap::<&str, usize>::new();
+    sizes
+        .keys()
+        .filter_map(|path| path.rsplit_once('/'))
+        .for_each(|(folder, _)| *counts.entry(folder).or_default() += 1);
+    match counts.into_iter().max_by_key(|(_, count)| *count) {
+        Some((folder, count)) if sizes.len() > HandInRules::FILES_MAX => Err(format!(
+            "a hand-in may have {} files, and yours has {}, of which {count} are in {folder}: move what your code does \
+             not need out of `src`",
+            HandInRules::FILES_MAX,
+            sizes.len()
+        )),
+        _ => Ok(()),
+    }
+}

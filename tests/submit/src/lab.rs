@@ -1,0 +1,173 @@
+//! Runs the workspace's `lab`, and reads the JSON that it prints. `tests/docs/sweeps.md` describes the keys.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Write};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use serde::Deserialize;
+use signal_hook::consts::{SIGINT, SIGTERM};
+
+/// How often a sweep looks whether a signal has arrived.
+const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A test, as `lab list --json` prints it.
+#[derive(Deserialize)]
+pub(crate) struct Test {
+    pub(crate) part: String,
+    #[serde(rename = "test")]
+    pub(crate) name: String,
+    pub(crate) points: u32,
+    /// The number of seeds that a graded run gives the test.
+    pub(crate) seeds: u64,
+}
+
+/// A run, as `lab run --json` prints it.
+#[derive(Deserialize)]
+pub(crate) struct Run {
+    pub(crate) test: String,
+    pub(crate) seed: String,
+    pub(crate) verdict: String,
+    pub(crate) code: Option<String>,
+    pub(crate) class: Option<String>,
+    pub(crate) message: Option<String>,
+}
+
+/// The program that contains the student's code.
+pub(crate) struct Lab {
+    program: PathBuf,
+    folder: PathBuf,
+    /// The files that have the output of the sweeps so far.
+    outputs: Vec<PathBuf>,
+    /// The exit code for the signal that has arrived, or 0.
+    signal: Arc<AtomicUsize>,
+}
+
+impl Lab {
+    /// From now on, Ctrl-C and SIGTERM only stop the sweeps. Their output is kept in `folder`.
+    pub(crate) fn new(program: PathBuf, folder: &Path) -> Result<Self, String> {
+        let signal = Arc::default();
+        for number in [SIGINT, SIGTERM] {
+            let noted = signal_hook::flag::register_usize(number, Arc::clone(&signal), 128 + number as usize);
+            noted.map_err(|error| format!("signals cannot be handled: {error}"))?;
+        }
+        Ok(Self { program, folder: folder.to_owned(), outputs: Vec::new(), signal })
+    }
+
+    /// Returns the exit code with which a shell reports the signal that has arrived, if one has.
+    pub(crate) fn interruption(&self) -> Option<u8> {
+        u8::try_from(self.signal.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
+    }
+
+    /// Returns the graded tests, or with the flag `--steps` the steps of the handouts, in their order.
+    pub(crate) fn list(&self, flags: &[&str]) -> Result<Vec<Test>, String> {
+        let mut lines = Vec::new();
+        self.call(self.command("list").arg("--json").args(flags), |line| lines.push(line))?;
+        let parsed = lines.iter().map(|line| serde_json::from_str(line)).collect::<Result<_, _>>();
+        parsed.map_err(|error| format!("the list of tests cannot be read: {error}; update the workspace"))
+    }
+
+    /// Runs the `tests` with seed 0, or all tests that `lab run` would run if there are none. The runs do not count.
+    pub(crate) fn probe(&self, tests: &[&str]) -> Result<Vec<Run>, String> {
+        let mut runs = Vec::new();
+        let each = |line: String| runs.extend(serde_json::from_str::<Run>(&line));
+        self.call(self.command("run").args(tests).args(["--seeds", "0..1", "--json"]), each)?;
+        Ok(runs)
+    }
+
+    /// Runs the `tests` with the `seeds`, and gives each run to `each`.
+    pub(crate) fn sweep(&mut self, tests: &[&str], seeds: Range<u64>, mut each: impl FnMut(Run)) -> Result<(), String> {
+        let path = self.folder.join(format!("{}.ndjson", self.outputs.len() + 1));
+        let failed = |error: std::io::Error| format!("{}: {error}", path.display());
+        let (mut file, mut written, mut has_runs) = (File::create(&path).map_err(failed)?, Ok(()), false);
+        self.call(self.command("run").args(tests).args(["--seeds", &format!("{seeds:?}"), "--json"]), |line| {
+            if written.is_ok() {
+                written = writeln!(file, "{line}");
+            }
+            if let Ok(run) = serde_json::from_str(&line) {
+                has_runs = true;
+                each(run);
+            }
+        })?;
+        written.map_err(failed)?;
+        self.outputs.extend(has_runs.then_some(path));
+        Ok(())
+    }
+
+    /// Prints one report card for all sweeps, and returns the exit code of their runs.
+    pub(crate) fn report(&self) -> Result<u8, String> {
+        if self.outputs.is_empty() {
+            return Ok(0);
+        }
+        let status = self.command("report").args(&self.outputs).status().map_err(unstarted)?;
+        status
+            .code()
+            .and_then(|code| u8::try_from(code).ok())
+            .ok_or_else(|| format!("`lab report` has ended with {status}"))
+    }
+
+    fn command(&self, verb: &str) -> Command {
+        let mut command = Command::new(&self.program);
+        command.arg(verb).env_remove("LAB_STRICT").stdin(Stdio::null()); // A graded run is not strict.
+        command
+    }
+
+    /// Runs a command until it ends or a signal stops it, and gives each line of its output to `each`.
+    fn call(&self, command: &mut Command, mut each: impl FnMut(String)) -> Result<(), String> {
+        if self.interruption().is_some() {
+            return Ok(());
+        }
+        // The notes of `lab` would be repeated for each sweep, so they are shown only if the command itself fails.
+        let notes = self.folder.join("notes.txt");
+        command.stderr(File::create(&notes).map_err(|error| format!("{}: {error}", notes.display()))?);
+        // The terminal's Ctrl-C reaches only this process. `lab` would take a second signal as the wish to end at once.
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(command, 0);
+        let mut child = command.stdout(Stdio::piped()).spawn().map_err(unstarted)?;
+        let (output, (sender, lines)) = (child.stdout.take().expect("it is piped"), mpsc::channel());
+        std::thread::spawn(move || {
+            BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        let mut is_stopped = false;
+        loop {
+            match lines.recv_timeout(SIGNAL_POLL_INTERVAL) {
+                Ok(line) => each(line),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+            if self.interruption().is_some() && !std::mem::replace(&mut is_stopped, true) {
+                stop(&mut child);
+            }
+        }
+        let status = child.wait().map_err(unstarted)?;
+        if self.interruption().is_some() || is_about_runs(status) {
+            return Ok(());
+        }
+        let notes = fs::read_to_string(notes).unwrap_or_default();
+        Err(format!("the tests have ended with {status}:\n{}", notes.trim_end()))
+    }
+}
+
+/// True if `lab` has made all its runs, whether they have passed or not. `tests/docs/commands.md` lists the codes.
+fn is_about_runs(status: ExitStatus) -> bool {
+    matches!(status.code(), Some(0 | 10..=18))
+}
+
+/// Asks `lab` to stop its sweep and to print the summary.
+#[cfg(unix)]
+fn stop(child: &mut Child) {
+    let _ = rustix::process::kill_process(rustix::process::Pid::from_child(child), rustix::process::Signal::TERM);
+}
+
+/// Windows gives Ctrl-C to all processes of a console, so `lab` has got it too.
+#[cfg(not(unix))]
+fn stop(_: &mut Child) {}
+
+fn unstarted(error: std::io::Error) -> String {
+    format!("the tests cannot be run: {error}")
+}

@@ -1,0 +1,115 @@
+//! Compares the `Cargo.toml` of a student's crate with the manifest that the grader uses in its place.
+
+use toml_edit::Item;
+
+use crate::workspace::Workspace;
+
+/// The end of the path of the build script that the starter gives each crate. It only lists the crate's sources.
+const GIVEN_BUILD_SCRIPT: &str = "../tests/build/main.rs";
+
+/// What the grader would know of a student's crate.
+pub(crate) struct Manifest<'a> {
+    /// The folder of the crate.
+    pub(crate) folder: &'a str,
+    pub(crate) edition: String,
+    /// The names of the crate's dependencies that the grader has too.
+    pub(crate) dependencies: Vec<String>,
+    /// The folders of those dependencies that lie in the workspace.
+    pub(crate) libraries: Vec<String>,
+}
+
+impl<'a> Manifest<'a> {
+    /// Reads the manifest of the crate in `folder`, and adds a line to `errors` for all in it that the grader lacks.
+    pub(crate) fn read(workspace: &Workspace, folder: &'a str, errors: &mut Vec<String>) -> Result<Self, String> {
+        let path = format!("{folder}/Cargo.toml");
+        let (root, own) = (workspace.toml("Cargo.toml")?, workspace.toml(&path)?);
+        let shared = |keys: &[&str]| keys.iter().try_fold(root.get("workspace")?, |item, key| item.get(key));
+        let edition = shared(&["package", "edition"]).and_then(Item::as_str);
+        let edition = edition.ok_or("Cargo.toml has no `edition` in [workspace.package]; restore it with git")?;
+        let mut manifest =
+            Self { folder, edition: edition.to_owned(), dependencies: Vec::new(), libraries: Vec::new() };
+
+        let script = match own.get("package").and_then(|package| package.get("build")) {
+            Some(build) if build.as_bool() != Some(true) => {
+                build.as_str().filter(|file| !file.ends_with(GIVEN_BUILD_SCRIPT))
+            }
+            _ => workspace.root.join(folder).join("build.rs").exists().then_some("build.rs"),
+        };
+        errors.extend(script.map(|script| {
+            format!(
+                "{folder}/{script} is a build script, and the grader runs none of yours; put what it makes into \
+                 {folder}/src, and restore the line `build` of {path} with git"
+            )
+        }));
+
+        let targets = own.get("target").and_then(Item::as_table_like).into_iter().flat_map(|targets| targets.iter());
+        let tables = targets.map(|(_, target)| target).chain([own.as_item()]);
+        let tables = tables.filter_map(|table| table.get("dependencies")?.as_table_like());
+        let offered = &workspace.course.hand_in.dependencies;
+        for (name, entry) in tables.flat_map(|table| table.iter()) {
+            if !offered.iter().any(|own| own == name)
+                && !workspace.was_given_key(&path, &format!("dependencies.{name}"))
+            {
+                errors.push(format!(
+                    "{path}: the grader does not have the crate `{name}`; do without it, or move it to \
+                     [dev-dependencies] if only your tests use it. Besides the starter's crates, you may use: {}",
+                    offered.join(", ")
+                ));
+                continue;
+            }
+            let common = shared(&["dependencies", name]);
+            if !is_same(entry, common) {
+                errors.push(format!(
+                    "{path}: the grader has `{name}` in the version and with the features of the workspace; write \
+                     `{name}.workspace = true` in place of your line"
+                ));
+            }
+            manifest.dependencies.push(name.to_owned());
+            manifest.libraries.extend(common.and_then(|common| common.get("path")?.as_str()).map(str::to_owned));
+        }
+        Ok(manifest)
+    }
+}
+
+/// True if a crate's `entry` for a dependency asks for no more than the workspace's entry `common` does.
+fn is_same(entry: &Item, common: Option<&Item>) -> bool {
+    fn features(entry: &Item) -> Vec<&str> {
+        entry.get("features").and_then(Item::as_array).into_iter().flatten().filter_map(|name| name.as_str()).collect()
+    }
+    /// Returns the numbers that compatible versions share, such as 1 for 1.4, and 0.4 for 0.4.29.
+    fn series(entry: &Item) -> Option<Vec<&str>> {
+        let version = entry.as_str().or_else(|| entry.get("version")?.as_str())?.trim_start_matches('^');
+        Some(version.split('.').take(if version.starts_with("0.") { 2 } else { 1 }).collect())
+    }
+    let Some(common) = common else { return false };
+    let is_inherited = entry.get("workspace").and_then(Item::as_bool) == Some(true);
+    let is_same_release = || match (entry.get("path"), common.get("path")) {
+        (None, None) => {
+            series(entry) == series(common) && ["git", "package"].iter().all(|key| entry.get(key).is_none())
+        }
+        (own, common) => own.is_some() && common.is_some(),
+    };
+    (is_inherited || is_same_release()) && features(entry).iter().all(|feature| features(common).contains(feature))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dependency_may_be_written_in_any_way_that_asks_for_no_more() {
+        for (entry, is_accepted) in [
+            ("{ workspace = true }", true),
+            ("'0.4'", true),
+            ("{ version = '^0.4.1', features = ['std'] }", true),
+            ("'0.3'", false),
+            ("{ workspace = true, features = ['kv'] }", false),
+            ("{ version = '0.4', package = 'other' }", false),
+            ("{ path = '../mine' }", false),
+        ] {
+            let text = format!("own = {entry}\ncommon = {{ version = '0.4.29', features = ['std'] }}");
+            let both: toml_edit::DocumentMut = text.parse().expect("it is TOML");
+            assert_eq!(is_same(&both["own"], both.get("common")), is_accepted, "{entry}");
+        }
+    }
+}

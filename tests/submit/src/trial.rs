@@ -1,0 +1,203 @@
+//! Tries a hand-in with fresh seeds, more of them than the grade has, and says what its failures would cost.
+//!
+//! The first round gives each test one seed more than a graded run does. Further rounds fill the time that is left, and
+//! share it among the tests as a graded run does.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use course_config::Part;
+use indicatif::{ProgressBar, ProgressStyle};
+
+use crate::lab::{Lab, Run, Test};
+use crate::print;
+use crate::workspace::Workspace;
+
+/// The first seed is drawn from this range, far above the seeds that a student has run.
+const FIRST_SEEDS: Range<u64> = 100_000_000..900_000_000;
+/// Each round corrects the estimate of the round before it, so a few rounds fill the time.
+const ROUNDS_MAX: u32 = 4;
+/// The words of the panic in a function of the skeleton.
+const STUB: &str = "not implemented yet";
+/// The code of a run that was not made, since its test keeps hanging.
+const NOT_TRIED: &str = "not-tried";
+
+/// A test, and what its runs have found.
+struct Tally {
+    test: Test,
+    /// The number of runs that have a verdict. Those that were not tried count as failed, as in a grade.
+    runs: u64,
+    not_tried: u64,
+    /// The first run and the number of runs of each finding that has failed a run, by the finding's code.
+    failures: BTreeMap<String, (Run, u64)>,
+}
+
+/// Runs the tests of the `named` parts, or else of the begun parts, for about `time`. Prints the results, and returns
+/// the exit code of the runs.
+pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: Duration) -> Result<u8, String> {
+    let (began, tests) = (Instant::now(), lab.list(&[])?);
+    let (parts, chosen) = choose(&lab, workspace, named, &tests)?;
+    if let Some(code) = lab.interruption() {
+        return Ok(code);
+    }
+    if parts.is_empty() {
+        print("\nYou have begun no part, so no test was run. `cargo lab watch` shows your first task.\n");
+        return Ok(0);
+    }
+    let others = Vec::from_iter(workspace.parts.iter().filter(|part| !parts.contains(part)));
+    let others = if others.is_empty() { String::new() } else { format!(" (not {})", titles(&others)) };
+    print(&format!(
+        "\nTrying {}{others} with fresh seeds for {} s. Ctrl-C stops the runs, and the hand-in stays.\n",
+        titles(&parts),
+        time.as_secs()
+    ));
+    let tests = tests.into_iter().filter(|test| chosen.contains(&test.name));
+    let mut tallies =
+        Vec::from_iter(tests.map(|test| Tally { test, runs: 0, not_tried: 0, failures: BTreeMap::new() }));
+    let is_overdue = make_rounds(&mut lab, &mut tallies, began + time)?;
+    let code = lab.report()?;
+    print(&format!("\n{}", seed_counts(&tallies)));
+    if lab.interruption().is_some() {
+        print("The runs were stopped.\n");
+    } else if is_overdue {
+        print(&format!(
+            "That took longer than {} s, since fewer seeds would say less than the grade.\n",
+            time.as_secs()
+        ));
+    }
+    print(&failures(&tallies, workspace.course.weights.safety_cap_percent));
+    Ok(lab.interruption().unwrap_or(code))
+}
+
+/// Returns the parts to try, and the names of their tests.
+///
+/// As for `lab watch`, a part is begun if its first test reaches no stub or its first step passes. As for `lab run`,
+/// that leaves out a bonus that is not begun, an optional part that is not written, and a test that needs such a part.
+fn choose<'a>(
+    lab: &Lab,
+    workspace: &'a Workspace,
+    named: Vec<&'a Part>,
+    tests: &[Test],
+) -> Result<(Vec<&'a Part>, BTreeSet<String>), String> {
+    let runs = lab.probe(&Vec::from_iter(named.iter().map(|part| &*part.name)))?;
+    let runs_of = |part: &Part| {
+        let tests = tests.iter().filter(|test| test.part == part.name);
+        Vec::from_iter(tests.filter_map(|test| runs.iter().find(|run| run.test == test.name)))
+    };
+    let mut parts = named;
+    if parts.is_empty() {
+        let steps = lab.list(&["--steps"])?;
+        for part in &workspace.parts {
+            let lacks = |name: &String| workspace.parts.iter().any(|own| own.name == *name && !parts.contains(&own));
+            let Some(first) = runs_of(part).first().copied().filter(|_| !part.needs.iter().any(lacks)) else {
+                continue;
+            };
+            let is_begun = match steps.iter().find(|step| step.part == part.name) {
+                _ if !first.message.as_ref().is_some_and(|message| message.contains(STUB)) => true,
+                Some(step) => lab.probe(&[&step.name])?.iter().any(|run| run.verdict == "pass"),
+                None => false,
+            };
+            parts.extend(is_begun.then_some(part));
+        }
+    }
+    let chosen = parts.iter().flat_map(|part| runs_of(part)).map(|run| run.test.clone()).collect();
+    Ok((parts, chosen))
+}
+
+/// Makes the runs. Returns true if the first round alone has passed the `deadline`.
+fn make_rounds(lab: &mut Lab, tallies: &mut [Tally], deadline: Instant) -> Result<bool, String> {
+    // A sweep gives all its tests the same seeds, so a round has a sweep for each number of graded seeds.
+    let mut groups = BTreeMap::<u64, Vec<String>>::new();
+    tallies.iter().for_each(|Tally { test, .. }| groups.entry(test.seeds).or_default().push(test.name.clone()));
+    let mut next_seed = FIRST_SEEDS.start + RandomState::new().hash_one(()) % (FIRST_SEEDS.end - FIRST_SEEDS.start);
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}").expect("the template is right");
+    let (bar, began) = (ProgressBar::new(0).with_style(style.progress_chars("=> ")), Instant::now());
+    // Both are measured in graded runs: 0.5 is half of the seeds that the grade gives each test.
+    let (mut share, mut shares_made) = (1.0, 0.0);
+    let mut is_overdue = false;
+    for round in 0..ROUNDS_MAX {
+        let count = |graded: u64| (graded as f64 * share) as u64 + u64::from(round == 0);
+        if groups.keys().any(|graded| count(*graded) == 0) {
+            break;
+        }
+        bar.inc_length(groups.iter().map(|(graded, tests)| count(*graded) * tests.len() as u64).sum());
+        for (graded, tests) in &groups {
+            let seeds = next_seed..next_seed + count(*graded);
+            next_seed = seeds.end;
+            lab.sweep(&Vec::from_iter(tests.iter().map(String::as_str)), seeds, |run| {
+                bar.inc(1);
+                if let Some(tally) = tallies.iter_mut().find(|tally| tally.test.name == run.test) {
+                    tally.add(run);
+                }
+            })?;
+        }
+        let left = deadline.saturating_duration_since(Instant::now());
+        is_overdue |= round == 0 && left.is_zero();
+        shares_made += share;
+        share = shares_made * left.div_duration_f64(began.elapsed());
+    }
+    bar.finish_and_clear();
+    Ok(is_overdue)
+}
+
+impl Tally {
+    fn add(&mut self, run: Run) {
+        self.runs += u64::from(run.verdict != "unknown");
+        match run.code.clone().filter(|_| run.verdict == "fail") {
+            Some(code) if code == NOT_TRIED => self.not_tried += 1,
+            Some(code) => self.failures.entry(code).or_insert((run, 0)).1 += 1,
+            None => {}
+        }
+    }
+}
+
+/// Returns lines that say how many seeds the tests have had, beside the numbers of the grade.
+fn seed_counts(tallies: &[Tally]) -> String {
+    let mut counts = BTreeMap::<(u64, u64), usize>::new();
+    tallies.iter().for_each(|tally| *counts.entry((tally.test.seeds, tally.runs - tally.not_tried)).or_default() += 1);
+    let line = |((graded, made), tests): ((u64, u64), usize)| {
+        let tests = if tests == 1 { "1 test has".to_owned() } else { format!("{tests} tests have each") };
+        format!("{tests} had {made} fresh seeds; the grade has {graded}.\n")
+    };
+    counts.into_iter().map(line).collect()
+}
+
+/// Returns the cost of each failure, and the command that repeats it. Safety violations come last, where a reader looks.
+fn failures(tallies: &[Tally], safety_cap_percent: f64) -> String {
+    let (mut others, mut violations) = (String::new(), String::new());
+    for Tally { test, runs, not_tried, failures } in tallies {
+        for (code, (run, count)) in failures {
+            let (text, cost) = if run.class.as_deref() == Some("safety") {
+                let of_part = tallies.iter().filter(|other| other.test.part == test.part);
+                let points: u32 = of_part.map(|other| other.test.points).sum();
+                let (part, kept) = (test.part.to_uppercase(), f64::from(points) * safety_cap_percent / 100.0);
+                let cost = format!(
+                    "a safety violation: under one such seed, {part} earns at most {kept:.1} of {points} points"
+                );
+                (&mut violations, cost)
+            } else {
+                // The seeds that were not tried are shared among the findings that have ended the test's runs.
+                let failed: u64 = failures.values().map(|(_, count)| count).sum();
+                let share = *count as f64 / failed as f64 * (failed + not_tried) as f64 / *runs as f64;
+                let lost = (f64::from(test.points) * share * 10.0).ceil() / 10.0;
+                (&mut others, format!("which costs about {lost:.1} of the test's {} points", test.points))
+            };
+            let (name, made) = (&test.name, runs - not_tried);
+            *text += &format!(
+                "{name}: {code} under {count} of {made} seeds, {cost}\n  cargo lab run {name} --seed {}\n",
+                run.seed
+            );
+        }
+    }
+    if others.is_empty() && violations.is_empty() {
+        "No run has failed.\n".to_owned()
+    } else {
+        format!("\n{others}{violations}")
+    }
+}
+
+fn titles(parts: &[&Part]) -> String {
+    Vec::from_iter(parts.iter().map(|part| part.name.to_uppercase())).join(", ")
+}

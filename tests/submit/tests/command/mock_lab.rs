@@ -1,0 +1,55 @@
+//! Stands for `lab` in the small workspace of the tests, where it is built by itself. It logs its arguments.
+//!
+//! Part 2A passes. `rare_2b` breaks safety under each seventh seed, and `slow_2b` fails under each second. The first test
+//! of 2C reaches a stub. With `MOCK_WAITS`, a sweep of fresh seeds waits for its end after the first run.
+
+use std::io::Write;
+
+const TESTS: [(&str, &str, u32, u64); 5] = [
+    ("2a", "one_2a", 4, 3),
+    ("2b", "slow_2b", 10, 3),
+    ("2b", "rare_2b", 20, 13),
+    ("2c", "stub_2c", 1, 3),
+    ("2c", "other_2c", 1, 3),
+];
+
+fn main() {
+    let words = Vec::from_iter(std::env::args().skip(1));
+    let mut log = std::fs::File::options().append(true).create(true).open("calls.txt").unwrap();
+    writeln!(log, "{}", words.join(" ")).unwrap();
+    match &*words[0] {
+        "list" if words.len() == 2 => TESTS.iter().for_each(|(part, test, points, seeds)| {
+            println!(r#"{{"part":"{part}","test":"{test}","points":{points},"seeds":{seeds}}}"#);
+        }),
+        "run" => run(&words[1..words.len() - 3], &words[words.len() - 2]),
+        "report" => {
+            let runs: String = words[1..].iter().map(|file| std::fs::read_to_string(file).unwrap()).collect();
+            println!("the card of {} runs", runs.lines().count());
+            std::process::exit(if runs.contains("safety") { 10 } else { 0 });
+        }
+        _ => {}
+    }
+}
+
+fn run(names: &[String], seeds: &str) {
+    let (first, end) = seeds.split_once("..").unwrap();
+    let named = TESTS
+        .iter()
+        .filter(|(part, test, ..)| names.is_empty() || names.iter().any(|name| name == part || name == test));
+    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+        for (_, test, ..) in named.clone() {
+            let verdict = match *test {
+                "rare_2b" if seed % 7 == 0 => r#""fail","code":"two-leaders","class":"safety""#,
+                "slow_2b" if seed % 2 == 0 => r#""fail","code":"no-leader","class":"failure""#,
+                "stub_2c" => r#""fail","code":"panic","class":"failure","message":"2C: not implemented yet""#,
+                _ => r#""pass""#,
+            };
+            println!(r#"{{"test":"{test}","seed":"{seed}","verdict":{verdict}}}"#);
+            if seed > 0 && std::env::var_os("MOCK_WAITS").is_some() {
+                std::fs::write("waits", "").unwrap();
+                std::thread::sleep(std::time::Duration::from_secs(600));
+            }
+            std::thread::sleep(std::time::Duration::from_millis(2));
+        }
+    }
+}
