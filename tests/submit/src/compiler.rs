@@ -13,6 +13,9 @@ use crate::hand_in::HandIn;
 use crate::manifest::Manifest;
 use crate::workspace::Workspace;
 
+/// The beginnings of the names of the variables that the grader sets for the compiler.
+const GIVEN_VARIABLES: [&str; 3] = ["CARGO_PKG_", "CARGO_CRATE_NAME", "CARGO_MANIFEST_DIR"];
+
 /// The results of an ordinary build of the workspace's `lab`.
 pub(crate) struct Build {
     /// The path of `lab`.
@@ -72,6 +75,7 @@ impl Build {
         rustc.current_dir(&workspace.root).arg(format!("{folder}/src/lib.rs")).arg("--out-dir").arg(&scratch);
         rustc.args(["--crate-type", "lib", "--crate-name", &name, "--edition", edition, "--emit", "metadata,dep-info"]);
         rustc.args(["--allow", "warnings", "--forbid", "unsafe_code"]);
+        rustc.env("CARGO_MANIFEST_DIR", workspace.root.join(folder)).env("CARGO_CRATE_NAME", &name);
         let locked = locked_dependencies(workspace, package)?;
         for dependency in &manifest.dependencies {
             let version = locked.iter().find_map(|entry| entry.strip_prefix(dependency)?.strip_prefix(' '));
@@ -90,8 +94,17 @@ impl Build {
         }
         let dep_info = scratch.join(format!("{name}.d"));
         let dep_info = fs::read_to_string(&dep_info).map_err(|error| format!("{}: {error}", dep_info.display()))?;
-        errors.extend(inputs(&dep_info).into_iter().filter_map(|input| match input {
-            Input::File(file) if hand_in.has(&file) || workspace.is_given_page(&file) => None,
+        let inputs = inputs(&dep_info);
+        // An absolute path leads to the same file for the grader only if it begins with that variable.
+        let is_anchored = inputs.contains(&Input::Variable("CARGO_MANIFEST_DIR".to_owned()));
+        let root = resolved(&workspace.root.to_string_lossy()) + "/";
+        let is_there = |file: &str| {
+            let file = file.strip_prefix(&root).filter(|_| is_anchored).unwrap_or(file);
+            hand_in.has(file) || workspace.is_given_page(file)
+        };
+        errors.extend(inputs.iter().filter_map(|input| match input {
+            Input::File(file) if is_there(file) => None,
+            Input::Variable(variable) if GIVEN_VARIABLES.iter().any(|start| variable.starts_with(start)) => None,
             Input::File(file) => Some(format!(
                 "{folder}/src uses {file}, which is not in the hand-in; make it an ordinary file below {folder}/src, \
                  and name it by a relative path, with the same capitals"

@@ -75,9 +75,10 @@ impl Workspace {
             .is_none_or(|files| files.get(path).is_some_and(|keys| keys.iter().any(|own| own == key)))
     }
 
-    /// True if the file at `path` is a page of the starter, which the grader has too.
+    /// True if the file at `path` is a page that the starter has in the crate of a part. The grader has these pages too.
     pub(crate) fn is_given_page(&self, path: &str) -> bool {
-        path.ends_with(".md") && self.handed_out.as_ref().is_none_or(|files| files.contains_key(path))
+        let is_in_crate = self.course.parts.iter().any(|part| Path::new(path).starts_with(&part.package));
+        is_in_crate && path.ends_with(".md") && self.handed_out.as_ref().is_none_or(|files| files.contains_key(path))
     }
 
     /// Returns the source files outside of the student's crates that differ from those that were handed out.

@@ -26,8 +26,12 @@ raft/docs/2a.md
 raft/src/lib.rs\tcbf29ce484222325
 tests/grading/src/lib.rs\taf63dc4c8601ec8c
 ";
-const LIBRARY: &str =
-    "#![doc = include_str!(\"../docs/2a.md\")]\nuse {labsim as _, log as _};\n#[path = \"a b/é.rs\"]\nmod a;\n";
+const LIBRARY: &str = r#"
+#![doc = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/2a.md"))]
+use {labsim as _, log as _};
+#[path = "a b/é.rs"]
+mod a;
+"#;
 const DEPENDENCIES: &str = "labsim.workspace = true\nlog.workspace = true\n";
 
 struct Workspace(TempDir);
