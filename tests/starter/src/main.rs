@@ -33,12 +33,20 @@ enum Verb {
     Starter(StarterArguments),
     #[cfg(feature = "grader")]
     Package(starter::PackageArguments),
+    #[cfg(feature = "grader")]
+    Grade(Box<grader::GradeArguments>),
+    #[cfg(feature = "grader")]
+    Report(grader::ReportArguments),
     /// In a workspace: any command of its own `lab`, such as `watch` or `run 2a`. `lab list --help` says more
     #[command(external_subcommand)]
     Other(Vec<OsString>),
 }
 
 fn main() -> ExitCode {
+    #[cfg(feature = "grader")]
+    if let Some(code) = grader::run_internal() {
+        return code;
+    }
     let words = Vec::from_iter(std::env::args_os().skip(1));
     let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
         Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
@@ -57,6 +65,8 @@ fn is_for_workspace(words: &[OsString]) -> bool {
     match word(0).as_deref() {
         None | Some("--version" | "-V" | "--help" | "-h") => true,
         Some("help") => word(1).is_none_or(|verb| !["starter", "package", "grade"].contains(&&*verb)),
+        #[cfg(feature = "grader")]
+        Some("report") => !grader::is_class_report(&words[1..]),
         Some(_) => false,
     }
 }
@@ -71,6 +81,10 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         Verb::Starter(starter) => starter.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
         #[cfg(feature = "grader")]
         Verb::Package(package) => package.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
+        #[cfg(feature = "grader")]
+        Verb::Grade(grade) => grade.execute(&sources),
+        #[cfg(feature = "grader")]
+        Verb::Report(report) => report.execute(),
         Verb::Other(words) => match (&*words[0].to_string_lossy(), workspace) {
             (verb @ ("grade" | "package"), _) => Err(format!(
                 "`lab {verb}` is for instructors, and this `lab` is from a course package; to see your own points, run \

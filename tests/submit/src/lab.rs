@@ -23,8 +23,6 @@ pub(crate) struct Test {
     #[serde(rename = "test")]
     pub(crate) name: String,
     pub(crate) points: u32,
-    /// The number of seeds that a graded run gives the test.
-    pub(crate) seeds: u64,
 }
 
 /// A run, as `lab run --json` prints it.

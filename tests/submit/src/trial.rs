@@ -27,6 +27,8 @@ const NOT_TRIED: &str = "not-tried";
 /// A test, and what its runs have found.
 struct Tally {
     test: Test,
+    /// The number of seeds that a graded run gives the test.
+    graded: u64,
     /// The number of runs that have a verdict. Those that were not tried count as failed, as in a grade.
     runs: u64,
     not_tried: u64,
@@ -54,8 +56,13 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
         time.as_secs()
     ));
     let tests = tests.into_iter().filter(|test| chosen.contains(&test.name));
-    let mut tallies =
-        Vec::from_iter(tests.map(|test| Tally { test, runs: 0, not_tried: 0, failures: BTreeMap::new() }));
+    let mut tallies = Vec::from_iter(tests.map(|test| Tally {
+        graded: workspace.graded_seeds(&test.name),
+        test,
+        runs: 0,
+        not_tried: 0,
+        failures: BTreeMap::new(),
+    }));
     let is_overdue = make_rounds(&mut lab, &mut tallies, began + time)?;
     let code = lab.report()?;
     print(&format!("\n{}", seed_counts(&tallies)));
@@ -110,7 +117,7 @@ fn choose<'a>(
 fn make_rounds(lab: &mut Lab, tallies: &mut [Tally], deadline: Instant) -> Result<bool, String> {
     // A sweep gives all its tests the same seeds, so a round has a sweep for each number of graded seeds.
     let mut groups = BTreeMap::<u64, Vec<String>>::new();
-    tallies.iter().for_each(|Tally { test, .. }| groups.entry(test.seeds).or_default().push(test.name.clone()));
+    tallies.iter().for_each(|Tally { test, graded, .. }| groups.entry(*graded).or_default().push(test.name.clone()));
     let mut next_seed = FIRST_SEEDS.start + RandomState::new().hash_one(()) % (FIRST_SEEDS.end - FIRST_SEEDS.start);
     let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}").expect("the template is right");
     let (bar, began) = (ProgressBar::new(0).with_style(style.progress_chars("=> ")), Instant::now());
@@ -156,7 +163,7 @@ impl Tally {
 /// Returns lines that say how many seeds the tests have had, beside the numbers of the grade.
 fn seed_counts(tallies: &[Tally]) -> String {
     let mut counts = BTreeMap::<(u64, u64), usize>::new();
-    tallies.iter().for_each(|tally| *counts.entry((tally.test.seeds, tally.runs - tally.not_tried)).or_default() += 1);
+    tallies.iter().for_each(|tally| *counts.entry((tally.graded, tally.runs - tally.not_tried)).or_default() += 1);
     let line = |((graded, made), tests): ((u64, u64), usize)| {
         let tests = if tests == 1 { "1 test has".to_owned() } else { format!("{tests} tests have each") };
         format!("{tests} had {made} fresh seeds; the grade has {graded}.\n")
@@ -167,7 +174,7 @@ fn seed_counts(tallies: &[Tally]) -> String {
 /// Returns the cost of each failure, and the command that repeats it. Safety violations come last, where a reader looks.
 fn failures(tallies: &[Tally], safety_cap_percent: f64) -> String {
     let (mut others, mut violations) = (String::new(), String::new());
-    for Tally { test, runs, not_tried, failures } in tallies {
+    for Tally { test, runs, not_tried, failures, .. } in tallies {
         for (code, (run, count)) in failures {
             let (text, cost) = if run.class.as_deref() == Some("safety") {
                 let of_part = tallies.iter().filter(|other| other.test.part == test.part);

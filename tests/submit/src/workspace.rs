@@ -49,6 +49,13 @@ impl Workspace {
         Ok(self.parts.iter().filter(|part| names.iter().any(|name| is_named(part, name))).collect())
     }
 
+    /// Returns the number of seeds that a graded run gives the test with this name.
+    pub(crate) fn graded_seeds(&self, test: &str) -> u64 {
+        let seeds = &self.course.seeds;
+        let is_adversary = ["adversary_", "swarm_"].iter().any(|start| test.starts_with(start));
+        seeds.tests.get(test).unwrap_or(if is_adversary { &seeds.adversary } else { &seeds.default }).get().into()
+    }
+
     /// Returns the folders of the crates that the student writes.
     pub(crate) fn crates(&self) -> Vec<&str> {
         let mut folders = Vec::from_iter(self.parts.iter().map(|part| &*part.package));

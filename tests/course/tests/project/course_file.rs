@@ -110,3 +110,12 @@ fn the_course_lists_every_test() {
         assert_eq!(points.map(|points| u32::from(*points)), Some(test.points), "list {} in {COURSE_FILE}", test.name);
     }
 }
+
+/// `lab submit` links no tests, so it tells by a test's name which number of `[seeds]` the grade uses.
+#[test]
+fn the_name_of_a_test_says_whether_it_gets_the_seeds_of_an_adversary() {
+    for test in tests::suites::all() {
+        let is_named_so = ["adversary_", "swarm_"].iter().any(|start| test.name.starts_with(start));
+        assert_eq!(test.setup.drawn.is_some(), is_named_so, "{}", test.name);
+    }
+}

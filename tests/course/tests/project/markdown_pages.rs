@@ -260,7 +260,13 @@ fn helps() -> impl FnMut(&str) -> String {
     let mut known: BTreeMap<String, String> = BTreeMap::new();
     move |verb| {
         let ask = || {
-            let told = lab(&[verb, "--help"]);
+            // Another program has this command, and `lab` finds that program only in a real workspace.
+            let told = if verb == "submit" {
+                let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_course"));
+                lab.args([verb, "--help"]).current_dir(root()).output().expect("it starts")
+            } else {
+                lab(&[verb, "--help"])
+            };
             if told.status.success() { stdout(&told) } else { String::new() }
         };
         known.entry(verb.to_owned()).or_insert_with(ask).clone()

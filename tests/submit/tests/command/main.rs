@@ -41,6 +41,7 @@ impl Workspace {
         let workspace = Self(TempDir::with_prefix("my raft").expect("there is room"));
         for (path, text) in [
             ("Cargo.toml", ROOT_MANIFEST),
+            ("tests/course.toml", "seeds = { default = 3, adversary = 13 }"),
             ("tests/handed-out.txt", FILE_LIST),
             ("tests/src/bin/lab.rs", include_str!("mock_lab.rs")),
             ("tests/grading/src/lib.rs", "a"),
@@ -193,7 +194,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
         ["Trying 2A, 2B (not 2C)", "2B earns at most 15.0 of 30 points", "of the test's 10 points", "as it is"];
     let said = workspace.submit("--time 1", 10, &phrases);
     assert_eq!(workspace.hand_in().len(), 2);
-    let [one, slow, rare, other] = ["one_2a", "slow_2b", "rare_2b", "other_2c"].map(|test| workspace.seeds(test));
+    let [one, slow, rare, other] = ["one_2a", "slow_2b", "adversary_2b", "other_2c"].map(|test| workspace.seeds(test));
     assert!(one.len() > 3 && slow == one && rare.len() > 13 && other.is_empty(), "{one:?} {slow:?} {rare:?}");
     assert!(one.is_sorted_by(|earlier, later| earlier < later), "a seed was run twice: {one:?}");
     let violation = rare.iter().find(|seed| *seed % 7 == 0).expect("there are more than seven");
@@ -201,14 +202,14 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
         format!("2 tests have each had {} fresh seeds; the grade has 3.", one.len()),
         format!("1 test has had {} fresh seeds; the grade has 13.", rare.len()),
         format!("the card of {} runs", 2 * one.len() + rare.len()),
-        format!("\n  cargo lab run rare_2b --seed {violation}\n"),
+        format!("\n  cargo lab run adversary_2b --seed {violation}\n"),
     ] {
         assert!(said.contains(&phrase), "`{phrase}` is not in:\n{said}");
     }
 
     fs::remove_file(workspace.path("calls.txt")).unwrap();
     workspace.submit("2A --time 1", 0, &["Trying 2A (not 2B, 2C)", "No run has failed."]);
-    assert!(workspace.seeds("one_2a")[0] != one[0] && workspace.seeds("rare_2b").is_empty());
+    assert!(workspace.seeds("one_2a")[0] != one[0] && workspace.seeds("adversary_2b").is_empty());
 }
 
 #[cfg(unix)]

@@ -1,16 +1,16 @@
 //! Stands for `lab` in the small workspace of the tests, where it is built by itself. It logs its arguments.
 //!
-//! Part 2A passes. `rare_2b` breaks safety under each seventh seed, and `slow_2b` fails under each second. The first test
+//! Part 2A passes. `adversary_2b` breaks safety under each seventh seed, and `slow_2b` fails under each second. The first test
 //! of 2C reaches a stub. With `MOCK_WAITS`, a sweep of fresh seeds waits for its end after the first run.
 
 use std::io::Write;
 
-const TESTS: [(&str, &str, u32, u64); 5] = [
-    ("2a", "one_2a", 4, 3),
-    ("2b", "slow_2b", 10, 3),
-    ("2b", "rare_2b", 20, 13),
-    ("2c", "stub_2c", 1, 3),
-    ("2c", "other_2c", 1, 3),
+const TESTS: [(&str, &str, u32); 5] = [
+    ("2a", "one_2a", 4),
+    ("2b", "slow_2b", 10),
+    ("2b", "adversary_2b", 20),
+    ("2c", "stub_2c", 1),
+    ("2c", "other_2c", 1),
 ];
 
 fn main() {
@@ -18,8 +18,8 @@ fn main() {
     let mut log = std::fs::File::options().append(true).create(true).open("calls.txt").unwrap();
     writeln!(log, "{}", words.join(" ")).unwrap();
     match &*words[0] {
-        "list" if words.len() == 2 => TESTS.iter().for_each(|(part, test, points, seeds)| {
-            println!(r#"{{"part":"{part}","test":"{test}","points":{points},"seeds":{seeds}}}"#);
+        "list" if words.len() == 2 => TESTS.iter().for_each(|(part, test, points)| {
+            println!(r#"{{"part":"{part}","test":"{test}","points":{points}}}"#);
         }),
         "run" => run(&words[1..words.len() - 3], &words[words.len() - 2]),
         "report" => {
@@ -39,7 +39,7 @@ fn run(names: &[String], seeds: &str) {
     for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
         for (_, test, ..) in named.clone() {
             let verdict = match *test {
-                "rare_2b" if seed % 7 == 0 => r#""fail","code":"two-leaders","class":"safety""#,
+                "adversary_2b" if seed % 7 == 0 => r#""fail","code":"two-leaders","class":"safety""#,
                 "slow_2b" if seed % 2 == 0 => r#""fail","code":"no-leader","class":"failure""#,
                 "stub_2c" => r#""fail","code":"panic","class":"failure","message":"2C: not implemented yet""#,
                 _ => r#""pass""#,
