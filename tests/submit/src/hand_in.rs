@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{Cursor, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use course_config::HandInRules;
-use zip::write::SimpleFileOptions;
-use zip::{CompressionMethod, DateTime, System, ZipWriter};
+use flate2::Compression;
+use flate2::write::DeflateEncoder;
+use rawzip::{CompressionMethod, ZipArchiveWriter};
 
 use crate::workspace::Workspace;
 
@@ -46,21 +47,26 @@ impl HandIn {
         let unfinished = file.with_extension("part");
         file.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed)?;
         self.zip()
+            .map_err(io::Error::other)
             .and_then(|bytes| fs::write(&unfinished, bytes))
             .and_then(|()| fs::rename(&unfinished, &file))
             .map_err(failed)
     }
 
     /// The same files give the same bytes, whenever and on whichever system they are packed.
-    fn zip(&self) -> std::io::Result<Vec<u8>> {
-        let options = SimpleFileOptions::default().compression_method(CompressionMethod::Stored);
-        let options = options.last_modified_time(DateTime::default()).system(System::Unix).unix_permissions(0o644);
-        let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    fn zip(&self) -> Result<Vec<u8>, rawzip::Error> {
+        let mut zip = ZipArchiveWriter::new(Vec::new());
         for (path, bytes) in &self.0 {
-            zip.start_file(path, options)?;
-            zip.write_all(bytes)?;
+            let file = zip.new_file(path.as_str()).unix_permissions(0o100_644);
+            // Some readers take a size after the contents only with deflate. Without compression, its output cannot vary.
+            let (mut entry, settings) = file.compression_method(CompressionMethod::DEFLATE).start()?;
+            let mut writer = settings.wrap(DeflateEncoder::new(&mut entry, Compression::none()));
+            writer.write_all(bytes)?;
+            let (encoder, descriptor) = writer.finish()?;
+            encoder.finish()?;
+            entry.finish(descriptor)?;
         }
-        Ok(zip.finish()?.into_inner())
+        zip.finish()
     }
 
     /// Returns lines that name all files of the hand-in, folder by folder.
@@ -77,7 +83,7 @@ impl HandIn {
 
 /// Adds the size of each file at or below `path` to `sizes`, except for hidden files and the backups of editors.
 fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut Vec<String>) -> Result<(), String> {
-    let failed = |error: std::io::Error| format!("{path}: {error}");
+    let failed = |error: io::Error| format!("{path}: {error}");
     let metadata = fs::symlink_metadata(root.join(path)).map_err(failed)?;
     if metadata.is_file() {
         sizes.insert(path.to_owned(), metadata.len());

@@ -158,6 +158,12 @@ impl Tally {
             None => {}
         }
     }
+
+    /// Returns the tenths of a point that `count` of the failed runs cost, with their share of the runs that were not tried.
+    fn lost_tenths(&self, count: u64) -> u64 {
+        let failed: u64 = self.failures.values().map(|(_, count)| count).sum();
+        (u64::from(self.test.points) * 10 * count * (failed + self.not_tried)).div_ceil(failed * self.runs)
+    }
 }
 
 /// Returns lines that say how many seeds the tests have had, beside the numbers of the grade.
@@ -171,38 +177,38 @@ fn seed_counts(tallies: &[Tally]) -> String {
     counts.into_iter().map(line).collect()
 }
 
-/// Returns the cost of each failure, and the command that repeats it. Safety violations come last, where a reader looks.
+/// Returns the cost of each finding that has failed runs of a part, and the command that repeats its first run. Safety
+/// violations come last, where a reader looks.
 fn failures(tallies: &[Tally], safety_cap_percent: f64) -> String {
-    let (mut others, mut violations) = (String::new(), String::new());
-    for Tally { test, runs, not_tried, failures, .. } in tallies {
-        for (code, (run, count)) in failures {
-            let (text, cost) = if run.class.as_deref() == Some("safety") {
-                let of_part = tallies.iter().filter(|other| other.test.part == test.part);
-                let points: u32 = of_part.map(|other| other.test.points).sum();
-                let (part, kept) = (test.part.to_uppercase(), f64::from(points) * safety_cap_percent / 100.0);
-                let cost = format!(
-                    "a safety violation: under one such seed, {part} earns at most {kept:.1} of {points} points"
-                );
-                (&mut violations, cost)
-            } else {
-                // The seeds that were not tried are shared among the findings that have ended the test's runs.
-                let failed: u64 = failures.values().map(|(_, count)| count).sum();
-                let share = *count as f64 / failed as f64 * (failed + not_tried) as f64 / *runs as f64;
-                let lost = (f64::from(test.points) * share * 10.0).ceil() / 10.0;
-                (&mut others, format!("which costs about {lost:.1} of the test's {} points", test.points))
-            };
-            let (name, made) = (&test.name, runs - not_tried);
-            *text += &format!(
-                "{name}: {code} under {count} of {made} seeds, {cost}\n  cargo lab run {name} --seed {}\n",
-                run.seed
-            );
+    let mut findings = BTreeMap::<(bool, &str, &str), Vec<(&Tally, &Run, u64)>>::new();
+    for tally in tallies {
+        for (code, (run, count)) in &tally.failures {
+            let is_violation = run.class.as_deref() == Some("safety");
+            findings.entry((is_violation, &tally.test.part, code)).or_default().push((tally, run, *count));
         }
     }
-    if others.is_empty() && violations.is_empty() {
-        "No run has failed.\n".to_owned()
-    } else {
-        format!("\n{others}{violations}")
+    let mut text = if findings.is_empty() { "No run has failed.\n" } else { "\n" }.to_owned();
+    for ((is_violation, part, code), tests) in findings {
+        let points: u32 = tallies.iter().filter(|tally| tally.test.part == part).map(|tally| tally.test.points).sum();
+        let (title, runs, first) = (part.to_uppercase(), tests.iter().map(|(.., count)| count).sum(), tests[0].1);
+        let cost = if points == 0 {
+            "which costs no points".to_owned()
+        } else if is_violation {
+            let kept = f64::from(points) * safety_cap_percent / 100.0;
+            format!("a safety violation: with one such run, {title} earns at most {kept:.1} of {points} points")
+        } else {
+            let tenths: u64 = tests.iter().map(|(tally, _, count)| tally.lost_tenths(*count)).sum();
+            format!("which costs about {:.1} of {points} points", tenths as f64 / 10.0)
+        };
+        let (runs, tests) = (counted(runs, "run"), counted(tests.len() as u64, "test"));
+        text += &format!("{title}: {code} in {runs} of {tests}, {cost}\n");
+        text += &format!("  cargo lab run {} --seed {}\n", first.test, first.seed);
     }
+    text
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn titles(parts: &[&Part]) -> String {

@@ -38,11 +38,9 @@ fn every_crate_wants_what_all_of_them_want() {
         let own = packages(&["--package", package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
-        // The next three come with tempfile, which only tests use too. Only the grader's tests have zip compress.
+        // The next three come with tempfile, which only tests use too.
         let is_shared = |package: &&String| {
-            !["labs-bridge ", "rustix ", "linux-raw-sys ", "once_cell ", "zip "]
-                .iter()
-                .any(|name| package.starts_with(name))
+            !["labs-bridge ", "rustix ", "linux-raw-sys ", "once_cell "].iter().any(|name| package.starts_with(name))
         };
         let others: Vec<_> = own.difference(&whole).filter(is_shared).collect();
         assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see tests/features");

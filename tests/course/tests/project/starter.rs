@@ -257,6 +257,8 @@ fn a_starter_is_a_repository_of_its_own() {
     }
     assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
     assert!(workspace.git(&["ls-files"]).contains("\nCargo.lock\n"));
+    // The lock has a package too many if a crate that is left out turns on an optional dependency of a crate that stays.
+    succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
     refuses(&mut workspace.command(), "is not empty; name a folder that does not exist yet");
     assert_eq!(workspace.git(&["status", "--short"]), "");

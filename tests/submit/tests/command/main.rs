@@ -190,17 +190,24 @@ fn a_hand_in_that_the_grader_would_not_read_is_refused() {
 #[test]
 fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_the_hand_in() {
     let workspace = Workspace::new();
-    let phrases =
-        ["Trying 2A, 2B (not 2C)", "2B earns at most 15.0 of 30 points", "of the test's 10 points", "as it is"];
+    let phrases = [
+        "Trying 2A, 2B (not 2C)",
+        "2B earns at most 15.0 of 30 points",
+        "of 30 points\n  cargo lab run slow_2b",
+        "as it is",
+    ];
     let said = workspace.submit("--time 1", 10, &phrases);
     assert_eq!(workspace.hand_in().len(), 2);
     let [one, slow, rare, other] = ["one_2a", "slow_2b", "adversary_2b", "other_2c"].map(|test| workspace.seeds(test));
     assert!(one.len() > 3 && slow == one && rare.len() > 13 && other.is_empty(), "{one:?} {slow:?} {rare:?}");
     assert!(one.is_sorted_by(|earlier, later| earlier < later), "a seed was run twice: {one:?}");
     let violation = rare.iter().find(|seed| *seed % 7 == 0).expect("there are more than seven");
+    let lost_runs = slow.iter().filter(|seed| *seed % 2 == 0).count();
+    let lost = (lost_runs * 100).div_ceil(slow.len()) as f64 / 10.0;
     for phrase in [
         format!("2 tests have each had {} fresh seeds; the grade has 3.", one.len()),
         format!("1 test has had {} fresh seeds; the grade has 13.", rare.len()),
+        format!("2B: no-leader in {lost_runs} runs of 1 test, which costs about {lost:.1} of"),
         format!("the card of {} runs", 2 * one.len() + rare.len()),
         format!("\n  cargo lab run adversary_2b --seed {violation}\n"),
     ] {
