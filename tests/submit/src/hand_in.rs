@@ -8,12 +8,15 @@ use std::path::Path;
 use course_config::HandInRules;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
+use rawzip::time::UtcDateTime;
 use rawzip::{CompressionMethod, ZipArchiveWriter};
 
 use crate::workspace::Workspace;
 
 /// The path of the hand-in in a workspace. Git ignores its folder.
 pub(crate) const ZIP_FILE: &str = "target/hand-in.zip";
+/// The date of all files in the zip file, in seconds since 1970. It is the first day of the year 2000.
+const FILE_TIME: i64 = 946_684_800;
 
 /// The files below `src` of the student's crates, by paths such as `raft/src/lib.rs`.
 pub(crate) struct HandIn(BTreeMap<String, Vec<u8>>);
@@ -57,7 +60,10 @@ impl HandIn {
     fn zip(&self) -> Result<Vec<u8>, rawzip::Error> {
         let mut zip = ZipArchiveWriter::new(Vec::new());
         for (path, bytes) in &self.0 {
-            let file = zip.new_file(path.as_str()).unix_permissions(0o100_644);
+            let file = zip
+                .new_file(path.as_str())
+                .unix_permissions(0o100_644)
+                .last_modified(UtcDateTime::from_unix(FILE_TIME));
             // Some readers take a size after the contents only with deflate. Without compression, its output cannot vary.
             let (mut entry, settings) = file.compression_method(CompressionMethod::DEFLATE).start()?;
             let mut writer = settings.wrap(DeflateEncoder::new(&mut entry, Compression::none()));
