@@ -14,6 +14,7 @@ use crate::grader::{Grader, MachineOptions};
 use crate::hand_in;
 use crate::interrupt::{interrupted, note_signals};
 use crate::journal::{self, Header, Journal, Limits};
+use crate::kit::{self, KitOptions};
 use crate::results::{self, ResultOptions};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
@@ -30,7 +31,7 @@ const MACHINE_FAULT: u8 = 70;
 #[command(after_help = "Example: lab grade submissions.zip --parts 2a,2b --workspace my-starter --out lab2")]
 pub struct GradeArguments {
     /// Folders and archives of students, folders that contain them, or bulk downloads of Canvas, Moodle and Gradescope
-    #[arg(value_name = "HAND-INS", required = true)]
+    #[arg(value_name = "HAND-INS", required_unless_present = "kit")]
     hand_ins: Vec<PathBuf>,
     /// The parts to grade, such as 2a,2b [default: all parts of the workspace, without the warm-up and the bonus]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
@@ -64,6 +65,8 @@ pub struct GradeArguments {
     results: ResultOptions,
     #[command(flatten)]
     machine: MachineOptions,
+    #[command(flatten)]
+    kit: KitOptions,
 }
 
 impl GradeArguments {
@@ -77,6 +80,9 @@ impl GradeArguments {
         let parts = workspace.select(&self.parts)?;
         self.results.check()?;
         self.check_folders()?;
+        if self.kit.kit.is_some() {
+            return self.kit.write(&self.kit_request(&workspace, &parts), carried).map(|()| ExitCode::SUCCESS);
+        }
         let hand_ins = hand_in::find(&self.hand_ins, &workspace.student_crates())?;
         let (shard, sandbox) = (self.shard.unwrap_or(Shard::WHOLE), Sandbox::new()?);
         note_signals();
@@ -122,6 +128,25 @@ impl GradeArguments {
         Ok(exit_code(&grades))
     }
 
+    fn kit_request<'a>(&'a self, workspace: &'a Workspace, parts: &'a [Part]) -> kit::Request<'a> {
+        kit::Request {
+            workspace,
+            parts,
+            hand_ins: &self.hand_ins,
+            out: &self.out,
+            secret: (!self.public).then(|| self.secret_file()),
+            seed_count: self.seeds,
+            time_limit_s: self.time_limit,
+            jobs: self.jobs,
+            results: &self.results,
+            machine: &self.machine,
+        }
+    }
+
+    fn secret_file(&self) -> PathBuf {
+        self.secret.clone().unwrap_or_else(|| self.out.join("secret"))
+    }
+
     /// Refuses a folder for the results that would be taken for a hand-in, or that has other files of the user.
     fn check_folders(&self) -> Result<(), String> {
         let out = std::path::absolute(&self.out).map_err(at(&self.out))?;
@@ -145,7 +170,7 @@ impl GradeArguments {
         if self.public {
             return Ok(0);
         }
-        let path = self.secret.clone().unwrap_or_else(|| self.out.join("secret"));
+        let path = self.secret_file();
         if !earlier.entries.is_empty() && !path.exists() {
             let (out, path) = (self.out.display(), path.display());
             return Err(format!(

@@ -31,6 +31,8 @@ pub(crate) struct MachineOptions {
     pub(crate) cache: Option<PathBuf>,
     /// The memory limit of the compiler and of a run, in MiB
     #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u32).range(256..))]
+    // The rest of Gradescope's 768 MB is for the grader, the supervisor, and what a worker allocates between two checks.
+    #[arg(default_value_if("kit", "gradescope", "448"))]
     pub(crate) memory: u32,
     /// Go on although a guard of the sandbox does not hold on this machine
     #[arg(long)]

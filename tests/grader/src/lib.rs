@@ -22,6 +22,7 @@
 //! | `secret`, `journal` | keep the seeds and the finished grades |
 //! | `class` | grades many hand-ins at a time |
 //! | `results` | writes the table, the files for other programs and the instructor's page |
+//! | `kit` | writes the files with which Gradescope or Slurm grades |
 //! | `grade_command`, `report_command` | are `lab grade` and `lab report` |
 //!
 //! Boundary: links neither a student's code nor the tests, and names no part and no crate of the course.
@@ -39,6 +40,7 @@ mod grader;
 mod hand_in;
 mod interrupt;
 mod journal;
+mod kit;
 mod program;
 mod report_command;
 mod results;
@@ -56,5 +58,5 @@ pub use self::report_command::{ReportArguments, is_class_report};
 /// Does the work of this process and returns its exit code, if the grader has started the process as a helper. A program
 /// that offers `lab grade` calls this function before anything else.
 pub fn run_internal() -> Option<ExitCode> {
-    sandbox::run_internal().or_else(framework::run_as_compiler_wrapper)
+    sandbox::run_internal().or_else(framework::run_as_compiler_wrapper).or_else(kit::run_as_autograder)
 }

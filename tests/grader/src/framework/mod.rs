@@ -112,7 +112,8 @@ impl Framework {
 }
 
 impl Toolchain {
-    fn of(sources: &Files) -> Result<Self, String> {
+    /// Asks the compiler that a workspace with these files chooses.
+    pub(crate) fn of(sources: &Files) -> Result<Self, String> {
         let folder = tempfile::tempdir().map_err(at(&std::env::temp_dir()))?;
         let choice = sources.iter().filter(|(path, _)| TOOLCHAIN_FILES.iter().any(|name| *path == Path::new(name)));
         starter::write_over(&choice.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(), folder.path())?;

@@ -34,10 +34,10 @@ use crate::grade::{Assignment, Grade, Status};
 pub(crate) struct ResultOptions {
     /// Fill in this gradebook of Canvas or grading worksheet of Moodle (CSV), and scale the points to its maximum
     #[arg(long, value_name = "FILE")]
-    sheet: Option<PathBuf>,
+    pub(crate) sheet: Option<PathBuf>,
     /// The column for the points: the assignment's name in Canvas, or the heading of the grade in Moodle's worksheet
     #[arg(long, value_name = "NAME")]
-    column: Option<String>,
+    pub(crate) column: Option<String>,
     /// The sheet is read once, since it may be a pipe.
     #[arg(skip)]
     roster: OnceLock<Result<Option<Roster>, String>>,

@@ -1,0 +1,151 @@
+//! Grades one submission inside Gradescope's container. The kit's two scripts start it.
+//!
+//! The public seeds run first, within a share of the time that leaves most of it to the secret seeds. So all that a student
+//! sees before publication is fixed before the first secret run, and not even the duration of those runs can change it.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use super::results_file::{self, Outcome};
+use super::schedule::Schedule;
+use super::{SECRET, SETTINGS, Settings, WORKSPACE};
+use crate::files::{self, at};
+use crate::grade::{Assignment, Grade, Status};
+use crate::grader::{Build, Grader, MachineOptions};
+use crate::hand_in::{Account, HandIn, Identity};
+use crate::interrupt::note_signals;
+use crate::kit::replace;
+use crate::sandbox::Sandbox;
+use crate::secret::Secret;
+use crate::student_report;
+use crate::workspace::Workspace;
+
+/// The first argument with which the scripts start this program. The step, Gradescope's folder and the cache follow.
+const AUTOGRADER: &str = "--internal-autograder";
+/// The files and folders of Gradescope that no hand-in may read. The metadata has the results of earlier submissions.
+const PRIVATE: [&str; 5] = ["source", "source/secret", "submission", "submission_metadata.json", "results"];
+
+/// A grader in Gradescope's folder.
+struct Autograder {
+    root: PathBuf,
+    settings: Settings,
+    grader: Grader,
+    first_secret_seed: u64,
+}
+
+/// Does a step of the autograder, if one of the kit's scripts has started this process.
+pub(crate) fn run_as_autograder() -> Option<ExitCode> {
+    let (start, words) = (Instant::now(), Vec::<OsString>::from_iter(std::env::args_os().skip(1)));
+    let [_, step, root, cache] = <&[OsString; 4]>::try_from(&words[..]).ok().filter(|words| words[0] == AUTOGRADER)?;
+    note_signals();
+    let done = Autograder::new(Path::new(root), Path::new(cache)).and_then(|autograder| match step.to_str() {
+        Some("grade") => autograder.grade(start),
+        _ => autograder.grader.check_machine().map(|()| eprintln!("the autograder is ready")),
+    });
+    Some(done.inspect_err(|message| eprintln!("error: {message}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS))
+}
+
+impl Autograder {
+    /// Checks the guards, and builds the framework unless the cache has it.
+    fn new(root: &Path, cache: &Path) -> Result<Self, String> {
+        let source = root.join("source");
+        let (path, secret) = (source.join(SETTINGS), source.join(SECRET));
+        let settings = Settings::parse(&fs::read(&path).map_err(at(&path))?)?;
+        let workspace = Workspace::choose(Some(&source.join(WORKSPACE)), &|| Err("the kit is damaged".to_owned()))?;
+        let parts = workspace.select(&settings.parts)?;
+        // A new secret would give each submission other seeds.
+        fs::metadata(&secret).map_err(at(&secret))?;
+        let names = Vec::from_iter(parts.iter().map(|part| part.name.as_str()));
+        let first_secret_seed = Secret::read_or_create(&secret)?.first_seed(&names);
+        let Settings { memory_mib: memory, allow_missing_guards, .. } = settings;
+        let (sandbox, private) = (Sandbox::new()?, PRIVATE.iter().map(|name| root.join(name)));
+        sandbox.check_guards(&Vec::from_iter(private.filter(|path| path.exists())), allow_missing_guards)?;
+        let machine = MachineOptions { cache: Some(cache.to_owned()), memory, allow_missing_guards };
+        let grader = Grader::new(workspace, parts, sandbox, &machine)?;
+        Ok(Self { root: root.to_owned(), settings, grader, first_secret_seed })
+    }
+
+    /// Grades the submission. It writes the results after each step, so that a crash loses only the step that it hits.
+    fn grade(&self, start: Instant) -> Result<(), String> {
+        let schedule = Schedule::new(self.settings.timeout_minutes);
+        let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
+        let contents = HandIn::at(&self.root.join("submission")).read(&self.grader.workspace.student_crates());
+        let mut build = self.grader.build(contents, start + schedule.runs)?;
+        log("the compiler is done");
+        let public = self.public_outcome(&mut build, schedule.public_share(start.elapsed())).unwrap_or_else(|fault| {
+            log(&format!("autograder fault under the public seeds: {fault}"));
+            Outcome {
+                assignment: self.grader.assignment(0, self.settings.seed_count),
+                grade: None,
+                report: String::new(),
+            }
+        });
+        log("the public seeds are done");
+        let path = self.root.join("results/results.json");
+        let write = |secret: &Outcome| replace(&path, results_file::text(&public, secret).as_bytes(), 0o644);
+        let assignment = self.grader.assignment(self.first_secret_seed, self.settings.seed_count);
+        let mut secret = Outcome { assignment, grade: None, report: String::new() };
+        write(&secret)?;
+        let grade = self.sweep(&mut build, "Your grade", &secret.assignment, start + schedule.runs)?;
+        secret.report = student_report::summary(&secret.assignment, &grade);
+        secret.grade = Some(grade.clone());
+        write(&secret)?;
+        log(secret.report.trim_end());
+        secret.report = student_report::report(&mut build, &secret.assignment, &grade, start + schedule.report)?;
+        write(&secret)
+    }
+
+    /// Runs as many of the public seeds as fit into `time`, and keeps a quarter of that time for the report.
+    fn public_outcome(&self, build: &mut Build, time: Duration) -> Result<Outcome, String> {
+        const TITLE: &str = "Under the public seeds";
+        let start = Instant::now();
+        let deadline = start + time * 3 / 4;
+        let usual = self.grader.assignment(0, self.settings.seed_count);
+        if build.program.is_none() {
+            let grade = self.sweep(build, TITLE, &usual, deadline)?;
+            let report = student_report::report(build, &usual, &grade, deadline)?;
+            return Ok(Outcome { assignment: usual, grade: Some(grade), report });
+        }
+        // One seed shows how long a seed takes. Other seeds may take longer, so only two thirds of the rest are planned.
+        let mut assignment = self.grader.assignment(0, Some(1));
+        let mut grade = self.sweep(build, TITLE, &assignment, deadline)?;
+        let left = deadline.saturating_duration_since(Instant::now());
+        let fitting = (left * 2 / 3).div_duration_f64(start.elapsed()) as u64;
+        let seeds = &self.grader.workspace.course.seeds;
+        let [least, most] = [seeds.default.min(seeds.adversary), seeds.default.max(seeds.adversary)]
+            .map(|count| self.settings.seed_count.unwrap_or(count.get().into()));
+        if fitting.min(most) > 1 && grade.status != Status::Hangs {
+            let more = if fitting >= most { usual } else { self.grader.assignment(0, Some(fitting.min(least))) };
+            let more_grade = self.sweep(build, TITLE, &more, deadline)?;
+            if Instant::now() < deadline {
+                (assignment, grade) = (more, more_grade);
+            } else {
+                // The plan was wrong, and the runs that it has cut off would look like mistakes of the student.
+                forget_runs(build)?;
+            }
+        }
+        let report = student_report::report(build, &assignment, &grade, start + time)?;
+        Ok(Outcome { assignment, grade: Some(grade), report })
+    }
+
+    /// Runs the tests as `lab grade` does. `title` takes the place of the student's name.
+    fn sweep(
+        &self,
+        build: &mut Build,
+        title: &str,
+        assignment: &Assignment,
+        deadline: Instant,
+    ) -> Result<Grade, String> {
+        forget_runs(build)?;
+        let identity = Identity { key: String::new(), name: title.to_owned(), account: Account::None, is_late: false };
+        self.grader.grade(build, identity, assignment, deadline)
+    }
+}
+
+/// Removes the supervisor's records, which a worker could read, so that no sweep knows of an earlier sweep.
+fn forget_runs(build: &Build) -> Result<(), String> {
+    build.program.as_ref().map_or(Ok(()), |program| files::remove_folder(&program.results_file("lab")))
+}

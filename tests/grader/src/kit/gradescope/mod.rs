@@ -1,0 +1,175 @@
+//! Writes the zip of an autograder for Gradescope. `tests/docs/gradescope.md` is the manual.
+//!
+//! | module | job |
+//! |---|---|
+//! | `autograder` | grades one submission in Gradescope's container |
+//! | `schedule` | divides the time there |
+//! | `results_file` | writes `results.json`, and decides what students see when |
+
+mod autograder;
+mod results_file;
+mod schedule;
+#[cfg(test)]
+mod tests;
+
+use std::io::{Cursor, Write};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use starter::{Files, Package, Sources};
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, System, ZipWriter};
+
+pub(crate) use self::autograder::run_as_autograder;
+use self::schedule::Schedule;
+use super::script::{fill, quote};
+use super::{Request, replace};
+use crate::files::{self, at};
+use crate::framework::Toolchain;
+use crate::secret::Secret;
+use crate::workspace::Workspace;
+
+/// Gradescope's default.
+const TIMEOUT_MINUTES: u32 = 10;
+/// The version of the settings. It rises when an older program would misread them.
+const VERSION: u32 = 1;
+
+const ZIP: &str = "autograder.zip";
+const SCRIPTS: [(&str, &str); 2] =
+    [("setup.sh", include_str!("setup.sh")), ("run_autograder", include_str!("run_autograder"))];
+const SETTINGS: &str = "settings.json";
+const SECRET: &str = "secret";
+const WORKSPACE: &str = "workspace";
+const PROGRAM: &str = "lab";
+
+/// What the instructor has chosen for an autograder.
+#[derive(PartialEq, Eq, Debug, Serialize, Deserialize)]
+struct Settings {
+    version: u32,
+    parts: Vec<String>,
+    seed_count: Option<u64>,
+    timeout_minutes: u32,
+    memory_mib: u32,
+    allow_missing_guards: bool,
+}
+
+/// Writes the zip, and returns the next steps. `sources` are those of this program.
+pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &Sources) -> Result<String, String> {
+    let Request { workspace, machine, results, .. } = request;
+    let foreign = [
+        (!request.hand_ins.is_empty(), "HAND-INS"),
+        (request.jobs.is_some(), "--jobs"),
+        (machine.cache.is_some(), "--cache"),
+        (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
+    ];
+    if let Some((_, words)) = foreign.iter().find(|(is_given, _)| *is_given) {
+        return Err(format!("the autograder grades one submission at a time, on Gradescope; leave out {words}"));
+    }
+    let secret = request.secret.as_ref().ok_or("the autograder runs public and secret seeds; leave out --public")?;
+    let release = release(&Toolchain::of(&workspace.files)?.version)?;
+    let settings = Settings {
+        version: VERSION,
+        parts: request.part_names(),
+        seed_count: request.seed_count,
+        timeout_minutes: timeout_minutes.unwrap_or(TIMEOUT_MINUTES),
+        memory_mib: machine.memory,
+        allow_missing_guards: machine.allow_missing_guards,
+    };
+    files::create_private_folder(request.out)?;
+    Secret::read_or_create(secret)?;
+    let contents = contents(&settings, &release, std::fs::read(secret).map_err(at(secret))?, workspace, sources)?;
+    let path = request.out.join(ZIP);
+    replace(&path, &pack(&contents).map_err(|error| at(&path)(error.into()))?, 0o600)?;
+
+    let Settings { parts, timeout_minutes: minutes, .. } = &settings;
+    let seed_count = request.seed_count.unwrap_or(workspace.course.seeds.default.get().into());
+    for warning in
+        schedule::warning(*minutes, parts, seed_count).into_iter().chain(changed_skeletons(workspace, sources))
+    {
+        eprintln!("warning: {warning}");
+    }
+    Ok(format!(
+        "Written to {}: an autograder for {}, with Rust {release}.\n\
+         Upload it under \"Configure Autograder\", with Ubuntu 22.04 as the base image, and set the time-out to {minutes} minutes.\n\
+         The zip contains the secret, so keep it from students.\n",
+        path.display(),
+        parts.join(", ")
+    ))
+}
+
+/// Returns the name under which rustup installs the compiler with this line of `rustc --version`.
+fn release(version: &str) -> Result<String, String> {
+    let number = version.split(' ').nth(1).filter(|word| word.split('.').all(|piece| piece.parse::<u32>().is_ok()));
+    number.map(str::to_owned).ok_or_else(|| {
+        format!("the autograder cannot install {version}; write the kit with a stable Rust: rustup default stable")
+    })
+}
+
+/// Warns of each crate in which the workspace may have a solution.
+fn changed_skeletons(workspace: &Workspace, sources: &Sources) -> Vec<String> {
+    let is_changed = |folder: &String| {
+        workspace.skeleton(&[folder.clone()].into()).iter().any(|(path, bytes)| {
+            let original = path.strip_prefix(folder).map(|path| Path::new(folder).join("skeleton").join(path));
+            original.ok().and_then(|path| sources.files.get(&path)) != Some(bytes)
+        })
+    };
+    let warning = |folder| {
+        format!(
+            "{folder}/src of the workspace goes into the kit, and is not the skeleton; make sure that it has no solution"
+        )
+    };
+    workspace.student_crates().into_iter().filter(is_changed).map(warning).collect()
+}
+
+/// Returns the files of the zip.
+fn contents(
+    settings: &Settings,
+    release: &str,
+    secret: Vec<u8>,
+    workspace: &Workspace,
+    sources: &Sources,
+) -> Result<Files, String> {
+    let mut program = Package::for_grading(sources, &sources.part_names()?)?.files().clone();
+    // This `lab` makes no starter, so it carries nothing.
+    program.insert(Package::SOURCES_FILE.into(), Sources::default().pack());
+    let values = [
+        ("RUST", quote([release])?),
+        ("SECONDS", Schedule::new(settings.timeout_minutes).end.as_secs().to_string()),
+        ("FAULT", quote([results_file::of_fault()])?),
+    ];
+    let mut files = Files::from(SCRIPTS.map(|(name, text)| (PathBuf::from(name), fill(text, &values).into_bytes())));
+    files.insert(SETTINGS.into(), serde_json::to_vec_pretty(settings).expect("text and numbers are valid JSON"));
+    files.insert(SECRET.into(), secret);
+    for (folder, inner) in [(PROGRAM, &program), (WORKSPACE, &workspace.files)] {
+        files.extend(inner.iter().map(|(path, bytes)| (Path::new(folder).join(path), bytes.clone())));
+    }
+    Ok(files)
+}
+
+/// Returns a zip with the names and the modes of Unix, on whatever system it is made.
+fn pack(files: &Files) -> zip::result::ZipResult<Vec<u8>> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    let options = SimpleFileOptions::default().system(System::Unix).compression_method(CompressionMethod::Deflated);
+    for (path, bytes) in files {
+        let name = Vec::from_iter(path.iter().map(|piece| piece.to_string_lossy())).join("/");
+        let is_script = SCRIPTS.iter().any(|(script, _)| *script == name);
+        let mode = if is_script {
+            0o755
+        } else if name == SECRET {
+            0o600
+        } else {
+            0o644
+        };
+        zip.start_file(name, options.unix_permissions(mode))?;
+        zip.write_all(bytes)?;
+    }
+    Ok(zip.finish()?.into_inner())
+}
+
+impl Settings {
+    fn parse(bytes: &[u8]) -> Result<Self, String> {
+        let settings = serde_json::from_slice::<Self>(bytes).ok();
+        let settings = settings.filter(|settings| settings.version == VERSION && settings.timeout_minutes > 0);
+        settings.ok_or_else(|| format!("{SETTINGS} is damaged, or is not of version {VERSION}; write the kit again"))
+    }
+}

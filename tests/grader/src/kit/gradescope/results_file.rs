@@ -1,0 +1,112 @@
+//! Writes Gradescope's `results.json`, which <https://gradescope-autograders.readthedocs.io/en/latest/specs/> defines.
+//!
+//! Only the tests of the secret seeds have points. They are shown after publication, and until then Gradescope hides the
+//! total too. All that is shown at once is made from the public [`Outcome`] alone.
+
+use serde_json::{Value, json};
+
+use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, Status, points};
+use crate::student_report;
+
+const FAULT: &str = "Autograder fault: this is no grade, and no verdict on your code. Ask the instructor to run the \
+                     autograder again.";
+/// The most bytes of a text. A student's program may have written most of it.
+pub(super) const TEXT_BYTES_MAX: usize = 48 << 10;
+
+/// The result of the runs under one kind of seeds.
+pub(super) struct Outcome {
+    pub(super) assignment: Assignment,
+    /// `None` if the runs have not come to an end.
+    pub(super) grade: Option<Grade>,
+    pub(super) report: String,
+}
+
+/// Returns the file for a grader that has no result at all.
+pub(super) fn of_fault() -> String {
+    json!({ "score": 0, "output": FAULT, "output_format": "text", "stdout_visibility": "hidden" }).to_string()
+}
+
+/// Returns the file for these outcomes.
+pub(super) fn text(public: &Outcome, secret: &Outcome) -> String {
+    let mut tests = public.tests("public seeds", "visible", false);
+    tests.extend(secret.tests("graded", "after_published", true));
+    let mut output =
+        public.grade.as_ref().map_or_else(String::new, |grade| student_report::summary(&public.assignment, grade));
+    output.extend(public.is_faulty().then(|| format!("{FAULT}\n")));
+    output += "\nYour grade comes from the same tests under other seeds. You see it when the grades are published.\n";
+    if let Some(count) = public.assignment.seed_count.filter(|count| Some(*count) != secret.assignment.seed_count) {
+        let all = Assignment { seed_count: secret.assignment.seed_count, ..public.assignment.clone() }.command();
+        output += &format!(
+            "Time was short, so each test has run under only {count} of the public seeds. Run them all: {all}\n"
+        );
+    }
+    let file = json!({
+        "output": bounded(&output),
+        "output_format": "text",
+        "test_output_format": "text",
+        "test_name_format": "text",
+        "stdout_visibility": "hidden",
+        "tests": tests,
+    });
+    file.to_string()
+}
+
+impl Outcome {
+    pub(super) fn is_faulty(&self) -> bool {
+        self.grade.as_ref().is_none_or(|grade| grade.status == Status::MachineFault)
+    }
+
+    /// Returns a test for each part, and a test with the report.
+    fn tests(&self, label: &str, visibility: &str, has_points: bool) -> Vec<Value> {
+        let test = |name: String, (tenths, of): (u64, u64), has_passed: bool, output: &str| {
+            let (label, fault) = if self.is_faulty() { ("autograder fault", FAULT) } else { (label, "") };
+            json!({
+                "name": format!("{name} ({label})"),
+                "score": tenths as f64 / 10.0,
+                "max_score": of,
+                "status": if has_passed && !self.is_faulty() { "passed" } else { "failed" },
+                "output": bounded(format!("{fault}\n{output}").trim()),
+                "visibility": visibility,
+            })
+        };
+        let (mut tests, mut has_all) = (Vec::new(), true);
+        for (position, part) in self.assignment.parts.iter().enumerate() {
+            let earned = self.grade.as_ref().map(|grade| (grade, &grade.parts[position]));
+            let tenths = earned.map_or(0, |(_, earned)| earned.tenths);
+            // The tests of a bonus have no points to lose.
+            let runs = earned.map_or(&[][..], |(_, earned)| &earned.tests);
+            let has_passed = tenths == part.of * 10 && !runs.is_empty() && runs.iter().all(|test| test.failed == 0);
+            let score = if has_points && part.is_in_total { (tenths, part.of) } else { (0, 0) };
+            let output = earned.map(|(grade, earned)| self.details(grade, part, earned)).unwrap_or_default();
+            tests.push(test(format!("Part {}, {}", part.name, part.title), score, has_passed, &output));
+            has_all &= has_passed;
+        }
+        tests.extend((!self.report.is_empty()).then(|| test("Report".to_owned(), (0, 0), has_all, &self.report)));
+        tests
+    }
+
+    /// Says what a part has earned, and how to repeat each run that has failed.
+    fn details(&self, grade: &Grade, part: &AssignedPart, earned: &PartGrade) -> String {
+        let apart = if part.is_in_total { "" } else { ", not in the total" };
+        let mut text = format!("{} of {} points{apart}\n", points(earned.tenths), part.of);
+        if earned.tests.is_empty() {
+            return text + &format!("The tests of this part were not run: {}\n", grade.notes.join("; "));
+        }
+        text.extend(earned.has_safety_violation.then_some("A safety violation limits the points of this part.\n"));
+        for (test, failure) in earned.tests.iter().filter_map(|test| Some((test, test.failure.as_ref()?))) {
+            let (name, failed, all) = (&test.name, test.failed, test.failed + test.passed);
+            text +=
+                &format!("{name} fails under {failed} of {all} seeds: {}\n  {}\n", failure.headline, failure.command());
+        }
+        let alone = Assignment { parts: vec![part.clone()], ..self.assignment.clone() };
+        text + &format!("This command repeats all runs of the part, with their warnings:\n  {}\n", alone.command())
+    }
+}
+
+/// Returns the beginning of a text, without control characters.
+fn bounded(text: &str) -> String {
+    let kept = text.char_indices().take_while(|(offset, _)| *offset < TEXT_BYTES_MAX).map(|(_, char)| char);
+    let kept = String::from_iter(kept);
+    let cut = if kept.len() < text.len() { "\n[the rest is left out]" } else { "" };
+    kept.replace(|char: char| char.is_control() && char != '\n', " ") + cut
+}

@@ -1,0 +1,68 @@
+//! Divides the time of an autograder, and estimates whether that time is enough.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The CPU-seconds that the solution needs for each part, roughly, under [`COSTED_SEEDS`] seeds.
+const PART_COSTS: &str = include_str!("part_costs.json");
+const COSTED_SEEDS: u64 = 20;
+/// The CPU-seconds of a part that the instructor has added.
+const OTHER_PART_COST: u64 = 20;
+/// The CPU time for compiling and linking a hand-in.
+const COMPILER_COST: Duration = Duration::from_secs(20);
+/// Gradescope gives half a CPU by default.
+const SECONDS_PER_CPU_SECOND: u32 = 2;
+/// A right hand-in may be this much slower than the solution, and still has to get all points.
+const SLOWNESS: f64 = 1.5;
+/// The most time that is kept free before the time-out, for Gradescope's own work.
+const RESERVE_MAX: Duration = Duration::from_secs(5 * 60);
+const PUBLIC_TIME_MAX: Duration = Duration::from_secs(2 * 60);
+
+/// The deadlines of an autograder, counted from its start.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Schedule {
+    /// Graded runs that are not done by then count as failed.
+    pub(super) runs: Duration,
+    /// What the report lacks by then is left out.
+    pub(super) report: Duration,
+    /// `run_autograder` stops the grader.
+    pub(super) end: Duration,
+}
+
+impl Schedule {
+    pub(super) fn new(timeout_minutes: u32) -> Self {
+        let timeout = Duration::from_secs(60) * timeout_minutes;
+        let end = timeout - RESERVE_MAX.min(timeout / 2) - Duration::from_secs(4);
+        Self { runs: end - Duration::from_secs(20).min(end / 5), report: end - Duration::from_secs(3), end }
+    }
+
+    /// Returns the time that the public seeds may take if they begin at `now`. The rest is set aside for the secret seeds.
+    pub(super) fn public_share(self, now: Duration) -> Duration {
+        PUBLIC_TIME_MAX.min(self.runs.saturating_sub(now) / 4)
+    }
+
+    /// Returns true if runs that cost the solution `cpu` are likely to end in time on a default container.
+    fn has_room_for(self, cpu: Duration) -> bool {
+        let compiled = COMPILER_COST * SECONDS_PER_CPU_SECOND;
+        compiled + self.public_share(compiled) + cpu.mul_f64(SLOWNESS) * SECONDS_PER_CPU_SECOND <= self.runs
+    }
+}
+
+/// Returns a warning if a right hand-in could lose points for lack of time.
+pub(super) fn warning(timeout_minutes: u32, parts: &[String], seed_count: u64) -> Option<String> {
+    let costs: BTreeMap<&str, u64> = serde_json::from_str(PART_COSTS).expect("the file maps names to numbers");
+    let cost: u64 = parts.iter().map(|part| costs.get(part.as_str()).copied().unwrap_or(OTHER_PART_COST)).sum();
+    let cpu = Duration::from_secs(cost.saturating_mul(seed_count) / COSTED_SEEDS);
+    let is_enough = |minutes: &u32| Schedule::new(*minutes).has_room_for(cpu);
+    let advice = match [10, 20, 30, 40].into_iter().find(is_enough) {
+        _ if is_enough(&timeout_minutes) => return None,
+        Some(minutes) => format!("write the kit with --timeout {minutes}"),
+        None => "grade fewer --parts or --seeds".to_owned(),
+    };
+    Some(format!(
+        "a time-out of {timeout_minutes} minutes is too short with half a CPU: the graded runs take about {} \
+         CPU-seconds, and a run that is not done in time counts as failed; {advice}, or choose a larger container on \
+         Gradescope",
+        cpu.as_secs()
+    ))
+}

@@ -1,0 +1,91 @@
+//! Implements `lab grade --kit`, which writes the files with which Gradescope or a cluster does the grading.
+//!
+//! Boundary: adds no rule of grading. A kit grades with the same code and the same seeds as `lab grade`.
+
+mod gradescope;
+mod script;
+mod slurm;
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use course_config::Part;
+use starter::Sources;
+
+pub(crate) use self::gradescope::run_as_autograder;
+use crate::files::{self, at};
+use crate::grader::MachineOptions;
+use crate::results::ResultOptions;
+use crate::workspace::Workspace;
+
+/// The flags about kits.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Grading elsewhere")]
+pub(crate) struct KitOptions {
+    /// Grade nothing now, and write the files with which this platform grades
+    #[arg(long, value_name = "PLATFORM", conflicts_with = "shard")]
+    pub(crate) kit: Option<Platform>,
+    /// For Gradescope: the time-out that you choose in the autograder's settings there [default: 10]
+    #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..=240),
+        conflicts_with_all = ["shards", "time_limit"])]
+    timeout: Option<u32>,
+    /// For Slurm: the number of tasks in the job array
+    #[arg(long, value_name = "N", requires = "kit", required_if_eq("kit", "slurm"),
+        value_parser = clap::value_parser!(u32).range(1..=1000))]
+    shards: Option<u32>,
+}
+
+/// What a kit is for.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Platform {
+    /// The zip of an autograder; it takes no HAND-INS, and --memory is 448 by default
+    Gradescope,
+    /// A job array, and a job that joins its shards
+    Slurm,
+}
+
+/// The other arguments of `lab grade`.
+pub(crate) struct Request<'a> {
+    pub(crate) workspace: &'a Workspace,
+    pub(crate) parts: &'a [Part],
+    pub(crate) hand_ins: &'a [PathBuf],
+    pub(crate) out: &'a Path,
+    /// The file of the secret, or `None` for the public seeds.
+    pub(crate) secret: Option<PathBuf>,
+    pub(crate) seed_count: Option<u64>,
+    /// The time limit of one hand-in.
+    pub(crate) time_limit_s: u32,
+    pub(crate) jobs: Option<u16>,
+    pub(crate) results: &'a ResultOptions,
+    pub(crate) machine: &'a MachineOptions,
+}
+
+impl KitOptions {
+    /// Writes the kit, and prints the next steps. `carried` returns the sources of this program.
+    pub(crate) fn write(&self, request: &Request, carried: &dyn Fn() -> Result<Sources, String>) -> Result<(), String> {
+        files::print(&match (self.kit, self.shards) {
+            (Some(Platform::Slurm), Some(shards)) => slurm::write(request, shards)?,
+            (_, Some(_)) => return Err("--shards is for --kit slurm; leave it out".to_owned()),
+            (_, None) => gradescope::write(request, self.timeout, &carried()?)?,
+        })
+    }
+}
+
+impl Request<'_> {
+    fn part_names(&self) -> Vec<String> {
+        self.parts.iter().map(|part| part.name.clone()).collect()
+    }
+}
+
+/// Replaces a file in one step, so that nobody finds half of it. On Unix the file gets this `mode`.
+fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), String> {
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
+    #[cfg(not(unix))]
+    let _ = (mode, &mut builder);
+    let mut file = builder.tempfile_in(path.parent().unwrap_or(path)).map_err(at(path))?;
+    file.write_all(bytes).map_err(at(path))?;
+    file.persist(path).map(drop).map_err(|failed| at(path)(failed.error))
+}

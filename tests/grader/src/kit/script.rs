@@ -1,0 +1,25 @@
+//! Fills in the templates of shell scripts.
+
+use std::ffi::OsStr;
+
+/// Returns the template with each `@NAME@` replaced by its value. What a value contains is not replaced again.
+pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
+    let (mut text, mut rest) = (String::new(), template);
+    while let Some((before, after)) = rest.split_once('@') {
+        let known =
+            values.iter().find_map(|(name, value)| Some((&**value, after.strip_prefix(name)?.strip_prefix('@')?)));
+        let value;
+        (value, rest) = known.unwrap_or(("@", after));
+        text.extend([before, value]);
+    }
+    text + rest
+}
+
+/// Returns the text that a shell splits into exactly these words.
+pub(super) fn quote(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Result<String, String> {
+    let quoted = |word: &OsStr| {
+        let quoted = word.to_str().and_then(|word| shlex::try_quote(word).ok()).map(String::from);
+        quoted.ok_or_else(|| format!("{} is not UTF-8, so no script can name it; rename it", word.display()))
+    };
+    Ok(words.into_iter().map(|word| quoted(word.as_ref())).collect::<Result<Vec<_>, _>>()?.join(" "))
+}

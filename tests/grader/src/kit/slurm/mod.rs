@@ -1,0 +1,222 @@
+//! Writes a job array for Slurm, and prepares all that its tasks share. `tests/docs/slurm.md` is the manual.
+//!
+//! The kit has its own copies of the workspace and of this program, since a job may wait for days while both change.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::script::{fill, quote};
+use super::{Request, replace};
+use crate::files::{self, at};
+use crate::framework::Framework;
+use crate::secret::Secret;
+use crate::workspace::Workspace;
+use crate::{hand_in, journal, student_report};
+
+/// The folder of the kit, in the folder for the results.
+const FOLDER: &str = "slurm";
+const SCRIPTS: [(&str, &str); 3] = [
+    ("grade.sbatch", include_str!("grade.sbatch")),
+    ("report.sbatch", include_str!("report.sbatch")),
+    ("submit", include_str!("submit")),
+];
+/// The memory of a supervisor and of the grader, which run beside each compiler or worker.
+const OVERHEAD_MIB: u32 = 512;
+/// The time for a task to start, and to read the hand-ins.
+const START_MINUTES: u64 = 10;
+
+/// What the scripts say. All paths are absolute.
+struct Jobs {
+    shards: u32,
+    cpus: u16,
+    memory_mib: u32,
+    minutes: u64,
+    /// The folder of `rustc`.
+    compiler: PathBuf,
+    lab: PathBuf,
+    grade_arguments: Vec<OsString>,
+    report_arguments: Vec<OsString>,
+}
+
+/// Writes the kit, and returns the next steps.
+pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
+    let (out, machine) = (absolute(request.out)?, request.machine);
+    let class_size = check(request, &out, shards)?;
+    let folder = out.join(FOLDER);
+    files::create_private_folder(&out)?;
+    let secret = request.secret.as_deref().map(absolute).transpose()?;
+    secret.as_deref().map(Secret::read_or_create).transpose()?;
+    let (copy, lab, cache) = (folder.join("workspace"), folder.join("lab"), absolute(&machine.cache()?)?);
+    fs::create_dir_all(&folder).map_err(at(&folder))?;
+    let program = std::env::current_exe().and_then(fs::read).map_err(at(&lab))?;
+    replace(&lab, &program, 0o755)?;
+    files::remove_folder(&copy)?;
+    starter::write_over(&request.workspace.files, &copy)?;
+    let workspace = Workspace::choose(Some(&copy), &|| Err(format!("{} is no workspace", copy.display())))?;
+    let framework = Framework::prepare(&workspace, &cache)?;
+
+    let mut grade_arguments = vec![
+        flag("parts", request.part_names().join(",")),
+        flag("workspace", &copy),
+        flag("out", &out),
+        secret.map_or_else(|| "--public".into(), |secret| flag("secret", secret)),
+        flag("time-limit", request.time_limit_s.to_string()),
+        flag("cache", &cache),
+        flag("memory", machine.memory.to_string()),
+    ];
+    grade_arguments.extend(request.seed_count.map(|count| flag("seeds", count.to_string())));
+    grade_arguments.extend(machine.allow_missing_guards.then(|| "--allow-missing-guards".into()));
+    for path in request.hand_ins {
+        grade_arguments.push(absolute(path)?.into());
+    }
+    let mut report_arguments = vec![out.clone().into()];
+    report_arguments
+        .extend(request.results.sheet.as_deref().map(absolute).transpose()?.map(|path| flag("sheet", path)));
+    report_arguments.extend(request.results.column.as_ref().map(|name| flag("column", name)));
+    let cpus = request.jobs.unwrap_or(1);
+    let jobs = Jobs {
+        shards,
+        cpus,
+        memory_mib: machine.memory.saturating_add(OVERHEAD_MIB),
+        minutes: minutes(class_size.div_ceil(shards.into()).div_ceil(cpus.into()), request.time_limit_s),
+        compiler: framework.toolchain.sysroot.join("bin"),
+        lab,
+        grade_arguments,
+        report_arguments,
+    };
+    jobs.write(&folder)?;
+    Ok(format!(
+        "Written to {}: a job array for {class_size} hand-ins in {shards} shards.\n\
+         Each task asks for {} minutes, and for {} MiB for each of its {cpus} CPUs. All nodes have to reach\n\
+         the hand-ins, that folder, the secret, {} and {}.\n\
+         Submit it: {}\n",
+        folder.display(),
+        jobs.minutes,
+        jobs.memory_mib,
+        cache.display(),
+        framework.toolchain.sysroot.display(),
+        quote([folder.join("submit")])?
+    ))
+}
+
+/// Finds now what would stop each task, and returns the number of hand-ins.
+fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
+    if cfg!(not(target_os = "linux")) {
+        return Err("--kit slurm builds the tests for the nodes; run it on the cluster's login node".to_owned());
+    }
+    if request.hand_ins.is_empty() {
+        return Err("name the hand-ins: lab grade HAND-INS --kit slurm --shards N".to_owned());
+    }
+    let count = hand_in::find(request.hand_ins, &request.workspace.student_crates())?.len() as u64;
+    if count < shards.into() {
+        return Err(format!("there are more shards than hand-ins; write --shards {count}"));
+    }
+    let journals = if out.exists() { journal::find(out)? } else { Vec::new() };
+    if let Some((other, _)) = journals.iter().find(|(other, _)| other.count != shards) {
+        let (out, count) = (out.display(), other.count);
+        return Err(format!("{out} has grades already; go on with --shards {count}, or name another --out"));
+    }
+    let folder = out.join(FOLDER);
+    if folder.exists() && !folder.join("lab").is_file() {
+        return Err(format!("{} is a folder that no grader has made; name another --out", folder.display()));
+    }
+    Ok(count)
+}
+
+/// Returns the time for `count` hand-ins in a row, if each reaches its limit and so does each step of its report.
+fn minutes(count: u64, time_limit_s: u32) -> u64 {
+    let after_limit = 5 * student_report::STEP_TIME_MAX.as_secs();
+    START_MINUTES + (count * (u64::from(time_limit_s) + after_limit)).div_ceil(60)
+}
+
+fn absolute(path: &Path) -> Result<PathBuf, String> {
+    std::path::absolute(path).map_err(at(path))
+}
+
+/// Returns a flag and its value as one word, since a value may begin with a dash.
+fn flag(name: &str, value: impl Into<OsString>) -> OsString {
+    OsString::from_iter([format!("--{name}=").into(), value.into()])
+}
+
+impl Jobs {
+    /// Writes the scripts. No `#SBATCH` line gets a path, since Slurm has its own rules for quotes and per cent signs.
+    fn write(&self, folder: &Path) -> Result<(), String> {
+        let values = [
+            ("SHARDS", self.shards.to_string()),
+            ("CPUS", self.cpus.to_string()),
+            ("MEMORY_MIB", self.memory_mib.to_string()),
+            ("MINUTES", self.minutes.to_string()),
+            ("COMPILER", quote([&self.compiler])?),
+            ("LAB", quote([&self.lab])?),
+            ("GRADE_ARGUMENTS", quote(&self.grade_arguments)?),
+            ("REPORT_ARGUMENTS", quote(&self.report_arguments)?),
+        ];
+        SCRIPTS.iter().try_for_each(|(name, text)| replace(&folder.join(name), fill(text, &values).as_bytes(), 0o755))
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    const HOSTILE: [&str; 5] =
+        ["a b", "it's \"$(touch x)\" `touch x`", "@LAB@ @SHARDS@ %a", "line\n#SBATCH --mem=1\n", "*; \\ ~ {a,b} é !"];
+
+    /// Writes the scripts into a folder with a hostile name. There `lab` and `sbatch` only print their arguments.
+    fn kit(parent: &Path) -> PathBuf {
+        let folder = parent.join(HOSTILE.concat());
+        fs::create_dir(&folder).unwrap();
+        fs::write(folder.join("lab"), "#!/bin/sh\nprintf '%s\\0' \"${PATH%%:*}\" \"$@\"\n").unwrap();
+        fs::write(parent.join("sbatch"), "#!/bin/sh\necho \"$*\" >&2; echo '17;cluster'\n").unwrap();
+        let words = Vec::from_iter(HOSTILE.map(OsString::from));
+        let (compiler, lab) = (HOSTILE[1].into(), folder.join("lab"));
+        let (grade_arguments, report_arguments) = (words.clone(), words);
+        let jobs =
+            Jobs { shards: 4, cpus: 2, memory_mib: 900, minutes: 7, compiler, lab, grade_arguments, report_arguments };
+        jobs.write(&folder).unwrap();
+        // A file that this process has written cannot be started while a child of another test still has it open.
+        let script =
+            "for file; do cp \"$file\" \"$file.new\" && chmod +x \"$file.new\" && mv \"$file.new\" \"$file\"; done";
+        let programs = [jobs.lab, parent.join("sbatch")];
+        assert!(Command::new("sh").args(["-c", script, "sh"]).args(programs).status().unwrap().success());
+        folder
+    }
+
+    #[test]
+    fn a_task_gets_its_arguments_unchanged_whatever_they_contain() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = kit(parent.path());
+        let words = |script: &str| {
+            let slurm = [("SLURM_ARRAY_TASK_ID", "3"), ("SLURM_ARRAY_TASK_COUNT", "1"), ("SLURM_CPUS_PER_TASK", "5")];
+            let done = Command::new("bash").arg(folder.join(script)).envs(slurm).current_dir(&parent).output().unwrap();
+            Vec::from_iter(String::from_utf8(done.stdout).unwrap().split_terminator('\0').map(str::to_owned))
+        };
+        assert_eq!(words("grade.sbatch"), [&[HOSTILE[1], "grade", "--shard=3/4", "--jobs=5"][..], &HOSTILE].concat());
+        assert_eq!(words("report.sbatch")[1..], [&["report"][..], &HOSTILE].concat());
+        assert!(!parent.path().join("x").exists());
+        let script = fs::read_to_string(folder.join("grade.sbatch")).unwrap();
+        assert!(
+            script.contains("--array=1-4\n#SBATCH --cpus-per-task=2\n#SBATCH --mem-per-cpu=900M\n#SBATCH --time=7\n")
+        );
+    }
+
+    #[test]
+    fn the_report_waits_for_the_shards_that_are_submitted() {
+        let parent = tempfile::tempdir().unwrap();
+        let submit = kit(parent.path()).join("submit");
+        let path = format!("{}:{}", parent.path().display(), std::env::var("PATH").unwrap());
+        let calls = |words: &[&str]| {
+            String::from_utf8(Command::new("bash").arg(&submit).args(words).env("PATH", &path).output().unwrap().stderr)
+        };
+        let expected = |array: &str, option: &str| {
+            Ok(format!(
+                "--parsable {option}--array={array} grade.sbatch\n--parsable {option}--dependency=afterany:17 report.sbatch\n"
+            ))
+        };
+        assert_eq!(calls(&[]), expected("1-4", ""));
+        assert_eq!(calls(&["2,3", "--partition=short"]), expected("2,3", "--partition=short "));
+    }
+}
