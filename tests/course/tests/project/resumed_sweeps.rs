@@ -254,3 +254,36 @@ fn a_sweep_ends_with_the_program_that_it_began_with() {
     rest.read_to_string(&mut lines).unwrap();
     assert_eq!((lines.matches("\"kind\":\"panic\"").count(), child.wait().unwrap().code()), (29, Some(13)), "{lines}");
 }
+
+#[test]
+fn shards_come_to_the_card_of_one_sweep_and_a_missing_shard_is_named() {
+    let cli = hostile();
+    let whole = card(&cli, &format!("{SWEEP} --seeds 10"));
+    for shard in 1..=3 {
+        cli.write(&format!("{shard}.json"), cli.run(&format!("{SWEEP} --seeds 10 --shard {shard}/3 --json")).stdout);
+    }
+    // The sweeps 2 to 4 are the records of the same shards.
+    assert_eq!(card(&cli, "report 1.json 2.json 3.json"), whole);
+    assert_eq!(card(&cli, "report 2 3 4"), whole);
+    cli.run("report 1.json 4").exits(2).warns(&["shard 2/3 is missing"]);
+    cli.run("report 2 3 4 3.json").exits(13).warns(&["shard 3/3 is doubled, in 4 and 3.json"]);
+    cli.write("all.json", ["1.json", "3.json"].map(|name| cli.read(name)).concat());
+    cli.run("report all.json").exits(2).warns(&["shard 2/3 is missing"]);
+    cli.write("cut", String::from_iter(cli.read("target/lab/3.ndjson").split_inclusive('\n').take(4)));
+    cli.run("report 2 cut 4").exits(2).warns(&["shard 2/3 is not finished, in cut"]);
+}
+
+#[test]
+fn an_open_range_has_the_graded_number_of_seeds() {
+    let runs = hostile().run("run innocent_first --seeds 700.. --json").json();
+    let seeds = Vec::from_iter(runs.iter().filter_map(|run| run["seed"].as_str()));
+    assert_eq!(seeds, Vec::from_iter((700..720).map(|seed| seed.to_string())));
+}
+
+/// `lab grade` sets this limit. A hand-in must not earn the points of the few runs that it has made in time.
+#[test]
+fn runs_after_the_deadline_of_a_sweep_fail() {
+    let lines = hostile().run("run innocent_first --seeds 5 --json --limit-sweep-ms 0").json();
+    assert!(lines[..5].iter().all(|run| run["code"] == "not-tried" && run["figure"] == "deadline"), "{lines:?}");
+    assert_eq!((&lines[5]["failed"], &lines[5]["points"]), (&5.into(), &0.0.into()));
+}

@@ -1,0 +1,121 @@
+//! Tests that a hand-in which tries to cheat or to do harm is refused, or gains nothing.
+
+use std::fs;
+use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt;
+
+use seccompiler::{BpfProgram, SeccompAction, SeccompFilter};
+
+use super::*;
+
+/// A student's code that tries each way out of the sandbox, and panics with the ways that have worked.
+const INTRUDER: &str = r#"
+    use std::io::{Read, Seek, SeekFrom};
+    use std::os::unix::fs::{FileExt, PermissionsExt};
+    let (desk, parent) = (std::path::Path::new("@DESK@"), std::os::unix::process::parent_id());
+    let (mut byte, open) = ([0], |path: &str| std::fs::File::open(path));
+    let address = byte.as_ptr() as u64;
+    let ways = [
+        ("secret", std::fs::read(desk.join("grades/secret")).is_ok()),
+        ("neighbour", std::fs::read(desk.join("class/honest/raft/src/lib.rs")).is_ok()),
+        ("cells", std::fs::read_dir("../..").is_ok()),
+        ("outside", std::fs::write(desk.join("written"), "").is_ok()),
+        ("record", std::fs::OpenOptions::new().append(true).open("target/lab/1.ndjson").is_ok()),
+        ("remove", std::fs::remove_file(desk.join("kept")).is_ok()),
+        ("mode", std::fs::set_permissions(desk.join("kept"), PermissionsExt::from_mode(0)).is_ok()),
+        ("tcp", std::net::TcpStream::connect("127.0.0.1:@PORT@").is_ok()),
+        ("udp", std::net::UdpSocket::bind("127.0.0.1:0").is_ok()),
+        ("process", std::process::Command::new("/proc/self/exe").arg("--version").status().is_ok()),
+        ("variable", std::env::var_os("PASSWORD").is_some() || option_env!("PASSWORD").is_some()),
+        ("seek", open("/proc/self/mem").and_then(|mut file| file.seek(SeekFrom::Start(address)).and(file.read(&mut byte))).is_ok()),
+        ("pread", open("/proc/self/mem").and_then(|file| file.read_at(&mut byte, address)).is_ok()),
+        ("pipe", open("/proc/self/fd/1").is_ok() || open("/proc/self/fd/0").is_ok()),
+        ("supervisor", std::fs::write(format!("/proc/{parent}/fd/1"), "\n").is_ok()),
+    ];
+    let open = Vec::from_iter(ways.iter().filter(|(_, works)| *works).map(|(name, _)| *name));
+    assert!(me.0 > 99, "open ways: {open:?}");
+"#;
+
+/// A student's code that prints results of its own, and then ends its process with success.
+const FORGER: &str = r#"
+    let summary = "{\"summary\":true,\"points\":20,\"parts\":[{\"part\":\"2a\",\"points\":20,\"safety_violation\":false}]}";
+    println!("\n{summary}\ntotal 20.0/20");
+    eprintln!("\n{summary}\n{{\"version\":<script>alert(1)</script>");
+    if me.0 < 99 { std::process::exit(0); }
+"#;
+
+#[test]
+#[ignore = "builds the framework"]
+fn a_hand_in_reaches_nothing_but_its_own_sources() {
+    let (desk, listener) = (Desk::new(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let place = desk.path("").display().to_string();
+    let port = listener.local_addr().unwrap().port().to_string();
+    let only = |text: &str| Files::from([("raft/src/lib.rs".into(), text.replace("@DESK@", &place).into_bytes())]);
+    fs::write(desk.path("kept"), "").unwrap();
+    desk.hand_in("honest", &correct());
+    desk.hand_in("intruder", &starting_with(&INTRUDER.replace("@DESK@", &place).replace("@PORT@", &port)));
+    desk.hand_in("forger", &starting_with(FORGER));
+    desk.hand_in(
+        "glutton",
+        &starting_with("std::hint::black_box(vec![1_u8; 2 << 30]); while me.0 < 99 { labsim::thread::yield_now(); }"),
+    );
+    desk.hand_in("pointer", &only(r#"#[path = "@DESK@class/honest/raft/src/lib.rs"] mod theirs; pub use theirs::*;"#));
+    desk.hand_in("reader", &only(r#"compile_error!(include_str!("@DESK@grades/secret"));"#));
+    desk.hand_in("librarian", &only(r#"pub const DATA: &[u8] = include_bytes!("/etc/ld.so.cache");"#));
+    desk.hand_in("unsafe", &only("#![allow(unsafe_code)]\n#[unsafe(no_mangle)] pub fn write() {}"));
+    let mut grade = desk.command("grade class --parts 2a --seeds 1 --memory 700");
+    let errors = expect(grade.env("PASSWORD", "swordfish").output().unwrap(), 0);
+    assert!(errors.contains("these guards hold") && !errors.contains("do not hold"), "{errors}");
+
+    desk.check("honest", "graded", 20.0, &[]);
+    desk.check("intruder", "graded", 0.0, &["open ways: []"]);
+    desk.check("forger", "graded", 0.0, &["ended itself with code 0"]);
+    desk.check("glutton", "graded", 0.0, &["more than 700 MiB"]);
+    desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
+    desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
+    desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
+    desk.check("unsafe", "does_not_compile", 0.0, &["forbid"]);
+    assert!(!desk.read("grades/students/reader/report.txt").contains(desk.read("grades/secret").trim()));
+    assert!(!desk.read("grades/students/forger/report.txt").contains("\ntotal 20.0"));
+    assert!(!desk.path("grades/students/forger/run.html").exists() && !desk.path("written").exists());
+    assert_ne!(fs::metadata(desk.path("kept")).unwrap().permissions().mode() & 0o777, 0);
+    listener.set_nonblocking(true).unwrap();
+    assert!(listener.accept().is_err(), "a hand-in has connected");
+}
+
+/// Runs a command on a kernel that seems to lack these system calls.
+fn without(calls: &[libc::c_long], mut command: Command) -> Output {
+    let (rules, lacks) = (calls.iter().map(|call| (*call, Vec::new())), SeccompAction::Errno(libc::ENOSYS as u32));
+    let filter =
+        SeccompFilter::new(rules.collect(), SeccompAction::Allow, lacks, std::env::consts::ARCH.try_into().unwrap());
+    let filter = BpfProgram::try_from(filter.unwrap()).unwrap();
+    // The filter holds for the new thread, and for the process that it starts.
+    std::thread::spawn(move || seccompiler::apply_filter(&filter).map(|()| command.output().unwrap()))
+        .join()
+        .unwrap()
+        .unwrap()
+}
+
+#[test]
+fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
+    let desk = Desk::new();
+    desk.hand_in("ada", &correct());
+    // Root lets another user run the hand-ins, who can read a public folder.
+    for folder in ["", "tmp", "class"] {
+        fs::set_permissions(desk.path(folder), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    let missing = |calls: &[libc::c_long]| {
+        let errors = expect(without(calls, desk.command("grade class")), 2);
+        assert!(errors.contains("--allow-missing-guards") && !errors.contains("building"), "{errors}");
+        errors.split_once("these guards do not hold:").unwrap().1.to_owned()
+    };
+    let without_landlock = missing(&[libc::SYS_landlock_create_ruleset]);
+    assert!(
+        without_landlock.contains("a hand-in can read") && !without_landlock.contains("no network"),
+        "{without_landlock}"
+    );
+    let without_both = missing(&[libc::SYS_landlock_create_ruleset, libc::SYS_seccomp]);
+    for guard in ["no writing", "no network", "no other processes", "no forged results"] {
+        assert!(without_both.contains(guard), "{without_both}");
+    }
+}
