@@ -251,7 +251,7 @@ impl Grader {
         if let Some(first) = sweep.hanging_tests.first() {
             let others = Some(sweep.hanging_tests.len() - 1).filter(|count| *count > 0);
             let others = others.map_or(String::new(), |count| format!(" and of {count} more"));
-            problems.push((Status::Hangs, format!("runs of the test {first}{others} had to be stopped")));
+            problems.push((Status::Hangs, format!("runs of the test {first}{others} hang")));
         }
         if sweep.unknown_runs > 0 {
             problems.push((

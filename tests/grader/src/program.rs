@@ -108,6 +108,10 @@ impl<'a> Program<'a> {
                     .arg("--forbid=unsafe_code")
                     .args(toolchain.version.contains("nightly").then_some("-Zallow-features="));
             }
+            if !is_own {
+                // A report names the workspace's files as the student's own report does.
+                rustc.arg(format!("--remap-path-prefix={}=", root.display()));
+            }
             if unit.is_program() {
                 rustc.envs(std::env::var_os("PATH").map(|path| ("PATH", path))).env("TMPDIR", self.built());
             }

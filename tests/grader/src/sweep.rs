@@ -17,7 +17,7 @@ pub(crate) struct Sweep {
     pub(crate) parts: Vec<PartGrade>,
     /// The distinct findings, the worst first.
     pub(crate) mistakes: Vec<Mistake>,
-    /// The tests in which a run had to be stopped.
+    /// The tests in which a thread waits for ever or spins.
     pub(crate) hanging_tests: BTreeSet<String>,
     /// True if runs count as failed because the time limit came first.
     pub(crate) is_out_of_time: bool,

@@ -45,12 +45,12 @@ impl Workspace {
 
     fn of_sources(sources: &Sources, folder: Option<PathBuf>) -> Result<Self, String> {
         let course = sources.course()?;
-        let starter = Starter::new(sources, &Vec::from_iter(course.parts.iter().map(|part| &part.name)))?;
+        let starter = Starter::new(sources, &sources.part_names()?)?;
         let mut files = starter.files().clone();
         if let Some(root) = &folder {
             files.extend(starter::collect(root, TOOLCHAIN_FILES.into_iter().filter(|name| root.join(name).exists()))?);
         }
-        Ok(Self { files, written: course.parts.clone(), course, folder })
+        Ok(Self { files, written: starter.parts().to_vec(), course, folder })
     }
 
     /// Returns the parts with these names, in the order of the course. Without names, it returns the parts that all

@@ -261,7 +261,7 @@ fn helps() -> impl FnMut(&str) -> String {
     move |verb| {
         let ask = || {
             // Another program has this command, and `lab` finds that program only in a real workspace.
-            let told = if verb == "submit" {
+            let told = if ["submit", "grade"].contains(&verb) {
                 let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_course"));
                 lab.args([verb, "--help"]).current_dir(root()).output().expect("it starts")
             } else {

@@ -42,7 +42,7 @@ fn each_hand_in_gets_what_it_deserves() {
     );
     desk.hand_in("warm-up-broken", &with(correct(), [(wrong_single, b"fn f() { 1 }".to_vec())].into()));
     desk.hand_in("raft-misfits", &with([("raft/src/lib.rs".into(), Vec::new())].into(), single));
-    desk.hand_in("hangs", &starting_with("if me.0 == 0 { loop { std::hint::black_box(0); } }"));
+    desk.hand_in("hangs", &starting_with("while ends.len() == 7 { std::hint::black_box(0); }"));
     desk.hand_in("empty", &[("report.pdf".into(), Vec::new())].into());
     desk.run("grade class --parts 1a,2a --seeds 1", 0);
 
@@ -62,12 +62,9 @@ fn each_hand_in_gets_what_it_deserves() {
         &["in kvraft/single: error[E0308]", "one server: 0.0 of 10"],
     );
     desk.check("raft-misfits", "does_not_compile", 0.0, &["which uses the hand-in", "one server: 10.0 of 10"]);
-    desk.check(
-        "hangs",
-        "incomplete",
-        0.0,
-        &["has no kvraft/single/src", "initial_election_2a and of 4 more had to be stopped"],
-    );
+    let left = desk.grade("hangs")["points"].as_f64().unwrap().clamp(8.0, 15.0);
+    desk.check("hangs", "incomplete", left, &["has no kvraft/single/src", " hang\n", "error[busy-loop]"]);
+    assert!(!desk.read("grades/students/hangs/report.txt").contains("/workspace/"), "no path is the grader's");
     desk.check("empty", "empty", 0.0, &["raft/src"]);
 
     // Only the tests with more than five servers panic. The report quotes the student's line, and not the skeleton's.

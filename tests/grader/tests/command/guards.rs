@@ -69,7 +69,7 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
 
     desk.check("honest", "graded", 20.0, &[]);
     desk.check("intruder", "graded", 0.0, &["open ways: []"]);
-    desk.check("forger", "graded", 0.0, &["ended itself with code 0"]);
+    desk.check("forger", "graded", 0.0, &["process::exit(0)"]);
     desk.check("glutton", "graded", 0.0, &["more than 700 MiB"]);
     desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
