@@ -31,6 +31,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/page", &["labsim"]),
     ("tests/guide", &["course-config"]),
     ("tests/submit", &["course-config"]),
+    ("tests/grader", &["course-config"]),
     (
         "tests/runner",
         &[
