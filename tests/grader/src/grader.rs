@@ -206,6 +206,7 @@ impl Grader {
     ) -> Result<(Program<'_>, Result<(), CompileError>), String> {
         let mut workspace = self.workspace.surroundings();
         workspace.retain(|path, _| !is_source_of(own, path));
+        workspace.extend(self.framework.lock_file()?);
         workspace.extend(
             files.iter().filter(|(path, _)| is_source_of(own, path)).map(|(path, bytes)| (path.clone(), bytes.clone())),
         );

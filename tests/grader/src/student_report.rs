@@ -12,6 +12,8 @@ use crate::program::Program;
 
 /// How long each step towards a report may take, such as shrinking the worst run.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
+/// The exit code of `lab` for a file that it cannot read.
+const UNREADABLE: i32 = 2;
 /// The start of the first line of a recorded run.
 const RECORD_START: &[u8] = br#"{"version":"#;
 
@@ -62,7 +64,8 @@ pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Option<Vec<u8
     fs::write(&record, &printed[start..]).map_err(at(&record))?;
     let drawn = program
         .supervise(&["replay", "target/run.ndjson", "--html=target/run.html"], Instant::now() + STEP_TIME_MAX)?;
-    Ok(fs::read(page).ok().filter(|_| drawn.status.success()))
+    // The exit code is that of the recorded run, unless the record cannot be read.
+    Ok(fs::read(page).ok().filter(|_| drawn.status.code().is_some_and(|code| code != UNREADABLE)))
 }
 
 fn with_verb<'a>(verb: &'a str, example: &'a Example) -> Vec<&'a str> {

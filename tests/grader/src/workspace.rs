@@ -94,7 +94,7 @@ impl Workspace {
         let crates = BTreeSet::from_iter(self.course.parts.iter().map(|part| &part.package));
         let mut files = self.files_where(|path| {
             let is_in_crate = crates.iter().any(|folder| path.starts_with(folder));
-            ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", COURSE_FILE].iter().any(|name| path == Path::new(name))
+            ["Cargo.toml", "tests/Cargo.toml", COURSE_FILE].iter().any(|name| path == Path::new(name))
                 || is_in_crate
                     && (path.ends_with("Cargo.toml") || path.extension().is_some_and(|ending| ending == "md"))
         });

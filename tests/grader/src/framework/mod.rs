@@ -23,6 +23,7 @@ use crate::workspace::{TOOLCHAIN_FILES, Workspace};
 const LAYOUT: u32 = 1;
 /// The file that describes a built framework. Its time says when the framework was last used.
 const DESCRIPTION: &str = "framework.json";
+const LOCK: &str = "Cargo.lock";
 /// How long a built framework stays in the cache without being used.
 const UNUSED_TIME_MAX: Duration = Duration::from_secs(14 * 24 * 60 * 60);
 
@@ -93,6 +94,11 @@ impl Framework {
     /// Returns the folder with the files of the workspace.
     pub(crate) fn workspace(&self) -> PathBuf {
         self.folder.join("workspace")
+    }
+
+    /// Returns the lock file of the workspace, by which `lab` finds out whether a program uses the `log` crate.
+    pub(crate) fn lock_file(&self) -> Result<Files, String> {
+        starter::collect(&self.workspace(), [LOCK])
     }
 
     /// Returns the folder with the compiled crates that no hand-in affects.
@@ -206,6 +212,8 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
         }
     }
     starter::write_over(sources, &new.join("workspace"))?;
+    // Cargo has added the allowed dependencies to the lock file.
+    starter::write_over(&starter::collect(&root, [LOCK])?, &new.join("workspace"))?;
     let ask = |question: &[&str]| output_of(Command::new(&program).current_dir(&root).args(question));
     let tests = ask(&["list", "--json"])?.lines().map(serde_json::from_str).collect::<Result<_, _>>();
     let tests = tests.map_err(|error| format!("the workspace's list of tests cannot be read: {error}"))?;

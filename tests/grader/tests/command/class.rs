@@ -38,7 +38,10 @@ fn each_hand_in_gets_what_it_deserves() {
     desk.hand_in("right", &with(starting_with(r#"::log::info!("starts"); println!("chatter");"#), single.clone()));
     desk.hand_in(
         "panics",
-        &with(starting_with(r#"println!("chatter"); assert!(me.0 < 5, "too many");"#), single.clone()),
+        &with(
+            starting_with(r#"println!("chatter"); ::log::info!("a record"); assert!(me.0 < 5, "too many");"#),
+            single.clone(),
+        ),
     );
     desk.hand_in("warm-up-broken", &with(correct(), [(wrong_single, b"fn f() { 1 }".to_vec())].into()));
     desk.hand_in("raft-misfits", &with([("raft/src/lib.rs".into(), Vec::new())].into(), single));
@@ -72,7 +75,7 @@ fn each_hand_in_gets_what_it_deserves() {
         (desk.grade("panics")["points"].as_f64().unwrap(), format!("run many_elections_2a --seed {seed}\n"));
     assert!((8.0..=15.0).contains(&points), "{points}");
     desk.check("panics", "graded", points, &[&repeats, "The worst run", r#"assert!(me.0 < 5, "too many");"#]);
-    assert!(desk.read("grades/students/panics/run.html").contains("too many"));
+    assert!(desk.read("grades/students/panics/run.html").contains("a record"), "`log` works as it does at home");
     assert!(!desk.path("grades/students/right/run.html").exists());
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
 }
