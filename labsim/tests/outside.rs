@@ -105,7 +105,7 @@ fn waits_for_std_are_distinguished() {
     }
 }
 
-/// Where the system reports nothing about a thread, as on macOS, a loop is told from a wait all the same.
+/// Where the system reports nothing about a thread, as on macOS, the watchdog still distinguishes a loop from a wait.
 #[test]
 fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
     if std::env::var_os("LAB_WATCHDOG").is_none() {

@@ -7,7 +7,7 @@
 //! 2. It runs the steps and then the tests of the current part, and reports the first failure.
 //! 3. It runs a sample of the tests of the parts that are done. A failure there replaces the report.
 //!
-//! Whenever a part is finished, and before the student is told that all is done, the earlier parts are graded again. No
+//! Whenever a part is finished, and before the screen says that the course is done, the earlier parts are graded again. No
 //! part is run again while the crates that it uses are unchanged.
 
 use crate::memory::{Grade, Memory};

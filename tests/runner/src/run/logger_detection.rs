@@ -10,16 +10,20 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course_config::{Course, workspace_around};
+use course_config::{Course, Metadata, workspace_around};
 use toml_edit::{DocumentMut, Item};
 
 /// The functions of `log` that install a logger. The first name also finds `set_logger_racy`.
 const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
 
+/// The first handout which says that the arguments of a record are evaluated in every run.
+const HANDOUT_WITH_LOGGER: i64 = 3;
+
 /// How a program uses the `log` crate.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Logging {
-    /// The program does not depend on `log`, or its `Cargo.lock` cannot be read.
+    /// The program does not depend on `log`, or its `Cargo.lock` cannot be read. Or it was written for a handout without a
+    /// logger, so that its records may have arguments that must not be evaluated, and `RUST_LOG` does not ask for them.
     Unused,
     /// The program may write records, and installs no logger.
     WithoutLogger,
@@ -33,7 +37,13 @@ pub(super) fn logging() -> Logging {
     let root = around.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."));
     // A test of the student's own may be in any package of the workspace.
     let running = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).filter(|folder| folder.starts_with(&root));
-    logging_in(&root, running).unwrap_or(Logging::Unused)
+    let expects_logger = || {
+        let handout = Metadata::read(&root).ok().and_then(|metadata| metadata.handout);
+        handout >= Some(HANDOUT_WITH_LOGGER) || super::variable("RUST_LOG").is_some()
+    };
+    logging_in(&root, running)
+        .filter(|logging| *logging != Logging::WithoutLogger || expects_logger())
+        .unwrap_or(Logging::Unused)
 }
 
 fn logging_in(root: &Path, running: Option<PathBuf>) -> Option<Logging> {
