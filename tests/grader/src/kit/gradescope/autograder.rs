@@ -73,7 +73,8 @@ impl Autograder {
         let schedule = Schedule::new(self.settings.timeout_minutes);
         let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
         let contents = HandIn::at(&self.root.join("submission")).read(&self.grader.workspace.student_crates());
-        let mut build = self.grader.build(contents, start + schedule.runs)?;
+        // After a compiler that does not end, the grader needs time to try whether the machine is at fault.
+        let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
         log("the compiler is done");
         let public = self.public_outcome(&mut build, schedule.public_share(start.elapsed())).unwrap_or_else(|fault| {
             log(&format!("autograder fault under the public seeds: {fault}"));

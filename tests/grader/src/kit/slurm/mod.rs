@@ -87,9 +87,9 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     };
     jobs.write(&folder)?;
     Ok(format!(
-        "Written to {}: a job array for {class_size} hand-ins in {shards} shards.\n\
-         Each task asks for {} minutes, and for {} MiB for each of its {cpus} CPUs. All nodes have to reach\n\
-         the hand-ins, that folder, the secret, {} and {}.\n\
+        "Written to {}: a job array; hand-ins: {class_size}, shards: {shards}.\n\
+         Each task asks for --time={} --cpus-per-task={cpus} --mem-per-cpu={}M.\n\
+         All nodes have to reach the hand-ins, that folder, the secret, {} and {}.\n\
          Submit it: {}\n",
         folder.display(),
         jobs.minutes,
@@ -107,6 +107,12 @@ fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
     }
     if request.hand_ins.is_empty() {
         return Err("name the hand-ins: lab grade HAND-INS --kit slurm --shards N".to_owned());
+    }
+    if out.to_string_lossy().contains('\\') {
+        return Err(format!(
+            "Slurm cannot write a log into {}, which has a backslash; name another --out",
+            out.display()
+        ));
     }
     let count = hand_in::find(request.hand_ins, &request.workspace.student_crates())?.len() as u64;
     if count < shards.into() {
@@ -170,7 +176,7 @@ mod tests {
         let folder = parent.join(HOSTILE.concat());
         fs::create_dir(&folder).unwrap();
         fs::write(folder.join("lab"), "#!/bin/sh\nprintf '%s\\0' \"${PATH%%:*}\" \"$@\"\n").unwrap();
-        fs::write(parent.join("sbatch"), "#!/bin/sh\necho \"$*\" >&2; echo '17;cluster'\n").unwrap();
+        fs::write(parent.join("sbatch"), "#!/bin/sh\nprintf '%s\\n' \"$*\" >&2; echo '17;cluster'\n").unwrap();
         let words = Vec::from_iter(HOSTILE.map(OsString::from));
         let (compiler, lab) = (HOSTILE[1].into(), folder.join("lab"));
         let (grade_arguments, report_arguments) = (words.clone(), words);
@@ -211,9 +217,11 @@ mod tests {
         let calls = |words: &[&str]| {
             String::from_utf8(Command::new("bash").arg(&submit).args(words).env("PATH", &path).output().unwrap().stderr)
         };
+        let logs = submit.parent().unwrap().to_str().unwrap().replace('%', "%%");
         let expected = |array: &str, option: &str| {
             Ok(format!(
-                "--parsable {option}--array={array} grade.sbatch\n--parsable {option}--dependency=afterany:17 report.sbatch\n"
+                "--parsable --output={logs}/shard-%a.log {option}--array={array} grade.sbatch\n\
+                 --parsable --output={logs}/report.log {option}--dependency=afterany:17 report.sbatch\n"
             ))
         };
         assert_eq!(calls(&[]), expected("1-4", ""));
