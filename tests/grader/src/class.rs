@@ -22,6 +22,8 @@ use crate::{results, student_report};
 
 /// The folder that has a folder for each student, with the files that the student gets back.
 pub(crate) const STUDENTS: &str = "students";
+/// The time for one hand-in, unless the instructor names another.
+pub(crate) const TIME_LIMIT_S: u32 = 1800;
 const REPORT: &str = "report.txt";
 const PAGE: &str = "run.html";
 

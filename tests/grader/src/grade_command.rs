@@ -53,7 +53,7 @@ pub struct GradeArguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1000))]
     seeds: Option<u64>,
     /// The time for one hand-in; the runs that are not done by then count as failed
-    #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u32).range(1..=86_400))]
+    #[arg(long, value_name = "SECONDS", default_value_t = crate::class::TIME_LIMIT_S, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     time_limit: u32,
     /// How many hand-ins at a time [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1024))]

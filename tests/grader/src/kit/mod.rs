@@ -28,7 +28,7 @@ pub(crate) struct KitOptions {
     pub(crate) kit: Option<Platform>,
     /// For Gradescope: the time-out that you choose in the autograder's settings there [default: 10]
     #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..=240),
-        conflicts_with_all = ["shards", "time_limit"])]
+        conflicts_with = "shards")]
     timeout: Option<u32>,
     /// For Slurm: the number of tasks in the job array
     #[arg(long, value_name = "N", requires = "kit", required_if_eq("kit", "slurm"),

@@ -59,6 +59,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
     let foreign = [
         (!request.hand_ins.is_empty(), "HAND-INS"),
         (request.jobs.is_some(), "--jobs"),
+        (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit, and name Gradescope's --timeout"),
         (machine.cache.is_some(), "--cache"),
         (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
     ];
