@@ -106,8 +106,9 @@ impl Work {
             Broken("too_large") => return [("raft/src/lib.rs".into(), vec![b' '; 100 << 20])].into(),
             Broken(_) => (HANDOUT, Vec::new()),
         };
-        let mut files = starter::collect(&root(), [folder, "kvraft/src"]).unwrap();
-        make_edits(&mut files, &edits).unwrap();
+        let mut files = starter::collect(&root(), [folder]).unwrap();
+        make_edits(&mut files, &Vec::from_iter(edits.into_iter().filter(|edit| edit.file.starts_with(folder))))
+            .unwrap();
         let moved =
             |(path, bytes): (PathBuf, _)| Some((Path::new("raft/src").join(path.strip_prefix(folder).ok()?), bytes));
         files.into_iter().filter_map(moved).collect()

@@ -31,6 +31,7 @@ fn every_crate_wants_what_all_of_them_want() {
             "tests/course-config",
             "tests/scenario-file",
             "tests/std-uses",
+            "tests/grader",
             "kvraft/cluster",
         ]
         .contains(name)
