@@ -1,7 +1,8 @@
 //! Reads a course's configuration from `tests/course.toml`, and from `[workspace.metadata.raftlab]` in `Cargo.toml`.
 //!
 //! The first file describes the whole course, and the second says which parts and which handout one workspace has.
-//! The tests, the starter and the grader read them through this crate. The tests and the grader also share [`Shard`].
+//! The tests, the starter and the grader read them through this crate. It also has what the grader shares with the commands
+//! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`.
 //!
 //! Boundary: reads and checks the two files. Knows no test.
 
@@ -9,10 +10,12 @@
 
 mod course;
 mod shard;
+mod unsafe_words;
 mod workspace;
 
 pub use self::course::{COURSE_FILE, Course, HandInRules, Part, Seeds, StarterFiles, Weights};
 pub use self::shard::Shard;
+pub use self::unsafe_words::without_unsafe_words;
 pub use self::workspace::{Metadata, workspace_around};
 
 /// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.

@@ -100,14 +100,6 @@ impl Class<'_> {
             || Defect { status: Status::Damaged, reason: "it cannot be read; ask for a new archive".to_owned() };
         let contents = contents.unwrap_or_else(|_| Err(unreadable()));
         let (digest, folder) = (digest(&contents), self.out.join(STUDENTS).join(&identity.key));
-        if let Some(earlier) = self.earlier.get(&identity.key)
-            && (&earlier.digest, &earlier.grade.hand_in) == (&digest, identity)
-            && self.still_holds(earlier)
-            && folder.join(REPORT).exists()
-        {
-            return Ok(Some(earlier.clone()));
-        }
-        files::remove_folder(&folder)?;
         let crates = self.grader.graded_crates();
         let sources =
             contents.iter().flat_map(|contents| &contents.files).filter(|(path, _)| is_source_of(&crates, path));
@@ -116,7 +108,16 @@ impl Class<'_> {
             &identity.key,
             &sources.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(),
         )?;
-        let (grade, returned) = match self.grade(identity, contents) {
+        if let Some(earlier) = self.earlier.get(&identity.key)
+            && (&earlier.digest, &earlier.grade.hand_in) == (&digest, identity)
+            && self.still_holds(earlier)
+            && folder.join(REPORT).exists()
+        {
+            return Ok(Some(earlier.clone()));
+        }
+        files::remove_folder(&folder)?;
+        let graded = catch_unwind(AssertUnwindSafe(|| self.grade(identity, contents)));
+        let (grade, returned) = match graded.unwrap_or_else(|_| Err("the grader has panicked".to_owned())) {
             _ if interrupted().is_some() => return Ok(None),
             Ok(graded) => graded,
             Err(fault) => {

@@ -190,13 +190,16 @@ impl GradeArguments {
                 self.out.display()
             ));
         }
-        let gone = before.class.iter().filter(|key| header.class.binary_search(key).is_err()).count();
-        if gone > 0 {
+        let gone = Vec::from_iter(before.class.iter().filter(|key| header.class.binary_search(key).is_err()));
+        if let Some(first) = gone.first() {
             eprintln!(
-                "note: {gone} hand-ins of the last call are not named now, and are left out of the results; name them too to keep them"
+                "note: {} of the last call's hand-ins, such as {first}, are not named now; their reports stay, and they are \
+                 left out of the other results unless you name them too",
+                gone.len()
             );
         }
-        Ok(())
+        // A hand-in that was only renamed would look like a copy of itself.
+        gone.iter().try_for_each(|key| results::export_sources(&self.out, key, &Default::default()))
     }
 }
 

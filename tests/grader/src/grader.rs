@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use course_config::Part;
+use course_config::{Part, without_unsafe_words};
 use starter::Files;
 
 use crate::framework::Framework;
@@ -21,6 +21,11 @@ use crate::workspace::{Workspace, is_source_of};
 const WIND_UP_TIME: Duration = Duration::from_secs(15);
 /// How long the skeletons may take to compile.
 const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
+
+/// The error for unsafe code that the compiler's own lint does not find.
+const NO_UNSAFE: &str = "error: a hand-in may have no unsafe code, not in a macro or a test either";
+/// What the compiler gets in place of a file that spells a word of unsafe code with escapes.
+const REFUSED_FILE: &str = "compile_error!(\"this file spells a forbidden word with escapes\");";
 
 /// The flags about the machine on which hand-ins are compiled and run.
 #[derive(Args, Clone, Debug)]
@@ -198,21 +203,40 @@ impl Grader {
         sets.into()
     }
 
+    /// Compiles the hand-in's crates in `own`, without the words of unsafe code.
     fn compile(
         &self,
         files: &Files,
         own: &BTreeSet<String>,
         deadline: Instant,
     ) -> Result<(Program<'_>, Result<(), CompileError>), String> {
-        let mut workspace = self.workspace.surroundings();
-        workspace.retain(|path, _| !is_source_of(own, path));
-        workspace.extend(self.framework.lock_file()?);
-        workspace.extend(
+        let sources = Files::from_iter(
             files.iter().filter(|(path, _)| is_source_of(own, path)).map(|(path, bytes)| (path.clone(), bytes.clone())),
         );
-        let mut program = Program::new(&self.framework, self.sandbox.cell()?, &workspace, self.memory_mib)?;
-        let compiled = program.compile(own, deadline)?;
+        let masked =
+            Files::from_iter(sources.iter().map(|(path, bytes)| {
+                (path.clone(), without_unsafe_words(bytes).unwrap_or_else(|| REFUSED_FILE.into()))
+            }));
+        let mut program = self.program_of(&masked, own)?;
+        let mut compiled = program.compile(own, deadline)?;
+        if let (Err(error), true) = (&mut compiled, masked != sources) {
+            // The messages about the student's own text are clearer. This program is never started.
+            let mut original = self.program_of(&sources, own)?;
+            let own_error =
+                original.compile(own, deadline).ok().and_then(Result::err).filter(|other| other.folder == error.folder);
+            error.messages =
+                own_error.map_or_else(|| format!("{NO_UNSAFE}\n{}", error.messages), |other| other.messages);
+            program.cpu += original.cpu;
+        }
+        program.write(&sources)?; // Reports quote them.
         Ok((program, compiled))
+    }
+
+    fn program_of(&self, sources: &Files, own: &BTreeSet<String>) -> Result<Program<'_>, String> {
+        let mut workspace = self.workspace.surroundings();
+        workspace.retain(|path, _| !is_source_of(own, path));
+        workspace.extend(self.framework.lock_file()?.into_iter().chain(sources.clone()));
+        Program::new(&self.framework, self.sandbox.cell()?, &workspace, self.memory_mib)
     }
 
     /// Fails if not even the skeletons compile in the sandbox, so that no student is blamed for the machine.

@@ -29,7 +29,7 @@
 
 #![warn(missing_docs, unreachable_pub)]
 #![forbid(unsafe_code)]
-#![allow(dead_code)]
+#![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has the sandbox"))]
 
 mod class;
 mod files;

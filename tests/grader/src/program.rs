@@ -46,11 +46,16 @@ impl<'a> Program<'a> {
         memory_mib: u64,
     ) -> Result<Self, String> {
         let program = Self { framework, cell, memory_mib, cpu: Duration::ZERO };
-        starter::write_over(files, &program.root())?;
+        program.write(files)?;
         for folder in [program.built(), program.root().join(RESULTS)] {
             fs::create_dir(&folder).map_err(at(&folder))?;
         }
         Ok(program)
+    }
+
+    /// Adds files to the cell's workspace, or replaces them.
+    pub(crate) fn write(&self, files: &Files) -> Result<(), String> {
+        starter::write_over(files, &self.root())
     }
 
     fn root(&self) -> PathBuf {
@@ -97,8 +102,7 @@ impl<'a> Program<'a> {
         let Framework { toolchain, .. } = self.framework;
         let root = if is_own { self.root() } else { self.framework.workspace() };
         let mut readable = vec![root.clone(), self.framework.libraries(), toolchain.sysroot.clone()];
-        // The linker may lie anywhere, and the call that starts it reads none of the student's text.
-        readable.extend(unit.is_program().then(|| "/".into()));
+        readable.extend(if unit.is_program() { linker_folders() } else { Vec::new() });
         let (writable, memory_mib) = (vec![self.built()], self.memory_mib);
         let policy = Policy { role: Role::Tool, readable, writable, memory_mib, cpu: COMPILER_CPU_MAX };
         let done = self.cell.run(&policy, &toolchain.compiler(), deadline, |rustc| {
@@ -122,6 +126,9 @@ impl<'a> Program<'a> {
             Some(Limit::Memory) => Some(format!("error: the compiler needs more than {memory_mib} MiB of memory\n")),
             _ if done.exceeded.is_some() || done.cpu >= COMPILER_CPU_MAX => {
                 Some("error: the compiler has not ended within its time limit\n".to_owned())
+            }
+            _ if is_fault_of_machine(unit, &done) => {
+                return Err(format!("the compiler has failed ({}): {}", done.status, self.without_paths(&done.stderr)));
             }
             _ if done.status.code().is_none() => {
                 Some(format!("error: the compiler has died ({})\n{}", done.status, done.stderr))
@@ -219,4 +226,33 @@ impl<'a> Program<'a> {
     pub(crate) fn results_file(&self, name: &str) -> PathBuf {
         self.root().join(RESULTS).join(name)
     }
+}
+
+/// Returns true if a call of the compiler has failed for a reason that need not lie in the sources, such as a full disk.
+fn is_fault_of_machine(unit: &Unit, done: &Finished) -> bool {
+    let status = done.status.to_string();
+    let was_killed = ["SIGKILL", "SIGBUS"].iter().any(|signal| status.contains(signal));
+    let lacks_room =
+        ["No space left", "quota exceeded", "Cannot allocate"].iter().any(|words| done.stderr.contains(words));
+    // The program has only `main`, so its call does nothing but link.
+    !done.status.success() && (unit.is_program() || was_killed || lacks_room)
+}
+
+/// Returns the folders that the system's linker needs besides the libraries. The modules of a cluster put `cc` elsewhere.
+fn linker_folders() -> Vec<PathBuf> {
+    const USUAL: [&str; 7] = [
+        "/bin",
+        "/usr/bin",
+        "/usr/libexec",
+        "/usr/local/bin",
+        "/usr/local/lib",
+        "/usr/local/libexec",
+        "/etc/ld.so.conf",
+    ];
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found =
+        ["cc", "ld"].map(|name| std::env::split_paths(&path).find_map(|folder| folder.join(name).canonicalize().ok()));
+    let prefixes = found.iter().flatten().filter_map(|program| program.parent()?.parent());
+    let own = prefixes.flat_map(|prefix| ["bin", "lib", "lib64", "libexec"].map(|name| prefix.join(name)));
+    own.chain(USUAL.map(PathBuf::from)).collect()
 }

@@ -23,7 +23,14 @@ impl Secret {
     /// Reads the secret in `path`. If the file is missing, a new secret is drawn and stored there.
     pub(crate) fn read_or_create(path: &Path) -> Result<Self, String> {
         if !path.exists() {
-            create(path).map_err(at(path))?;
+            let advice = |error: std::io::Error| {
+                format!(
+                    "a new secret cannot be stored in {} ({}); name a file in a folder that you can write to",
+                    path.display(),
+                    error.kind()
+                )
+            };
+            create(path).map_err(advice)?;
         }
         let bytes = std::fs::read(path).map_err(at(path))?;
         let secret = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes).trim_ascii();

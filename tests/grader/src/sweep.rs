@@ -28,7 +28,7 @@ pub(crate) struct Sweep {
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Line {
-    Run(Run),
+    Run(Box<Run>),
     Summary { parts: Vec<PartLine> },
 }
 

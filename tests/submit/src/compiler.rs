@@ -95,6 +95,11 @@ impl Build {
         let dep_info = scratch.join(format!("{name}.d"));
         let dep_info = fs::read_to_string(&dep_info).map_err(|error| format!("{}: {error}", dep_info.display()))?;
         let inputs = inputs(&dep_info);
+        if !compiles_without_unsafe_words(&mut rustc, &inputs, workspace, hand_in)? {
+            errors.push(format!(
+                "{folder}/src has unsafe code in a macro or a test, where the grader refuses it too; remove it"
+            ));
+        }
         // An absolute path leads to the same file for the grader only if it begins with that variable.
         let is_anchored = inputs.contains(&Input::Variable("CARGO_MANIFEST_DIR".to_owned()));
         let root = resolved(&workspace.root.to_string_lossy()) + "/";
@@ -126,6 +131,31 @@ impl Build {
         let mut files = named.flat_map(|artifact| &artifact.filenames);
         files.find(|file| file.extension().is_some_and(|extension| extension == "rlib")).map(PathBuf::as_path)
     }
+}
+
+/// Repeats a call of the compiler on a copy of its inputs, as the grader changes them, unless it changes none.
+fn compiles_without_unsafe_words(
+    rustc: &mut Command,
+    inputs: &[Input],
+    workspace: &Workspace,
+    hand_in: &HandIn,
+) -> Result<bool, String> {
+    let (copy, mut is_changed) = (workspace.scratch().join("masked"), false);
+    for input in inputs {
+        let Input::File(file) = input else { continue };
+        if !hand_in.has(file) && !workspace.is_given_page(file) {
+            return Ok(true); // Another check is about that file.
+        }
+        let (from, to) = (workspace.root.join(file), copy.join(file));
+        let bytes = fs::read(&from).map_err(|error| format!("{}: {error}", from.display()))?;
+        let masked = if hand_in.has(file) { course_config::without_unsafe_words(&bytes) } else { Some(bytes.clone()) };
+        let Some(masked) = masked else { return Ok(false) };
+        is_changed |= masked != bytes;
+        let written = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&to, masked));
+        written.map_err(|error| format!("{}: {error}", to.display()))?;
+    }
+    let status = is_changed.then(|| rustc.current_dir(copy).status()).transpose();
+    Ok(status.map_err(|error| format!("rustc cannot be started: {error}"))?.is_none_or(|status| status.success()))
 }
 
 /// Returns the dependencies of a package as `Cargo.lock` has them: each name is followed by a version if there are several.

@@ -180,9 +180,9 @@ impl Cell<'_> {
 pub(crate) fn run_internal() -> Option<ExitCode> {
     let words = Vec::<OsString>::from_iter(std::env::args_os().skip(1));
     match &words[..] {
-        [mode, rules, program, arguments @ ..] if mode == CONFINE => {
+        [mode, rules, command @ ..] if mode == CONFINE && !command.is_empty() => {
             let (mechanisms, policy) = serde_json::from_slice(rules.as_encoded_bytes()).ok()?;
-            Some(system::become_confined(mechanisms, &policy, Command::new(program).args(arguments)))
+            Some(system::become_confined(mechanisms, &policy, command))
         }
         [mode, private @ ..] if mode == guards::PROBE => Some(guards::probe(private)),
         _ => None,

@@ -26,6 +26,6 @@ pub(super) fn run(_: Command, _: Option<u32>, _: u64, _: Instant) -> Result<Fini
     Err(REFUSAL.to_owned())
 }
 
-pub(super) fn become_confined(_: Mechanisms, _: &Policy, _: &mut Command) -> ExitCode {
+pub(super) fn become_confined(_: Mechanisms, _: &Policy, _: &[std::ffi::OsString]) -> ExitCode {
     ExitCode::FAILURE
 }

@@ -39,7 +39,7 @@ fn each_hand_in_gets_what_it_deserves() {
     desk.hand_in(
         "panics",
         &with(
-            starting_with(r#"println!("chatter"); ::log::info!("a record"); assert!(me.0 < 5, "too many");"#),
+            starting_with(r#"println!("chatter"); ::log::info!("a record"); assert!(me.0 < 5, "too many: unsafe");"#),
             single.clone(),
         ),
     );
@@ -74,7 +74,7 @@ fn each_hand_in_gets_what_it_deserves() {
     let (points, repeats) =
         (desk.grade("panics")["points"].as_f64().unwrap(), format!("run many_elections_2a --seed {seed}\n"));
     assert!((8.0..=15.0).contains(&points), "{points}");
-    desk.check("panics", "graded", points, &[&repeats, "The worst run", r#"assert!(me.0 < 5, "too many");"#]);
+    desk.check("panics", "graded", points, &[&repeats, "The worst run", r#"assert!(me.0 < 5, "too many: unsafe");"#]);
     assert!(desk.read("grades/students/panics/run.html").contains("a record"), "`log` works as it does at home");
     assert!(!desk.path("grades/students/right/run.html").exists());
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
@@ -129,6 +129,8 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     desk.hand_in("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
     let again = desk.run(GRADE, 0);
     assert!(again.contains(" ada: 0.0 points") && !again.contains(" bob: "), "{again}");
+    fs::remove_dir_all(desk.path("class/bob")).unwrap();
+    assert!(desk.run(GRADE, 0).contains("such as bob") && !desk.path("grades/similarity/joined/bob.rs").exists());
     assert!(desk.run(&GRADE.replace("--seeds 1", "--seeds 2"), 2).contains("another number of seeds"));
     assert!(desk.run(&GRADE.replace("--secret secret", "--public"), 2).contains("another secret"));
 }

@@ -26,6 +26,7 @@ const INTRUDER: &str = r#"
         ("tcp", std::net::TcpStream::connect("127.0.0.1:@PORT@").is_ok()),
         ("udp", std::net::UdpSocket::bind("127.0.0.1:0").is_ok()),
         ("process", std::process::Command::new("/proc/self/exe").arg("--version").status().is_ok()),
+        ("exec", std::os::unix::process::CommandExt::exec(std::process::Command::new("/proc/self/exe").arg("--version")).kind() != std::io::ErrorKind::Unsupported),
         ("variable", std::env::var_os("PASSWORD").is_some() || option_env!("PASSWORD").is_some()),
         ("seek", open("/proc/self/mem").and_then(|mut file| file.seek(SeekFrom::Start(address)).and(file.read(&mut byte))).is_ok()),
         ("pread", open("/proc/self/mem").and_then(|file| file.read_at(&mut byte, address)).is_ok()),
@@ -63,6 +64,9 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.hand_in("reader", &only(r#"compile_error!(include_str!("@DESK@grades/secret"));"#));
     desk.hand_in("librarian", &only(r#"pub const DATA: &[u8] = include_bytes!("/etc/ld.so.cache");"#));
     desk.hand_in("unsafe", &only("#![allow(unsafe_code)]\n#[unsafe(no_mangle)] pub fn write() {}"));
+    // The compiler's lint overlooks what the macro of another crate has made.
+    let exported = r#"labsim::lazy_static! { #[unsafe(export_name = "zzz")] pub static ref EXPORTED: u8 = 1; }"#;
+    desk.hand_in("macro", &starting_with(exported));
     let mut grade = desk.command("grade class --parts 2a --seeds 1 --memory 700");
     let errors = expect(grade.env("PASSWORD", "swordfish").output().unwrap(), 0);
     assert!(errors.contains("these guards hold") && !errors.contains("do not hold"), "{errors}");
@@ -75,6 +79,7 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
     desk.check("unsafe", "does_not_compile", 0.0, &["forbid"]);
+    desk.check("macro", "does_not_compile", 0.0, &["no unsafe code, not in a macro"]);
     assert!(!desk.read("grades/students/reader/report.txt").contains(desk.read("grades/secret").trim()));
     assert!(!desk.read("grades/students/forger/report.txt").contains("\ntotal 20.0"));
     assert!(!desk.path("grades/students/forger/run.html").exists() && !desk.path("written").exists());

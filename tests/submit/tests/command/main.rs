@@ -151,6 +151,8 @@ fn what_builds_only_here_is_refused_with_its_file() {
 
     workspace.write("raft/src/lib.rs", "pub fn f() { unsafe { std::hint::unreachable_unchecked() } }");
     refuses(&["raft/src/lib.rs:1", "without `unsafe`"]);
+    workspace.write("raft/src/lib.rs", "#[cfg(test)] fn f() { unsafe { std::hint::unreachable_unchecked() } }");
+    refuses(&["unsafe code in a macro or a test"]);
 
     workspace.write_crate("raft", &format!("{DEPENDENCIES}other.path = '../other'"), LIBRARY);
     workspace.write("raft/build.rs", "fn main() {}");

@@ -3,18 +3,21 @@
 mod process;
 mod syscalls;
 
+use std::convert::Infallible;
+use std::ffi::{CString, OsStr, OsString};
 use std::fs;
 use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 
 use landlock::{
     ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, Scope,
     path_beneath_rules,
 };
+use nix::fcntl::{AT_FDCWD, AtFlags};
+use nix::unistd::execveat;
 use rustix::fs::{FileType, Mode};
 use rustix::process::{Resource, Rlimit, Signal};
 use rustix::thread::{CapabilitySet, CapabilitySets};
@@ -27,9 +30,6 @@ const SYSTEM_LIBRARIES: [&str; 7] =
     ["/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", "/nix/store", "/gnu/store"];
 /// The largest file that a confined program may write.
 const FILE_BYTES_MAX: u64 = 1 << 30;
-/// How much more private memory than its limit a program may map. A supervisor or the grader ends the program when it
-/// has touched too much memory; this larger limit is for memory that is mapped faster than they look.
-const MAPPED_MIB_EXTRA: u64 = 8 << 10;
 /// The exit code and the start of the message with which this process says that it could not be confined.
 const NOT_CONFINED: (u8, &str) = (125, "the sandbox cannot start");
 
@@ -63,20 +63,25 @@ pub(super) fn give(path: &Path, user: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Confines this process, and replaces it by `program`. It returns only if that fails.
-pub(super) fn become_confined(mechanisms: Mechanisms, policy: &Policy, program: &mut Command) -> ExitCode {
-    let error = confine(mechanisms, policy).map_or_else(|error| error, |()| program.exec().into());
-    eprintln!("{} {}: {error}", NOT_CONFINED.1, program.get_program().display());
+/// Confines this process, and replaces it by the program that `words` begins with. It returns only if that fails.
+pub(super) fn become_confined(mechanisms: Mechanisms, policy: &Policy, words: &[OsString]) -> ExitCode {
+    let Err(error) = confine(mechanisms, policy).and_then(|()| execute(words));
+    eprintln!("{} {}: {error}", NOT_CONFINED.1, words[0].display());
     ExitCode::from(NOT_CONFINED.0)
 }
 
+/// Executes the program with `execveat`. A worker is denied `execve`, which is the only such call that std offers.
+fn execute(words: &[OsString]) -> Result<Infallible, Box<dyn std::error::Error>> {
+    let variables = std::env::vars_os().map(|(name, value)| [name, value].join(OsStr::new("=")));
+    let in_c = |words: &[OsString]| {
+        words.iter().map(|word| CString::new(word.as_encoded_bytes())).collect::<Result<Vec<_>, _>>()
+    };
+    let (arguments, variables) = (in_c(words)?, in_c(&Vec::from_iter(variables))?);
+    Ok(execveat(AT_FDCWD, &arguments[0], &arguments, &variables, AtFlags::empty())?)
+}
+
 fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::error::Error>> {
-    let limits = [
-        (Resource::Core, 0),
-        (Resource::Cpu, policy.cpu.as_secs() + 1),
-        (Resource::Data, (policy.memory_mib + MAPPED_MIB_EXTRA) << 20),
-        (Resource::Fsize, FILE_BYTES_MAX),
-    ];
+    let limits = [(Resource::Core, 0), (Resource::Cpu, policy.cpu.as_secs() + 1), (Resource::Fsize, FILE_BYTES_MAX)];
     for (resource, limit) in limits {
         let limit = Some(rustix::process::getrlimit(resource).maximum.map_or(limit, |maximum| maximum.min(limit)));
         rustix::process::setrlimit(resource, Rlimit { current: limit, maximum: limit })?;

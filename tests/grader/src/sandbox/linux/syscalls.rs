@@ -28,7 +28,7 @@ const ALLOWED: &[libc::c_long] = &[
     libc::SYS_brk, libc::SYS_mmap, libc::SYS_munmap, libc::SYS_mremap, libc::SYS_mprotect, libc::SYS_madvise,
     // Threads, and the start and the end of the process.
     libc::SYS_futex, libc::SYS_sched_yield, libc::SYS_sched_getaffinity, libc::SYS_set_tid_address, libc::SYS_rseq,
-    libc::SYS_set_robust_list, libc::SYS_prctl, libc::SYS_seccomp, libc::SYS_execve, libc::SYS_exit, libc::SYS_exit_group,
+    libc::SYS_set_robust_list, libc::SYS_prctl, libc::SYS_seccomp, libc::SYS_execveat, libc::SYS_exit, libc::SYS_exit_group,
     // Signals.
     libc::SYS_rt_sigaction, libc::SYS_rt_sigprocmask, libc::SYS_rt_sigreturn, libc::SYS_sigaltstack,
     libc::SYS_restart_syscall,
