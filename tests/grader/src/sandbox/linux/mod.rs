@@ -91,6 +91,8 @@ fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::e
         Role::Tool => rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?,
         Role::Worker => close_pipes_to_readers()?,
     }
+    // If memory runs out all the same, the kernel is to end the largest confined program, and not the grader.
+    let _ = fs::write("/proc/self/oom_score_adj", "500");
     // With this flag, not even root gets its capabilities back from the next program.
     rustix::thread::set_no_new_privs(true)?;
     let none = CapabilitySet::empty();

@@ -14,7 +14,7 @@ use crate::sandbox::{Finished, Limit};
 /// The most that a program may print to standard output, and how much of its standard error is kept.
 const STDOUT_BYTES_MAX: u64 = 64 << 20;
 const STDERR_BYTES_KEPT: u64 = 32 << 10;
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The unit of the CPU times in `/proc`, which is the same on all systems that seccompiler supports.
 const TICK: Duration = Duration::from_millis(10);
 

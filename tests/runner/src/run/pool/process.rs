@@ -32,6 +32,10 @@ const READ_BYTES: usize = 64 * 1024;
 /// this process was suspended, which is not the worker's fault.
 const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 
+/// How often the limits of a hand-in's worker are checked. A grader's container has little memory to spare, and a program
+/// can fill several gigabytes in a second.
+const GRADED_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 /// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
 /// may hold the pipe open.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -192,9 +196,10 @@ impl Process {
 
     /// Waits for the next reply, and kills the process if it exceeds a limit meanwhile.
     fn receive(&mut self, is_cancelled: &dyn Fn() -> bool) -> Received {
+        let interval = if crate::run::hand_in::is_graded() { GRADED_POLL_INTERVAL } else { POLL_INTERVAL };
         loop {
             let event = match self.exit_status {
-                None => self.events.recv_timeout(POLL_INTERVAL.saturating_sub(self.checked.elapsed())),
+                None => self.events.recv_timeout(interval.saturating_sub(self.checked.elapsed())),
                 Some(_) => load::receive(&self.events, EXIT_TIMEOUT),
             };
             match (event, self.exit_status) {
@@ -208,7 +213,7 @@ impl Process {
             if is_cancelled() {
                 return Received::Cancelled;
             }
-            if self.checked.elapsed() >= POLL_INTERVAL {
+            if self.checked.elapsed() >= interval {
                 self.check_limits();
             }
         }
