@@ -39,7 +39,9 @@ fn each_hand_in_gets_what_it_deserves() {
     desk.hand_in(
         "panics",
         &with(
-            starting_with(r#"println!("chatter"); ::log::info!("a record"); assert!(me.0 < 5, "too many: unsafe");"#),
+            starting_with(
+                "println!(\"chatter\"); ::log::info!(\"a record\");\nassert!(me.0 < 5, \"too many: unsafe\");",
+            ),
             single.clone(),
         ),
     );

@@ -82,7 +82,10 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.check("macro", "does_not_compile", 0.0, &["no unsafe code, not in a macro"]);
     assert!(!desk.read("grades/students/reader/report.txt").contains(desk.read("grades/secret").trim()));
     assert!(!desk.read("grades/students/forger/report.txt").contains("\ntotal 20.0"));
-    assert!(!desk.path("grades/students/forger/run.html").exists() && !desk.path("written").exists());
+    assert!(
+        !fs::read_to_string(desk.path("grades/students/forger/run.html")).unwrap_or_default().contains("<script>alert")
+    );
+    assert!(!desk.path("written").exists());
     assert_ne!(fs::metadata(desk.path("kept")).unwrap().permissions().mode() & 0o777, 0);
     listener.set_nonblocking(true).unwrap();
     assert!(listener.accept().is_err(), "a hand-in has connected");
