@@ -45,7 +45,7 @@ const CLASS: [(&str, Work); 39] = [
     ("Émile Roy", Mistake("10")), ("Fatma Çelik", Mistake("14")), ("Gül Şahin", Mistake("16")), ("Hana Dvořák", Mistake("19")),
     ("Inês João", Mistake("26")), ("Jan Łuk", Mistake("35")), ("Kai Müller", Mistake("38")), ("Lena van der Berg", Mistake("48")),
     ("Mị Nguyễn", Mistake("52")), ("Noé Petit", Habit("batch-limit-ignored")), ("Olga Петрова", Habit("late-first-heartbeat")),
-    ("Pål Sæther", Habit("long-timeouts")), ("Quim Peña", Habit("pre-vote")), ("Rémi Blanc", Habit("role-before-term")),
+    ("Pål Sæther", Habit("commit-index-falls")), ("Quim Peña", Habit("pre-vote")), ("Rémi Blanc", Habit("role-before-term")),
     ("Sára Tóth", Habit("kill-wakes-nobody")), ("Tomás Gil", Edited("let wrong: u8 = ();", "does_not_compile")),
     ("Úna Walsh", Edited("unsafe { std::hint::assert_unchecked(true) };", "does_not_compile")),
     ("Věra Král", Edited("while ends.len() == 7 { std::hint::black_box(0); }", "hangs")),

@@ -12,10 +12,10 @@ use crate::program::Program;
 
 /// How long each step towards a report may take, such as shrinking the worst run.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
+const SHRUNK: &str = "That command shrinks the run, so its servers and terms may differ from those above. It also\n\
+    writes the .run file that the last lines name.";
 /// The exit code of `lab` for a file that it cannot read.
 const UNREADABLE: i32 = 2;
-/// The start of the first line of a recorded run.
-const RECORD_START: &[u8] = br#"{"version":"#;
 
 /// Returns the report of the build's latest grade. What is not ready at the `deadline` is left out.
 pub(crate) fn report(
@@ -36,9 +36,9 @@ pub(crate) fn report(
             let text = print(&with_verb("run", &worst.example))?;
             // The card of this single run comes first.
             let story = text.split_once("\n\n").map(|(_, story)| story);
-            sections.extend(
-                story.map(|story| format!("The worst run, as `{}` reports it:\n\n{story}", worst.example.command())),
-            );
+            sections.extend(story.map(|story| {
+                format!("The worst run, as `{}` reports it.\n{SHRUNK}\n\n{story}", worst.example.command())
+            }));
         }
     }
     sections.retain(|section| !section.is_empty());
@@ -56,16 +56,22 @@ pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Option<Vec<u8
         saved.as_deref().map_or_else(|| with_verb("replay", &worst.example), |saved| vec!["replay", saved]);
     replay.push("--ndjson=-");
     let printed = program.run_unsupervised(&replay, Instant::now() + STEP_TIME_MAX)?.stdout;
-    // The record follows what the run has printed.
-    let Some(start) = printed.windows(RECORD_START.len()).rposition(|bytes| bytes == RECORD_START) else {
-        return Ok(None);
-    };
+    let Some(recorded) = record_in(&printed) else { return Ok(None) };
     let (record, page) = (program.results_file("run.ndjson"), program.results_file("run.html"));
-    fs::write(&record, &printed[start..]).map_err(at(&record))?;
+    fs::write(&record, recorded).map_err(at(&record))?;
     let drawn = program
         .supervise(&["replay", "target/run.ndjson", "--html=target/run.html"], Instant::now() + STEP_TIME_MAX)?;
     // The exit code is that of the recorded run, unless the record cannot be read.
     Ok(fs::read(page).ok().filter(|_| drawn.status.code().is_some_and(|code| code != UNREADABLE)))
+}
+
+/// Returns the record of a run, which follows what the run has printed. An event may have a field `version` too.
+fn record_in(output: &[u8]) -> Option<&[u8]> {
+    let is_header = |text: &[u8]| {
+        let after_version = text.strip_prefix(br#"{"version":"#).and_then(|rest| rest.get(1..));
+        after_version.is_some_and(|rest| rest.starts_with(br#","fingerprint":"#))
+    };
+    (0..output.len()).rev().map(|start| &output[start..]).find(|text| is_header(text))
 }
 
 fn with_verb<'a>(verb: &'a str, example: &'a Example) -> Vec<&'a str> {
@@ -110,4 +116,16 @@ fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
         text += &format!("warning[{}]: {}\n  {}\n", warning.code, warning.example.headline, warning.example.command());
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_record_is_found_behind_printed_lines() {
+        let record = "{\"version\":2,\"fingerprint\":\"ab\"}\n{\"fields\":{\"version\":1,\"term\":3}}\n";
+        assert_eq!(record_in(format!("{record}half a line{record}").as_bytes()), Some(record.as_bytes()));
+        assert_eq!(record_in(b"{\"version\":"), None);
+    }
 }

@@ -27,6 +27,7 @@ use clap::Args;
 use starter::Files;
 
 use self::import::Roster;
+use crate::class::STUDENTS;
 use crate::grade::{Assignment, Grade, Status};
 
 /// The flags about results, which `lab grade` and `lab report` share.
@@ -77,12 +78,30 @@ impl ResultOptions {
         }
 
         table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));
+        table += &format!("The folder {STUDENTS} in it has a folder with the report for each student.\n");
+        table += &self.note_sheet(out)?;
         for name in [canvas::FILE, moodle::FILE] {
             if !names.contains(&name) && out.join(name).exists() {
                 table += &format!("{name} was not written this time, and may have older points.\n");
             }
         }
         Ok(table)
+    }
+
+    /// Notes in `out` that a sheet was filled in. Returns a warning if an earlier command had a sheet, and this has none.
+    fn note_sheet(&self, out: &Path) -> Result<String, String> {
+        let note = out.join("last-sheet.txt");
+        if let Some(sheet) = &self.sheet {
+            let column = self.column.iter().map(|column| format!(" --column {column:?}"));
+            let flags = format!("--sheet {sheet:?}{}\n", String::from_iter(column));
+            return files::replace(&note, flags.as_bytes(), out).map(|()| String::new());
+        }
+        let warning = |flags| {
+            format!(
+                "warning: the file for the import no longer follows your sheet; before you import it, run `lab report` with {flags}"
+            )
+        };
+        Ok(fs::read_to_string(note).map(warning).unwrap_or_default())
     }
 
     fn roster(&self) -> Result<Option<&Roster>, String> {
