@@ -22,7 +22,9 @@ const USAGE: u8 = 2;
 /// The labs of MIT 6.824 in Rust: make a workspace, and run its tests.
 #[derive(Parser)]
 #[command(name = "lab", version, arg_required_else_help = true)]
-#[command(after_help = "Begin with: lab starter my-raft && cd my-raft && lab watch")]
+#[command(
+    after_help = "In a workspace there are more commands, such as watch, run and submit.\nBegin with: lab starter my-raft && cd my-raft && lab watch"
+)]
 struct Arguments {
     #[command(subcommand)]
     verb: Verb,

@@ -1,7 +1,7 @@
 //! Goes once through the uploads of a student, and into the archives among them, within limits on the work.
 //!
 //! An archive counts as a folder with the archive's name, so every file has one path, such as `lab.zip/raft/src/lib.rs`. A
-//! function here returns an error only for what decides the whole hand-in. Other trouble is told to [`Copies`], where it matters
+//! function here returns an error only for what decides the whole hand-in. Other trouble is reported to [`Copies`], where it matters
 //! only if it concerns the sources that are chosen.
 
 use std::cell::Cell;

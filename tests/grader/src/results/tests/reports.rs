@@ -36,7 +36,11 @@ Part 2e is optional, and is not in the total.
 ";
     assert_eq!(written.file("grades.txt"), table);
     let files = "grades.json, grades.txt, grades.csv, junit.xml, class.html";
-    assert_eq!(written.output, format!("{table}\nWritten to {}: {files}\n", written.folder.path().display()));
+    let reports = "The folder students in it has a folder with the report for each student.";
+    assert_eq!(
+        written.output,
+        format!("{table}\nWritten to {}: {files}\n{reports}\n", written.folder.path().display())
+    );
 
     let slower = write(&Vec::from_iter(class().into_iter().map(|grade| Grade { cpu_ms: 99_000, ..grade })));
     for name in ["grades.txt", "grades.csv", "junit.xml", "class.html"] {
