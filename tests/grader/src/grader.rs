@@ -311,7 +311,6 @@ impl Grader {
     ) -> Result<Sweep, String> {
         let flags = [
             format!("--seeds={}", assignment.seeds()),
-            format!("--limit-memory-mib={}", self.memory_mib),
             format!("--limit-sweep-ms={}", deadline.saturating_duration_since(Instant::now()).as_millis()),
         ];
         let arguments = [&["run", "--json", "--jobs=1"], &flags.each_ref().map(String::as_str)[..], parts].concat();

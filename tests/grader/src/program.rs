@@ -189,7 +189,7 @@ impl<'a> Program<'a> {
         (Policy { role: Role::Worker, readable, writable: Vec::new(), memory_mib, cpu }, program)
     }
 
-    /// Runs the supervisor with these arguments. It makes all runs in the worker.
+    /// Runs the supervisor with these arguments. It makes all runs in the worker, under the limit on memory.
     pub(crate) fn supervise(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
         let (worker, program) = self.worker(deadline);
         let words = self.cell.words(&worker, &program)?;
@@ -197,7 +197,9 @@ impl<'a> Program<'a> {
         let supervisor = self.framework.supervisor();
         let readable = [worker.readable, vec![supervisor.clone(), self.cell.launcher()]].concat();
         let policy = Policy { role: Role::Tool, readable, writable: vec![self.root().join(RESULTS)], ..worker };
-        self.start(&policy, &supervisor, arguments, &command, deadline)
+        let limit = format!("--limit-memory-mib={}", self.memory_mib);
+        let limit = (arguments.first() == Some(&"run")).then_some(limit.as_str());
+        self.start(&policy, &supervisor, &[arguments, limit.as_slice()].concat(), &command, deadline)
     }
 
     /// Runs the worker by itself with these arguments. The student's code may have written all that it prints.

@@ -75,6 +75,8 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.check("intruder", "graded", 0.0, &["open ways: []"]);
     desk.check("forger", "graded", 0.0, &["process::exit(0)"]);
     desk.check("glutton", "graded", 0.0, &["more than 700 MiB"]);
+    let story = desk.read("grades/students/glutton/report.txt").split("The worst run").nth(1).unwrap().to_owned();
+    assert!(story.contains("more than 700 MiB"), "the run for the report has the same limit: {story}");
     desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
