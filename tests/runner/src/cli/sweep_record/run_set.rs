@@ -164,6 +164,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
+
         #[test]
         fn shards_divide_the_runs_evenly((runs, _) in some(), count in 1..12_u32) {
             let first: Shard = format!("1/{count}").parse().unwrap();
@@ -172,8 +174,6 @@ mod tests {
             prop_assert_eq!(shards.iter().map(RunSet::len).sum::<u64>(), runs.len());
             prop_assert!(shards.iter().all(|shard| shard.len() <= runs.len().div_ceil(count.into())));
         }
-
-        #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn ranges_are_the_runs_in_them((runs, each) in some(), (others, other_each) in some()) {
