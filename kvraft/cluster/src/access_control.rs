@@ -10,14 +10,14 @@
 //! | any other caller; under TLS with a server's certificate | all but the methods of Raft |
 //! | a caller with a client's certificate | all but the methods of Raft, and those that change the members |
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
-use labrpc::Service;
 use labrpc::tcp::{Gate, Pass, Role, Visitor};
 use labsim::note;
 use parking_lot::Mutex;
+use raft::Raft;
 
 use crate::cluster_id::{ClusterId, Introduction};
 use crate::identity_file::{LearnError, REPLACE, StoredIdentity};
@@ -35,8 +35,8 @@ pub(crate) struct ServerGate {
     /// in the connection handshake. `leads_changes` counts the changes to it.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
-    /// True if this server's Raft term is above 0, which means that an election has begun.
-    has_term: AtomicBool,
+    /// This server's Raft, once it runs. The reference is weak, since Raft's connections own this gate.
+    raft: OnceLock<Weak<Raft>>,
     heard: Arc<Mutex<Option<LeaderContact>>>,
     /// How long after a leader's last call this server still reports that it follows that leader.
     election_timeout: Duration,
@@ -64,22 +64,22 @@ impl ServerGate {
             raft_methods: OnceLock::new(),
             leads: Mutex::default(),
             leads_changes: AtomicU64::default(),
-            has_term: AtomicBool::default(),
+            raft: OnceLock::new(),
             heard: Arc::default(),
             election_timeout,
             verdict: OnceLock::new(),
         }
     }
 
-    /// Restricts the methods of the service `raft` to the servers of this cluster. Call it before the server listens.
-    pub(crate) fn protect(&self, raft: &Service) {
-        self.raft_methods.get_or_init(|| raft.names().collect());
+    /// Restricts the RPC methods of `raft` to the servers of this cluster. Call it before the server listens.
+    pub(crate) fn protect(&self, raft: &Arc<Raft>) {
+        self.raft_methods.get_or_init(|| raft.service().names().collect());
+        self.raft.get_or_init(|| Arc::downgrade(raft));
     }
 
     /// Records Raft's current term and whether this server is the leader, for the connection handshake. After a change
     /// of leadership, each peer is told before the next RPC to it.
     pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
-        self.has_term.store(term > 0, Ordering::SeqCst);
         let term = is_leader.then_some(term);
         if std::mem::replace(&mut *self.leads.lock(), term) != term {
             self.leads_changes.fetch_add(1, Ordering::SeqCst);
@@ -108,8 +108,9 @@ impl ServerGate {
     /// separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let (id, own) = (self.id, self.stored.get().cluster());
-        let is_established = own.is_formed() && self.has_term.load(Ordering::SeqCst);
-        if own.first == other.first && own.disputed(other).contains(&id) && !is_established {
+        // Raft itself is asked: `set_status` lags, and the server may have acknowledged writes meanwhile.
+        let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
+        if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
             let _ = self.verdict.set(format!(
                 "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is \
                  lost: {REPLACE}"

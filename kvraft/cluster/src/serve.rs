@@ -107,7 +107,7 @@ impl Serve {
         let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
         gate.set_status(server.raft().status());
-        gate.protect(&server.raft().service());
+        gate.protect(server.raft());
         let port = bind()?.named(identity.name_of(identity.id)).on(host.clone()).limited(limits);
         let bound = port.address();
         metrics.watch_requests(port.serve(service(&server, &stored, &metrics, &gate)));
