@@ -5,12 +5,13 @@ use std::fmt;
 
 use labrpc::{CallError, ClientEnd};
 use labsim::time::{Duration, Instant};
+use replica::SessionId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::extensions::{Backoff, CallFailure, Cause, CommandSummary, Preflight};
 use crate::interface::ClerkError;
-use crate::message::{Refusal, Request, SessionId, Write, WriteOutcome};
+use crate::message::{Refusal, Request, Write, WriteOutcome};
 
 /// A client of the key-value service, which sends each call to the leader and retries it.
 ///

@@ -60,10 +60,8 @@
 //! | `message.rs` | requests, replies, and the commands in the log |
 //! | `clerk.rs` | the client, which finds the leader and retries |
 //! | `server.rs` | the RPC handlers |
-//! | `replica.rs` | a replicated state machine: submit a command, apply the log, make snapshots |
-//! | `pending_calls.rs` | the table that matches applied commands with waiting calls |
+//! | the crate [`replica`] | a replicated state machine: submit a command, apply the log, make snapshots; and the table that detects duplicate commands |
 //! | `store.rs` | the state machine: what a command does, and what a snapshot holds |
-//! | `sessions.rs` | the table that detects duplicate commands |
 //!
 //! # The extensions
 //!
@@ -72,11 +70,7 @@
 //!
 //! | file | contains |
 //! |---|---|
-//! | `configured_limits.rs` | the limits and timeouts that a real cluster sets |
-//! | `batched_reads.rs` | a thread that confirms the leadership once for many reads |
-//! | `snapshot_policy.rs` | the rule that lets the log of a large store grow longer |
-//! | `background_snapshots.rs` | a thread that encodes a snapshot while commands go on |
-//! | `cow_map.rs` | a copy-on-write map, which that thread shares with the store |
+//! | `cow_map.rs` | a copy-on-write map, which the store shares with the thread that encodes a snapshot |
 //! | `admission.rs` | a server's limits on the size of a command and on uncommitted bytes |
 //! | `uncommitted_bytes_limit.rs` | the leader's account of uncommitted bytes, and the queue for large writes |
 //! | `clerk_admission_check.rs` | a clerk's question whether the leader has room for a command |
@@ -85,29 +79,24 @@
 //!
 //! # What is left out
 //!
-//! A server does not tell a clerk who leads. A leader that was cut off gives a call up only after [`ANSWER_TIMEOUT`].
-//! A snapshot is restored while the lock is held. Sessions do not expire with time. Keys cannot be deleted. Values are
+//! A server does not tell a clerk who leads. Sessions do not expire with time. Keys cannot be deleted. Values are
 //! strings, and a Get copies the whole value.
 //!
-//! Boundary: uses the public interface of raft, and labrpc and labsim. Knows no test.
+//! Boundary: uses the public interface of raft, and replica, labrpc and labsim. Knows no test.
 
 mod clerk;
 mod extensions;
 mod interface;
 mod message;
-mod pending_calls;
-mod replica;
 mod server;
-mod sessions;
 mod store;
 
 pub use clerk::Clerk;
 pub use extensions::{CallFailure, Cause};
 pub use interface::{ClerkError, Reads, Settings, Why};
-pub use message::{Command, Refusal, Request, SessionId, Write, WriteOutcome};
-pub use replica::{ANSWER_TIMEOUT, Machine, Replica, SubmitError};
+pub use message::{Command, Refusal, Request, Write, WriteOutcome};
+pub use replica::{ANSWER_TIMEOUT, Freshness, Machine, Replica, SessionId, Sessions, SubmitError};
 pub use server::KvServer;
-pub use sessions::{Freshness, Sessions};
 pub use store::{Answer, Store};
 
 #[cfg(doctest)]

@@ -4,12 +4,8 @@
 
 use std::fmt;
 
-use raft::Index;
+use replica::SessionId;
 use serde::{Deserialize, Serialize};
-
-/// The id of a clerk's session, which is the log index of the command that opened the session.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct SessionId(pub Index);
 
 /// A change to the value of a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -8,12 +8,12 @@ use labrpc::{ClientEnd, Message, Responder, Service};
 use labsim::channel;
 use labsim::disk::Disk;
 use raft::{Raft, ReadError, ServerId};
+use replica::{Replica, SessionId, SubmitError};
 use serde::Serialize;
 
-use crate::extensions::{Admission, Tuning};
+use crate::extensions::Admission;
 use crate::interface::{Reads, Settings};
-use crate::message::{Command, Refusal, Request, SessionId, WriteOutcome};
-use crate::replica::{Replica, SubmitError};
+use crate::message::{Command, Refusal, Request, WriteOutcome};
 use crate::store::{Answer, Store};
 
 /// A handle for sending the reply to one request of a clerk.
@@ -37,12 +37,11 @@ impl KvServer {
     ///
     /// Panics if [`Raft::new`] panics, or if `sessions_max` is 0.
     pub fn new(ends: Vec<ClientEnd>, me: ServerId, disk: Disk, settings: Settings) -> Arc<Self> {
-        let tuning = Tuning::from_environment();
         let (apply_tx, apply_rx) = channel::unbounded();
         let raft = Raft::new(ends, me, disk, apply_tx, settings.raft);
         let store = Store::new(settings.sessions_max);
-        let replica = Replica::with_tuning(raft, apply_rx, store, settings.max_raft_state, tuning);
-        let admission = Admission::new(Arc::clone(&replica), tuning.limits);
+        let replica = Replica::new(raft, apply_rx, store, settings.max_raft_state);
+        let admission = Admission::new(Arc::clone(&replica), labsim::environment::get().unwrap_or_default());
         Arc::new(Self { replica, reads: settings.reads, admission })
     }
 

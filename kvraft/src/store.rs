@@ -4,12 +4,11 @@
 //! every server and after every restart.
 
 use raft::{Bytes, Index};
+use replica::{Freshness, Machine, SessionId, Sessions};
 use serde::{Deserialize, Serialize};
 
 use crate::extensions::CowMap;
-use crate::message::{Command, Request, SessionId, Write, WriteOutcome};
-use crate::replica::Machine;
-use crate::sessions::{Freshness, Sessions};
+use crate::message::{Command, Request, Write, WriteOutcome};
 
 /// The store's answer to a command.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,8 +6,7 @@
 
 use labsim::time::Duration;
 use labsim::{rand, thread};
-
-use crate::interface::{KeyValue, PutError, Version, Versioned};
+use versioned::{KeyValue, PutError, Version, Versioned};
 
 /// The value of a lock that nobody holds.
 const FREE: &str = "";

@@ -24,13 +24,12 @@ use labsim::sync::Mutex;
 use labsim::time::{Duration, Instant};
 use raft::Index;
 use raft_config::Limits;
+use replica::{Callback, Replica, SessionId, SubmitError};
 use serde::{Deserialize, Serialize};
 
 use super::Cause;
 use super::uncommitted_bytes_limit::{Budget, Charge};
-use crate::message::{Command, Request, SessionId, Write, WriteOutcome};
-use crate::pending_calls::Callback;
-use crate::replica::{Replica, SubmitError};
+use crate::message::{Command, Request, Write, WriteOutcome};
 use crate::store::{Answer, Store};
 
 /// The size in bytes from which a command counts as *large*. Before a clerk sends a large command, it asks the server
@@ -141,10 +140,7 @@ impl Admission {
                 Ok(position) => self.budget.lock().record(summary, position),
                 Err(_) => self.budget.lock().refund(summary),
             },
-            Charge::AlreadyInLog(position) => {
-                let deadline = self.replica.answer_deadline();
-                self.replica.with_state(|state| state.pending.take_over(position, deadline, then));
-            }
+            Charge::AlreadyInLog(position) => self.replica.take_over(position, then),
             Charge::NoRoom => {
                 self.note_drop(Cause::Overloaded);
                 then(Err(SubmitError::Lost));
@@ -172,9 +168,7 @@ impl Admission {
 
     /// Returns the last applied index, and whether the command is a write that the store has executed by then.
     fn look_at_store(&self, summary: CommandSummary) -> (Index, bool) {
-        let state = self.replica.state.lock();
-        let is_executed = summary.write.is_some_and(|id| state.machine.sessions.has_executed(id.session, id.number));
-        (state.last_applied, is_executed)
+        self.replica.peek(|store| summary.write.is_some_and(|id| store.sessions.has_executed(id.session, id.number)))
     }
 
     /// Returns true if this server is the leader. As a side effect, commands of earlier terms stop counting toward the

@@ -4,21 +4,14 @@
 //! Boundary: an extension changes when a command is served and what it costs, and never the effect of the command.
 
 mod admission;
-mod background_snapshots;
 mod backoff;
-mod batched_reads;
 mod call_failure;
 mod clerk_admission_check;
-mod configured_limits;
 mod cow_map;
-mod snapshot_policy;
 mod uncommitted_bytes_limit;
 
 pub(crate) use self::admission::{Admission, CommandSummary};
 pub(crate) use self::backoff::Backoff;
-pub(crate) use self::batched_reads::ReadQueue;
 pub use self::call_failure::{CallFailure, Cause};
 pub(crate) use self::clerk_admission_check::Preflight;
-pub(crate) use self::configured_limits::Tuning;
 pub(crate) use self::cow_map::CowMap;
-pub(crate) use self::snapshot_policy::SnapshotPolicy;

@@ -15,10 +15,9 @@ use std::collections::BTreeMap;
 
 use labsim::time::Instant;
 use raft::Index;
+use replica::{LogPosition, SessionId};
 
 use super::admission::{CommandSummary, WriteId};
-use crate::message::SessionId;
-use crate::pending_calls::LogPosition;
 
 /// The estimated memory that a command takes beyond its key and value. It is added to each command's size, so that even
 /// empty commands count toward the limit on uncommitted bytes.

@@ -16,8 +16,8 @@ use super::root;
 const COPIES: [(&str, &str, &[&str]); 5] = [
     ("raft", "raft/skeleton", &["clippy.toml", "src/interface.rs", "src/message.rs", "src/publish.rs", "src/view.rs"]),
     ("kvraft", "kvraft/skeleton", &["clippy.toml", "src/interface.rs"]),
-    ("kvraft/single", "kvraft/single/skeleton", &["src/interface.rs"]),
-    ("kvraft/single/src", "tests/services/single", &["interface.rs"]),
+    ("kvraft/versioned", "kvraft/single/skeleton", &["src/interface.rs"]),
+    ("kvraft/versioned/src", "tests/services/single", &["interface.rs"]),
     ("raft", "tests/raft-interface", &["src/interface.rs", "src/message.rs", "src/view.rs"]),
 ];
 

@@ -12,7 +12,7 @@ use crate::interface::{Version, Versioned};
 /// A map from keys to values, in which a put takes effect only at the version that it names.
 ///
 /// ```
-/// use single::{Refusal, Store};
+/// use versioned::{Refusal, Store};
 ///
 /// let mut store = Store::default();
 /// assert_eq!(store.put("colour".into(), "red".into(), 0), Ok(()));

@@ -17,12 +17,15 @@ pub(crate) struct GetArgs {
 
 pub(crate) type GetReply = Option<Versioned>;
 
+/// The request of a put. It is public so that a test can watch what is stored.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct PutArgs {
-    pub(crate) key: String,
-    pub(crate) value: String,
+pub struct PutArgs {
+    /// The key to write.
+    pub key: String,
+    /// The new value.
+    pub value: String,
     /// The version that the key must have now.
-    pub(crate) version: Version,
+    pub version: Version,
 }
 
 pub(crate) type PutReply = Result<(), Refusal>;

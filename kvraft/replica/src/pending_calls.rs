@@ -21,14 +21,16 @@ use raft::{EntryId, Index, StartError};
 use crate::replica::SubmitError;
 
 /// A callback that receives the result of one call. `A` is the state machine's answer type.
-pub(crate) type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
+pub type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
 /// The place of a submitted command in the log: the index and term that it has if it is ever committed. Positions are
 /// ordered by index first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct LogPosition {
-    pub(crate) index: Index,
-    pub(crate) term: u64,
+pub struct LogPosition {
+    /// The index of the command's entry.
+    pub index: Index,
+    /// The term of the command's entry.
+    pub term: u64,
 }
 
 impl From<EntryId> for LogPosition {

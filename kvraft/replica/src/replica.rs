@@ -99,16 +99,7 @@ impl<M: Machine> Replica<M> {
     /// Starts the threads of a replica. `apply` is the channel on which `raft` sends the committed commands. The
     /// replica makes a snapshot when the log has about `max_raft_state` bytes, and never if that is `None`.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {
-        Self::with_tuning(raft, apply, machine, max_raft_state, Tuning::from_environment())
-    }
-
-    pub(crate) fn with_tuning(
-        raft: Arc<Raft>,
-        apply: Receiver<ApplyMsg>,
-        machine: M,
-        max_raft_state: Option<usize>,
-        tuning: Tuning,
-    ) -> Arc<Self> {
+        let tuning = Tuning::from_environment();
         let state = Mutex::new(State {
             machine,
             last_applied: 0,
@@ -157,7 +148,8 @@ impl<M: Machine> Replica<M> {
 
     /// Passes a command to `Raft::start`, and returns the log position that it gets. The callback `then` receives the
     /// state machine's answer once the command is applied, or an error.
-    pub(crate) fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
+    #[doc(hidden)]
+    pub fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
         let command = Bytes::from(labrpc::encode(command));
         let submission = self.state.lock().pending.begin();
         let started = self.raft.start(command).map(LogPosition::from); // Without our lock: Raft may take its time.
@@ -236,7 +228,8 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Returns the deadline for a call that begins now.
-    pub(crate) fn answer_deadline(&self) -> Instant {
+    #[doc(hidden)]
+    pub fn answer_deadline(&self) -> Instant {
         Instant::now() + self.answer_timeout
     }
 }
@@ -244,7 +237,7 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> State<M> {
     fn apply(&mut self, message: ApplyMsg) {
         match message {
-            ApplyMsg::Command { index, term, command } => {
+            ApplyMsg::Command { index, term, command, .. } => {
                 let position = LogPosition { index, term };
                 // An entry that changes the cluster's members (§6) is no command for the machine.
                 if Configuration::from_command(&command).is_none() {

@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use raft::Index;
 use serde::{Deserialize, Serialize};
 
-use crate::message::SessionId;
+/// The id of a clerk's session, which is the index of the command that opened the session.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct SessionId(pub Index);
 
 /// Whether a write is new, is a duplicate, or belongs to an expired session. The store executes only new writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,6 +25,9 @@ pub enum Freshness {
 }
 
 /// A bounded table of client sessions, which remembers each session's last write in order to detect duplicates.
+///
+/// The table takes the order of commands from an *index*, which has to rise from call to call. That is the log index,
+/// unless the table moves from one log to another: then its owner counts the commands itself.
 ///
 /// Invariant: `by_use` has each session once, under the index of its last use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -83,7 +88,7 @@ impl Sessions {
 
     /// Returns true if the session is open and its write with sequence number `number` is a duplicate. Unlike
     /// [`use_number`](Self::use_number), it changes nothing.
-    pub(crate) fn has_executed(&self, id: SessionId, number: u64) -> bool {
+    pub fn has_executed(&self, id: SessionId, number: u64) -> bool {
         self.sessions.get(&id).is_some_and(|session| number <= session.number)
     }
 
