@@ -12,10 +12,12 @@ const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The other packages whose lists of source files are compiled into the `tests` crate, beside its own list. The `lab`
 /// command uses the lists to detect a stale build.
-const OTHERS: [&str; 5] = ["raft", "kvraft", "kvraft/single", "tests/grading", "tests/runner"];
+const OTHERS: [&str; 7] = ["raft", "kvraft", "kvraft/shards", "kvraft/single", "tests/grading", "tests/runner", "tests/shard-tests"];
 /// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
 /// produce a list of their own with this build script.
-const OTHERS_OF: [(&str, &[&str]); 2] = [
+const OTHERS_OF: [(&str, &[&str]); 4] = [
+    ("kvraft/shards", &["kvraft/replica", "kvraft/versioned"]),
+    ("tests/shard-tests", &["kvraft/shards/config"]),
     ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface", "tests/scenario-file"]),
     ("tests/runner", &["tests/history-reader", "tests/page", "tests/std-uses", "tests/story"]),
 ];
@@ -31,7 +33,7 @@ fn main() {
         // A workspace need not have the crate of an optional part.
         for other in OTHERS.into_iter().filter(|other| root.join(other).join("Cargo.toml").is_file()) {
             let name = other.rsplit('/').next().unwrap_or(other);
-            let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase()));
+            let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase().replace('-', "_")));
             // The manifest of a crate may be older than this script. Then it is listed as it is now.
             sources.push(listed.unwrap_or_else(|_| list(root, other)));
         }

@@ -11,6 +11,8 @@
 mod compat;
 mod observed_events;
 mod parts;
+#[cfg(feature = "shards")]
+mod sharded_store;
 #[cfg(feature = "single")]
 mod single_server;
 mod student_adapter;

@@ -17,4 +17,7 @@ pub const PARTS: &[Part] = &[
     Part { name: "2e", title: "membership changes" },
     Part { name: "3a", title: "key-value service" },
     Part { name: "3b", title: "key-value service with snapshots" },
+    Part { name: "4a", title: "moving shards" },
+    Part { name: "4b", title: "a controller fails" },
+    Part { name: "4c", title: "several controllers" },
 ];

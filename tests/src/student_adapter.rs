@@ -158,11 +158,11 @@ impl Clerk for Client {
     }
 }
 
-fn raft_settings(settings: known::Settings) -> raft::Settings {
+pub(crate) fn raft_settings(settings: known::Settings) -> raft::Settings {
     raft::Settings { batch_entries: settings.batch_entries }
 }
 
-fn started(raft: &raft::Raft, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
+pub(crate) fn started(raft: &raft::Raft, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
     raft.start(command).map(id).map_err(|error| match error {
         raft::StartError::NotLeader => known::StartError::NotLeader,
         raft::StartError::Killed => known::StartError::Killed,

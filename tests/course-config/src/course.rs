@@ -90,6 +90,9 @@ pub struct Part {
     /// left, and its points stand apart from the course's total.
     #[serde(default)]
     pub optional: bool,
+    /// Whether a starter has this lab part only if the part is named. Its tests are then a crate of their own.
+    #[serde(default)]
+    pub on_request: bool,
     /// The points of each test, by its name.
     pub tests: BTreeMap<String, u16>,
 }

@@ -439,6 +439,161 @@ fn swarm_3b() {
 }
 
 #[test]
+fn adversary_4a() {
+    cargo_test("adversary_4a");
+}
+
+#[test]
+fn concurrent_3_4a() {
+    cargo_test("concurrent_3_4a");
+}
+
+#[test]
+fn delete_basic_4a() {
+    cargo_test("delete_basic_4a");
+}
+
+#[test]
+fn deletion_4a() {
+    cargo_test("deletion_4a");
+}
+
+#[test]
+fn init_query_4a() {
+    cargo_test("init_query_4a");
+}
+
+#[test]
+fn join_basic_4a() {
+    cargo_test("join_basic_4a");
+}
+
+#[test]
+fn join_leave_basic_4a() {
+    cargo_test("join_leave_basic_4a");
+}
+
+#[test]
+fn many_concurrent_clerks_reliable_4a() {
+    cargo_test("many_concurrent_clerks_reliable_4a");
+}
+
+#[test]
+fn many_concurrent_clerks_unreliable_4a() {
+    cargo_test("many_concurrent_clerks_unreliable_4a");
+}
+
+#[test]
+fn many_join_leave_reliable_4a() {
+    cargo_test("many_join_leave_reliable_4a");
+}
+
+#[test]
+fn many_join_leave_unreliable_4a() {
+    cargo_test("many_join_leave_unreliable_4a");
+}
+
+#[test]
+fn miss_change_4a() {
+    cargo_test("miss_change_4a");
+}
+
+#[test]
+fn one_concurrent_clerk_reliable_4a() {
+    cargo_test("one_concurrent_clerk_reliable_4a");
+}
+
+#[test]
+fn one_concurrent_clerk_unreliable_4a() {
+    cargo_test("one_concurrent_clerk_unreliable_4a");
+}
+
+#[test]
+fn progress_join_4a() {
+    cargo_test("progress_join_4a");
+}
+
+#[test]
+fn progress_shutdown_4a() {
+    cargo_test("progress_shutdown_4a");
+}
+
+#[test]
+fn shutdown_4a() {
+    cargo_test("shutdown_4a");
+}
+
+#[test]
+fn snapshot_kv_4a() {
+    cargo_test("snapshot_kv_4a");
+}
+
+#[test]
+fn static_one_group_4a() {
+    cargo_test("static_one_group_4a");
+}
+
+#[test]
+fn unreliable_3_4a() {
+    cargo_test("unreliable_3_4a");
+}
+
+#[test]
+fn adversary_4b() {
+    cargo_test("adversary_4b");
+}
+
+#[test]
+fn join_leave_4b() {
+    cargo_test("join_leave_4b");
+}
+
+#[test]
+fn recover_controller_4b() {
+    cargo_test("recover_controller_4b");
+}
+
+#[test]
+fn adversary_4c() {
+    cargo_test("adversary_4c");
+}
+
+#[test]
+fn concurrent_reliable_4c() {
+    cargo_test("concurrent_reliable_4c");
+}
+
+#[test]
+fn concurrent_unreliable_4c() {
+    cargo_test("concurrent_unreliable_4c");
+}
+
+#[test]
+fn partition_controller_join_4c() {
+    cargo_test("partition_controller_join_4c");
+}
+
+#[test]
+fn partition_recovery_reliable_clerks_4c() {
+    cargo_test("partition_recovery_reliable_clerks_4c");
+}
+
+#[test]
+fn partition_recovery_reliable_no_clerk_4c() {
+    cargo_test("partition_recovery_reliable_no_clerk_4c");
+}
+
+#[test]
+fn partition_recovery_unreliable_clerks_4c() {
+    cargo_test("partition_recovery_unreliable_clerks_4c");
+}
+
+#[test]
+fn partition_recovery_unreliable_no_clerk_4c() {
+    cargo_test("partition_recovery_unreliable_no_clerk_4c");
+}
+
+#[test]
 fn step_get_1a() {
     cargo_test("step_get_1a");
 }
@@ -726,4 +881,109 @@ fn step_installs_2d() {
 #[test]
 fn step_late_snapshot_2d() {
     cargo_test("step_late_snapshot_2d");
+}
+
+#[test]
+fn step_query_4a() {
+    cargo_test("step_query_4a");
+}
+
+#[test]
+fn step_one_group_4a() {
+    cargo_test("step_one_group_4a");
+}
+
+#[test]
+fn step_new_leader_4a() {
+    cargo_test("step_new_leader_4a");
+}
+
+#[test]
+fn step_once_4a() {
+    cargo_test("step_once_4a");
+}
+
+#[test]
+fn step_move_4a() {
+    cargo_test("step_move_4a");
+}
+
+#[test]
+fn step_follow_4a() {
+    cargo_test("step_follow_4a");
+}
+
+#[test]
+fn step_frozen_4a() {
+    cargo_test("step_frozen_4a");
+}
+
+#[test]
+fn step_removed_4a() {
+    cargo_test("step_removed_4a");
+}
+
+#[test]
+fn step_session_moves_4a() {
+    cargo_test("step_session_moves_4a");
+}
+
+#[test]
+fn step_late_install_4a() {
+    cargo_test("step_late_install_4a");
+}
+
+#[test]
+fn step_late_steps_4a() {
+    cargo_test("step_late_steps_4a");
+}
+
+#[test]
+fn step_snapshot_4a() {
+    cargo_test("step_snapshot_4a");
+}
+
+#[test]
+fn step_nothing_to_recover_4b() {
+    cargo_test("step_nothing_to_recover_4b");
+}
+
+#[test]
+fn step_recover_frozen_4b() {
+    cargo_test("step_recover_frozen_4b");
+}
+
+#[test]
+fn step_recover_installed_4b() {
+    cargo_test("step_recover_installed_4b");
+}
+
+#[test]
+fn step_recover_deleted_4b() {
+    cargo_test("step_recover_deleted_4b");
+}
+
+#[test]
+fn step_rival_4c() {
+    cargo_test("step_rival_4c");
+}
+
+#[test]
+fn step_doubtful_loss_4c() {
+    cargo_test("step_doubtful_loss_4c");
+}
+
+#[test]
+fn step_doubtful_win_4c() {
+    cargo_test("step_doubtful_win_4c");
+}
+
+#[test]
+fn step_late_publish_4c() {
+    cargo_test("step_late_publish_4c");
+}
+
+#[test]
+fn step_late_controller_4c() {
+    cargo_test("step_late_controller_4c");
 }

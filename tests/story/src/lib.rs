@@ -61,6 +61,7 @@ mod ignored_terms;
 mod index_failures;
 mod log_failures;
 mod membership_failures;
+mod narrated_events;
 mod persistence_failures;
 mod role_failures;
 mod run_divergence;
@@ -239,9 +240,13 @@ impl Story {
                 Self { steps: chapters, ..Self::default() }.in_group(group).steps
             };
             let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();
+            steps.extend(narrated_events::highlights(record));
             steps.sort_by_key(|step| step.event);
             return Self { headline: "Every promise held".to_owned(), steps, ..Self::default() };
         };
+        if let Some(story) = narrated_events::cited(record, finding) {
+            return story;
+        }
         let (group, mut local) = (GroupRecord::of_finding(record, servers, finding), finding.clone());
         if local.group.take() != group.layout.name {
             local.node = None; // It is a client.
@@ -271,7 +276,7 @@ impl Story {
         if story.headline.is_empty() {
             story.headline = headline(finding);
         }
-        story.rule = finding.rule.map(|rule| says(rule.id())).filter(|rule| !rule.is_empty()).map(str::to_owned);
+        story.rule = rule_of(finding);
         story.since_us = story.since_us.or_else(|| micros(finding.waited_since?));
         let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
         story.servers = server_table::table(&failed, is_late);
@@ -284,6 +289,10 @@ impl Story {
         }
         story
     }
+}
+
+fn rule_of(finding: &Finding) -> Option<String> {
+    finding.rule.map(|rule| says(rule.id())).filter(|rule| !rule.is_empty()).map(str::to_owned)
 }
 
 fn step(event: &TypedEvent<'_>, text: impl Into<String>) -> Step {

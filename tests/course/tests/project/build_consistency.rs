@@ -54,9 +54,10 @@ fn every_crate_wants_what_all_of_them_want() {
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();
     let names: Vec<_> = packages.iter().map(|(name, _)| *name).collect();
-    assert_eq!(names, ["tests", "raft", "kvraft", "kvraft/single", "tests/grading", "tests/runner"]);
+    let crates = ["raft", "kvraft", "kvraft/shards", "kvraft/single"];
+    assert_eq!(names, [&["tests"], &crates[..], &["tests/grading", "tests/runner", "tests/shard-tests"]].concat());
     let count: usize = packages.iter().map(|(_, files)| files).sum();
-    assert!(packages.iter().all(|(_, files)| *files > 3) && count > 200, "{packages:?}");
+    assert!(packages.iter().all(|(_, files)| *files > 2) && count > 200, "{packages:?}");
     // The files may be edited while this test runs.
     let differ = sources::difference().map_or(0, |difference| difference.count());
     assert!(differ < count / 2, "{differ} of {count} files differ");

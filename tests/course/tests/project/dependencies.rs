@@ -14,8 +14,12 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("labrpc", &["labsim"]),
     ("raft/config", &["labsim", "labrpc"]),
     ("raft", &["labsim", "labrpc", "raft-config"]),
-    ("kvraft", &["labsim", "labrpc", "raft-config", "raft"]),
-    ("kvraft/single", &["labsim", "labrpc"]),
+    ("kvraft/replica", &["labsim", "labrpc", "raft-config", "raft"]),
+    ("kvraft", &["labsim", "labrpc", "raft-config", "raft", "replica"]),
+    ("kvraft/versioned", &["labsim", "labrpc"]),
+    ("kvraft/single", &["labsim", "labrpc", "versioned"]),
+    ("kvraft/shards/config", &[]),
+    ("kvraft/shards", &["labsim", "labrpc", "raft", "replica", "shard-config", "versioned"]),
     ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
     ("tests/linear", &[]),
     ("tests/history-reader", &["linear"]),
@@ -27,6 +31,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
         "tests/grading",
         &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
     ),
+    ("tests/shard-tests", &["labsim", "labrpc", "grading", "linear", "shard-config"]),
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
     ("tests/guide", &["course-config"]),
@@ -49,7 +54,21 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     (
         "tests",
-        &["labsim", "labrpc", "raft", "kvraft", "single", "linear", "history-reader", "grading", "story", "runner"],
+        &[
+            "labsim",
+            "labrpc",
+            "raft",
+            "kvraft",
+            "shards",
+            "single",
+            "versioned",
+            "linear",
+            "history-reader",
+            "grading",
+            "shard-tests",
+            "story",
+            "runner",
+        ],
     ),
     ("tests/course", &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"]),
 ];
@@ -86,7 +105,11 @@ const UNSAFE_FILES: [&str; 6] = [
 /// Returns the Cargo package name of the crate in `folder`, such as `raft-config` for `raft/config`. The folder must be
 /// listed in `CRATES`.
 pub(crate) fn package(folder: &str) -> &str {
-    if folder == "raft/config" { "raft-config" } else { folder.rsplit('/').next().unwrap_or(folder) }
+    match folder {
+        "raft/config" => "raft-config",
+        "kvraft/shards/config" => "shard-config",
+        _ => folder.rsplit('/').next().unwrap_or(folder),
+    }
 }
 
 fn read(path: &Path) -> String {

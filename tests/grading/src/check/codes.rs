@@ -411,6 +411,44 @@ codes! {
         "a client acquires a lock, and the server does not know it";
     LockStuck = "lock-stuck", Some(Rule::LockProgress), Failure, Liveness,
         "a call of a lock does not return";
+    FrozenShardServed = "frozen-shard-served", Some(Rule::ShardOwner), Safety, Safety,
+        "a group serves a shard that it has frozen";
+    ForeignShardServed = "foreign-shard-served", Some(Rule::ShardOwner), Safety, Safety,
+        "a group serves a shard that it has never received";
+    OwnShardRefused = "own-shard-refused", Some(Rule::ShardOwner), Failure, Liveness,
+        "a group refuses a shard that it holds";
+    InstalledDataDiffers = "installed-data-differs", Some(Rule::ShardMove), Safety, Safety,
+        "a controller installs other data than the holder has frozen";
+    DeletedBeforeInstalled = "deleted-before-installed", Some(Rule::ShardMove), Safety, Safety,
+        "a controller deletes a shard that is not installed yet";
+    MovedShardKept = "moved-shard-kept", Some(Rule::ShardMove), Failure, Limit,
+        "a group keeps the data of shards that have moved away";
+    OutdatedStepAccepted = "outdated-step-accepted", Some(Rule::Fencing), Warning, Safety,
+        "a group answers Ok to a step of an earlier move";
+    OutdatedStepExecuted = "outdated-step-executed", Some(Rule::Fencing), Safety, Safety,
+        "a step of an earlier move has changed a shard";
+    NewStepRefused = "new-step-refused", Some(Rule::Fencing), Failure, Liveness,
+        "a group refuses a new step as outdated";
+    WrongStepNumber = "wrong-step-number", Some(Rule::Fencing), Failure, Safety,
+        "a step does not have the number of its new configuration";
+    TwoConfigurations = "two-configurations", Some(Rule::OneConfiguration), Safety, Safety,
+        "two configurations have the same number";
+    ConfigurationGoesBack = "configuration-goes-back", Some(Rule::OneConfiguration), Safety, Safety,
+        "an older configuration becomes current again";
+    WrongConfiguration = "wrong-configuration", Some(Rule::OneConfiguration), Failure, Safety,
+        "the current configuration is not one that a controller was given";
+    PublishedEarly = "published-early", Some(Rule::CompleteChange), Failure, Safety,
+        "a configuration is current before its shards have arrived";
+    ChangeNotMade = "change-not-made", Some(Rule::CompleteChange), Failure, Liveness,
+        "a controller without a rival returns, and has not made its change";
+    ChangeNotRecovered = "change-not-recovered", Some(Rule::CompleteChange), Failure, Liveness,
+        "an interrupted change is not completed";
+    ChangeStuck = "change-stuck", Some(Rule::CompleteChange), Failure, Liveness,
+        "a call of a controller does not return";
+    CallsRemovedGroup = "calls-removed-group", Some(Rule::Routing), Failure, Liveness,
+        "a group that is gone is called for ever";
+    CallsFormerOwner = "calls-former-owner", Some(Rule::Routing), Failure, Liveness,
+        "a clerk keeps calling a group that does not own the shard";
     UnknownMethod = "unknown-method", None, Failure, Panic,
         "a clerk calls a method that the server lacks";
     Panic = "panic", None, Failure, Panic,

@@ -22,6 +22,8 @@ pub(crate) enum Group {
     Membership,
     /// The rules of the single server and its lock, which the paper does not have.
     SingleServer,
+    /// The rules of the sharded store, which the paper does not have either.
+    Sharding,
 }
 
 macro_rules! rules {
@@ -107,6 +109,12 @@ rules! {
     NoClientState = "NoClientState", SingleServer, "";
     MutualExclusion = "MutualExclusion", SingleServer, "";
     LockProgress = "LockProgress", SingleServer, "";
+    ShardOwner = "ShardOwner", Sharding, "";
+    ShardMove = "ShardMove", Sharding, "";
+    Fencing = "Fencing", Sharding, "";
+    OneConfiguration = "OneConfiguration", Sharding, "";
+    CompleteChange = "CompleteChange", Sharding, "";
+    Routing = "Routing", Sharding, "";
 }
 
 impl Rule {

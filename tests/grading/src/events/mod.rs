@@ -33,6 +33,9 @@
 //! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
 //! | `warning` | the fields of a `violation` | a warning is given for the first time |
 //!
+//! A lab with watchers of its own may record further kinds. It gives such an event the field `narration`, a sentence for
+//! the story of each finding that cites the event's time, and `is_highlight` if the story of a green run shows it.
+//!
 //! The field `server` is the number of a node. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
 //! within that node's group.
 //!

@@ -168,22 +168,33 @@ impl RaftGroup {
 
     /// Checks that the clients' calls so far are linearizable, and ends the run if they are not.
     pub fn judge_history(&self) {
+        if let Some((finding, _)) = self.history_violation() {
+            self.end_in_any_case(finding);
+        }
+    }
+
+    /// Returns the finding if the clients' calls so far are not linearizable, and the calls that it cites. The call with
+    /// the impossible answer comes first.
+    #[doc(hidden)]
+    pub fn history_violation(&self) -> Option<(Finding, Vec<Operation>)> {
         let history = self.shared.clients.history.lock().clone();
         let limits = Limits { steps: Some(JUDGE_STEPS), threads: 1, ..Limits::default() };
         match linear::check(Model::KeyValue, &history, &limits).verdict {
             Verdict::Linearizable => {
                 events::checks(|| format!("{} calls are linearizable", history.len()));
+                None
             }
             Verdict::Broken(breach) => {
                 let code = if breach.kind == BreachKind::Twice { Code::ExecutedTwice } else { Code::NotLinearizable };
                 events::explains(&breach.prefix);
-                let moments = [Some(breach.first_bad), breach.other].into_iter().flatten();
-                let moments = moments.map(|call| Duration::from_nanos(history[call].called_at));
-                self.end_in_any_case(Finding::quoting(code, breach.message).evidence(moments));
+                let cited = [Some(breach.first_bad), breach.other].into_iter().flatten();
+                let cited = Vec::from_iter(cited.map(|call| history[call].clone()));
+                let moments = cited.iter().map(|call| Duration::from_nanos(call.called_at));
+                Some((Finding::quoting(code, breach.message).evidence(moments), cited))
             }
             Verdict::Unknown(why) => {
                 let message = format!("whether {} calls are linearizable was not decided: {why}", history.len());
-                self.end(Finding::quoting(Code::HarnessFault, message));
+                self.end(Finding::quoting(Code::HarnessFault, message))
             }
         }
     }

@@ -56,19 +56,21 @@ impl RaftGroup {
     }
 
     /// Ends the run if a log on disk is too large or, when snapshots are turned off, if there is a snapshot.
-    pub(crate) fn check_sizes(&self) {
+    #[doc(hidden)]
+    pub fn check_sizes(&self) {
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if !self.shared.limits_log_size {
             return;
         }
+        let running = || (0..self.count()).filter(|server| self.node(*server).is_up());
         let Some(max) = max_raft_state else {
-            let snapshot = (0..self.count()).map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
+            let snapshot = running().map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
             if snapshot > 0 {
                 self.end(Finding::new(Code::SnapshotNotAskedFor).actual(snapshot as u64).expected(0));
             }
             return;
         };
-        let logs = (0..self.count()).map(|server| (self.state_bytes(server) as u64, server));
+        let logs = running().map(|server| (self.state_bytes(server) as u64, server));
         let ((bytes, server), allowed) = (logs.max().unwrap_or_default(), (SLACK * max) as u64);
         if bytes > allowed && self.snapshot_bytes(server) == 0 {
             let mut finding = Finding::of(Code::NoSnapshotMade, server_id(server), labsim::elapsed());

@@ -19,7 +19,8 @@ const HEARTBEAT_MIN: Duration = Duration::from_millis(100);
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 
 /// Scales a time limit in milliseconds up in proportion to the election timeout that the program declares.
-pub(crate) fn for_declared_timeouts(limit_ms: u64) -> u64 {
+#[doc(hidden)]
+pub fn for_declared_timeouts(limit_ms: u64) -> u64 {
     let longest = student().election_timeout().end.clamp(USUAL_TIMEOUT, TIMEOUT_MAX);
     (u128::from(limit_ms) * longest.as_millis() / USUAL_TIMEOUT.as_millis()) as u64
 }

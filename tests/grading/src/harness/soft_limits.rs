@@ -87,7 +87,9 @@ impl RaftGroup {
             self.thrift(millis, CALL_MS, measurement_labels::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
-        if max_raft_state.is_some() && commands > 0 && self.shared.limits_log_size {
+        // The usual figures are those of the key-value service. Another service has commands of other sizes.
+        let is_usual = self.shared.limits_log_size && self.shared.constructor.is_none();
+        if max_raft_state.is_some() && commands > 0 && is_usual {
             let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
             self.thrift(snapshots * 100 / commands, SNAPSHOTS, measurement_labels::SNAPSHOTS);
             self.thrift(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES);

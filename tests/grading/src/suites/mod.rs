@@ -29,7 +29,7 @@ pub use course_config::{Weights, workspace_around};
 use self::parts_and_points::workspace;
 pub use self::parts_and_points::{check_course, points_digest};
 pub use self::scoring::{Scoring, demands_thrift};
-pub use self::steps::{HandoutStep, Passage, handout_steps};
+pub use self::steps::{HandoutStep, Passage, handout_steps, step};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
@@ -78,6 +78,26 @@ pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 /// Lab part 3B, which adds snapshots to the key-value service.
 pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snapshots" };
 
+/// The labs whose tests are a crate of their own. Such a lab registers itself at link time, so a workspace without the
+/// lab compiles none of it.
+#[linkme::distributed_slice]
+pub static LINKED_LABS: [LinkedLab];
+
+/// The tests and the steps of a lab in [`LINKED_LABS`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct LinkedLab {
+    tests: &'static [&'static [LabTest]],
+    steps: &'static [HandoutStep],
+}
+
+impl LinkedLab {
+    /// Creates a lab from its lists of tests, and the steps of all its parts.
+    pub const fn new(tests: &'static [&'static [LabTest]], steps: &'static [HandoutStep]) -> Self {
+        Self { tests, steps }
+    }
+}
+
 /// One graded test.
 #[derive(Clone, Copy, Debug)]
 pub struct LabTest {
@@ -98,18 +118,21 @@ pub struct LabTest {
 }
 
 /// Creates a test for a lab part's list of tests. Its points are filled in later from the course configuration.
-const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
+#[doc(hidden)]
+pub const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
     LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
 
 impl LabTest {
     /// Sets the test's title, which says in one line what it shows.
-    const fn shows(self, title: &'static str) -> Self {
+    #[doc(hidden)]
+    pub const fn shows(self, title: &'static str) -> Self {
         Self { title, ..self }
     }
 
     /// Sets the situations, such as a split vote, that the test must reach at least once over many seeds.
-    const fn must_see(self, must_see: &'static [Goal]) -> Self {
+    #[doc(hidden)]
+    pub const fn must_see(self, must_see: &'static [Goal]) -> Self {
         Self { must_see, ..self }
     }
 
@@ -161,7 +184,7 @@ fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
         adversary::TESTS,
         swarm::TESTS,
     ];
-    lists.into_iter().flatten()
+    lists.into_iter().chain(LINKED_LABS.iter().flat_map(|lab| lab.tests).copied()).flatten()
 }
 
 /// The test or the step with this full name.

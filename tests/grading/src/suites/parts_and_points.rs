@@ -55,10 +55,13 @@ pub fn points_digest() -> String {
     digest_of(&workspace().course, &workspace().parts)
 }
 
-/// An optional part counts only where it is `chosen`, so an update that brings such a part keeps the digest.
+/// A part that is optional or on request counts only where it is `chosen`, so an update that brings such a part keeps
+/// the digest.
 fn digest_of(course: &Course, chosen: &[Part]) -> String {
     let mut hasher = DefaultHasher::new();
-    let counts = |part: &&course_config::Part| !part.optional || chosen.iter().any(|own| own.name == part.name);
+    let counts = |part: &&course_config::Part| {
+        !(part.optional || part.on_request) || chosen.iter().any(|own| own.name == part.name)
+    };
     course.parts.iter().filter(counts).for_each(|part| part.tests.hash(&mut hasher));
     format!("{:?}", course.weights).hash(&mut hasher);
     format!("{:016x}", hasher.finish())
@@ -121,9 +124,19 @@ impl Workspace {
 
     fn new(root: &Path, course: Course, metadata: &Metadata) -> Result<Self, String> {
         let in_file = |file: &str, mistake: String| format!("{}: {mistake}", root.join(file).display());
-        course.parts.iter().try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
-        let chosen = metadata.parts.as_ref().map_or(Ok(course.parts.iter().collect()), |names| course.select(names));
+        let is_there =
+            |part: &&course_config::Part| !part.on_request || compiled_tests().any(|test| test.part.name == part.name);
+        let mut there = course.parts.iter().filter(is_there);
+        let chosen = metadata.parts.as_ref().map_or(Ok(there.clone().collect()), |names| course.select(names));
+        there.try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
         let chosen = chosen.map_err(|mistake| in_file("Cargo.toml", format!("correct `parts`: {mistake}")))?;
+        if let Some(course_config::Part { name, .. }) = chosen.iter().find(|part| !is_there(part)) {
+            let advice = "take it out of `parts`, commit, and then add it: lab starter . --update --add";
+            return Err(in_file(
+                "Cargo.toml",
+                format!("this workspace lacks the crates of part {name}; {advice} {name}"),
+            ));
+        }
         Ok(Self { root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
     }
 
@@ -187,7 +200,7 @@ mod tests {
     #[test]
     fn an_optional_part_changes_the_digest_only_where_it_is_chosen() {
         let (course, mut without) = (workspace().course.clone(), workspace().course.clone());
-        without.parts.retain(|part| !part.optional);
+        without.parts.retain(|part| !part.optional && !part.on_request);
         let [raft, warm_up] = [[super::super::PART_2A], [super::super::PART_1A]];
         assert_eq!(digest_of(&course, &raft), digest_of(&without, &raft));
         assert_ne!(digest_of(&course, &warm_up), digest_of(&without, &warm_up));

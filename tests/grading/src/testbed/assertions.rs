@@ -27,7 +27,8 @@ impl Testbed {
 
     /// Ends the run because an assertion of the test has failed. If shrinking has left out a fault that the test's
     /// assertions rely on, the run ends without counting as failed.
-    pub(crate) fn end(&self, finding: Finding) -> ! {
+    #[doc(hidden)]
+    pub fn end(&self, finding: Finding) -> ! {
         if self.artifacts().is_off_script.load(Ordering::Relaxed) {
             self.artifacts().is_excused.store(true, Ordering::Relaxed);
             watch::end_run_quietly(
@@ -41,7 +42,8 @@ impl Testbed {
 
     /// Fails the run with `finding`, even if shrinking has left out some of the test's faults. Use it for a violation
     /// that is wrong with or without those faults, such as a history that is not linearizable.
-    pub(crate) fn end_in_any_case(&self, finding: Finding) -> ! {
+    #[doc(hidden)]
+    pub fn end_in_any_case(&self, finding: Finding) -> ! {
         watch::end_run(self.in_scope(finding));
         unreachable!("the run is over")
     }

@@ -210,7 +210,8 @@ impl Group {
         &self.state
     }
 
-    pub(crate) fn node(&self, server: usize) -> Node {
+    #[doc(hidden)]
+    pub fn node(&self, server: usize) -> Node {
         self.state.servers.lock()[server].node
     }
 
@@ -264,12 +265,14 @@ impl Group {
         self.restart_missing();
     }
 
-    pub(crate) fn crash_all(&self) {
+    #[doc(hidden)]
+    pub fn crash_all(&self) {
         (0..self.count()).for_each(|server| self.crash(server));
     }
 
     /// Starts the servers that are down.
-    pub(crate) fn restart_missing(&self) {
+    #[doc(hidden)]
+    pub fn restart_missing(&self) {
         (0..self.count()).filter(|server| !self.is_up(*server)).for_each(|server| self.restart(server));
     }
 

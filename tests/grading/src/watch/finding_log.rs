@@ -141,6 +141,17 @@ impl FindingLog {
     }
 }
 
+/// Reports the finding of a watcher that belongs to no Raft group. A warning is stored, unless the run is strict, and
+/// any other finding ends the run.
+#[doc(hidden)]
+pub fn report(finding: Finding) {
+    let admitted = match FindingLog::installed() {
+        Some(log) => log.admit(finding),
+        None => Err(finding),
+    };
+    admitted.unwrap_or_else(end_run);
+}
+
 /// Ends the run with a finding. Does not return, unless the calling thread is unwinding already.
 pub(crate) fn end_run(finding: Finding) {
     events::finding(&finding);

@@ -119,7 +119,7 @@ pub(crate) use self::dispatch::record_and_check;
 pub use self::dispatch::{Watchers, install};
 pub use self::election_safety::ElectionSafety;
 pub use self::election_timeout::ElectionTimeout;
-pub use self::finding_log::{FindingLog, Strictness};
+pub use self::finding_log::{FindingLog, Strictness, report};
 pub(crate) use self::finding_log::{end_run, end_run_quietly};
 pub use self::log_matching::LogMatching;
 pub use self::message_event::{MessageEvent, RaftMessage};

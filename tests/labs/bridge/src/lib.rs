@@ -27,6 +27,7 @@ pub fn forward(package: &str) -> ExitCode {
         (LABS, cfg!(feature = "labs")),
         ("raft", cfg!(feature = "raft")),
         ("kvraft", cfg!(feature = "kvraft")),
+        ("shards", cfg!(feature = "shards")),
         ("single", cfg!(feature = "single")),
     ];
     let selected: Vec<&str> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();

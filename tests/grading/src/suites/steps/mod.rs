@@ -16,7 +16,7 @@ mod single_server;
 
 pub use self::passage::Passage;
 use super::parts_and_points::workspace;
-use super::{LabTest, Part, Registry, Setup, test};
+use super::{LINKED_LABS, LabTest, Part, Registry, Setup, test};
 use crate::harness::Lab;
 
 /// A test without points that checks one numbered task of a handout.
@@ -34,28 +34,31 @@ pub struct HandoutStep {
 }
 
 /// Creates a step for a part's list of steps.
-const fn step(part: Part, task: u32, name: &'static str, setup: Setup, body: fn(&Lab)) -> HandoutStep {
+#[doc(hidden)]
+pub const fn step(part: Part, task: u32, name: &'static str, setup: Setup, body: fn(&Lab)) -> HandoutStep {
     HandoutStep { test: test(part, name, setup, body), task, situation: "", hints: &[] }
 }
 
+#[doc(hidden)]
 impl HandoutStep {
     /// Sets the title, which says what a server does that passes the step.
-    const fn shows(self, title: &'static str) -> Self {
+    pub const fn shows(self, title: &'static str) -> Self {
         Self { test: self.test.shows(title), ..self }
     }
 
-    const fn situation(self, situation: &'static str) -> Self {
+    pub const fn situation(self, situation: &'static str) -> Self {
         Self { situation, ..self }
     }
 
-    const fn hints(self, hints: &'static [&'static str]) -> Self {
+    pub const fn hints(self, hints: &'static [&'static str]) -> Self {
         Self { hints, ..self }
     }
 }
 
 /// Returns the steps of all parts, whether or not the workspace has these parts.
 pub(super) fn compiled_steps() -> impl Iterator<Item = &'static HandoutStep> {
-    [single_server::STEPS, part_2a::STEPS, part_2b::STEPS, part_2c::STEPS, part_2d::STEPS].into_iter().flatten()
+    let own = [single_server::STEPS, part_2a::STEPS, part_2b::STEPS, part_2c::STEPS, part_2d::STEPS];
+    own.into_iter().chain(LINKED_LABS.iter().map(|lab| lab.steps)).flatten()
 }
 
 /// Returns the steps of this workspace's parts, in the order in which a student takes them.

@@ -1,0 +1,40 @@
+//! The names of a group's methods, and the requests of clerks. `interface.rs` has the requests of controllers.
+
+use replica::SessionId;
+use serde::{Deserialize, Serialize};
+
+use crate::interface::{Refusal, Write};
+
+/// The method that takes a `ShardId`, and opens a session in that shard.
+pub(crate) const OPEN_SESSION: &str = "OpenSession";
+pub(crate) const GET: &str = "Get";
+pub(crate) const WRITE: &str = "Write";
+pub(crate) const FREEZE: &str = "Freeze";
+pub(crate) const INSTALL: &str = "Install";
+pub(crate) const DELETE: &str = "Delete";
+
+/// A clerk's request to read a key. A read needs no session, since executing it twice does no harm.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct GetArgs {
+    /// The key to read.
+    pub key: String,
+}
+
+/// The value of the key, which is empty if the key was never written.
+pub type GetReply = Result<String, Refusal>;
+
+/// A clerk's request to write a key.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct WriteArgs {
+    /// The key to write.
+    pub key: String,
+    /// The change to the key's value.
+    pub write: Write,
+    /// The clerk's session in the shard of the key.
+    pub(crate) session: SessionId,
+    /// The number of the write in its session, from 1 on. All tries have the same number, at whichever group.
+    pub(crate) sequence: u64,
+}
+
+/// `Ok` means that the write was executed, for this request or for an earlier try.
+pub type WriteReply = Result<(), Refusal>;

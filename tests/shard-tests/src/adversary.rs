@@ -1,0 +1,269 @@
+//! The test of each part that draws its changes and its faults from the seed.
+//!
+//! Clients crowd on a few shards, and these shards go back and forth between two or three groups. Requests arrive again
+//! several changes later. In each *episode* a controller begins a change, and is held up at a drawn point of it. Then
+//! the giving or the taking group suffers a fault, while the clients go on.
+//!
+//! | part | the controller that was held up |
+//! |---|---|
+//! | 4A | goes on |
+//! | 4B | may crash. A successor recovers, and may be held up and crash too |
+//! | 4C | may also go on some changes later, and may have rivals that propose other configurations |
+
+use grading::harness::Lab;
+use grading::suites::{LabTest, Setup, test};
+use labsim::rand::Stream;
+use labsim::time::Duration;
+use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, ShardConfig, ShardId};
+
+use crate::actors::{Actor, Controller, Task};
+use crate::cluster::SERVERS;
+use crate::driver::{Driver, key_of_each_shard, play, toggled};
+use crate::faults::{Act, Copies, Point, Trap};
+use crate::student::StepKind::{Delete, Freeze, Install};
+use crate::watch::Purpose;
+use crate::workload::Workload;
+use crate::{PART_4A, PART_4B, PART_4C, RELIABLE};
+
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_4A, "adversary_4a", DRAWN, |lab| run(lab, Level::Moves))
+        .shows("moves against an adversary that crashes groups between steps, and repeats old requests"),
+    test(PART_4B, "adversary_4b", DRAWN, |lab| run(lab, Level::Crashes))
+        .shows("recovery against an adversary that crashes controllers at any point"),
+    test(PART_4C, "adversary_4c", DRAWN, |lab| run(lab, Level::Rivals))
+        .shows("controllers against an adversary that lets them race, and wakes them late"),
+];
+
+/// The network is unreliable under a third of the seeds. No check depends on a fault.
+const DRAWN: Setup = Setup {
+    drawn: Some(|seed| Setup { reliable: Stream::new(seed, "network", 0, 0).below(3) > 0, ..RELIABLE.flexible(0) }),
+    ..RELIABLE
+};
+
+const EPISODES: u32 = 8;
+/// No episode begins later than this, so that a slow program stays within the time limit of a run.
+const LAST_START: Duration = Duration::from_secs(50);
+/// The longest delay of a request's copy. That is the time of several episodes.
+const COPY_DELAY_MAX: Duration = Duration::from_secs(4);
+
+const POINTS: [Point; 10] = [
+    Point::Before(Act::Claim),
+    Point::After(Act::Claim),
+    Point::Before(Act::Step(Freeze)),
+    Point::After(Act::Step(Freeze)),
+    Point::After(Act::Step(Freeze)),
+    Point::After(Act::Step(Install)),
+    Point::After(Act::Step(Install)),
+    Point::Before(Act::Step(Delete)),
+    Point::After(Act::Step(Delete)),
+    Point::Before(Act::Publish),
+];
+
+/// What the adversary may do to controllers. Each level includes the levels before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Level {
+    Moves,
+    Crashes,
+    Rivals,
+}
+
+struct Adversary<'a> {
+    store: &'a Driver,
+    level: Level,
+    groups: Vec<GroupId>,
+    /// The shards that the clients use.
+    busy: Vec<ShardId>,
+    /// The controllers that are held up. A controller that has crashed has no task, and only its last request is left.
+    stragglers: Vec<(Actor<Controller>, Option<Task<()>>)>,
+    /// The tasks of stragglers that have been released.
+    released: Vec<Task<()>>,
+}
+
+fn run(lab: &Lab, level: Level) {
+    let pick = |choices: &[f64]| choices[lab.below(choices.len() as u64) as usize];
+    play(lab, [None, Some(1), Some(1), Some(400)][lab.below(4) as usize], |store| {
+        store.put_all(key_of_each_shard(), 0);
+        let groups = [FIRST_GROUP].into_iter().chain(store.join_new(1 + lab.below(2) as usize)).collect();
+        let first_busy = lab.below(SHARD_COUNT as u64) as usize;
+        let busy = Vec::from_iter((0..2 + lab.below(2) as usize).map(|more| (first_busy + 5 * more) % SHARD_COUNT));
+        let copies = |chance| Copies { chance, delay: Duration::from_millis(50)..COPY_DELAY_MAX };
+        let drawn = (copies(pick(&[0.0, 0.5, 1.0])), copies(pick(&[0.0, 0.1])), pick(&[0.0, 0.1, 0.3]));
+        let mut faults = store.faults();
+        (faults.step_copies, faults.write_copies, faults.lost_write_replies) = drawn;
+        drop(faults);
+
+        let workload = Workload::on(store, 3 + lab.below(2) as usize, &busy, Duration::ZERO..Duration::from_millis(40));
+        let mut adversary = Adversary { store, level, groups, busy, stragglers: Vec::new(), released: Vec::new() };
+        store.rounds(EPISODES).take_while(|_| labsim::elapsed() < LAST_START).for_each(|_| adversary.play_episode());
+        adversary.settle();
+        store.run_for(Duration::from_secs(1));
+        workload.stop(store);
+        store.check();
+    });
+}
+
+impl Adversary<'_> {
+    fn play_episode(&mut self) {
+        let current = self.store.query();
+        let next = self.draw_change(&current);
+        match self.level {
+            Level::Moves => self.hold_up_change(&current, &next),
+            Level::Rivals if self.store.chance(0.4) => self.race(&current),
+            Level::Crashes | Level::Rivals => self.interrupt_change(&current, &next),
+        }
+        self.pause(50, 400);
+        if !self.stragglers.is_empty() && self.store.chance(0.4) {
+            self.release_straggler();
+        }
+    }
+
+    /// Draws a configuration that moves some of the busy shards, or in which a group joins or leaves.
+    fn draw_change(&self, current: &ShardConfig) -> ShardConfig {
+        let group = *self.any_of(&self.groups);
+        if !current.groups.contains_key(&group) || current.groups.len() == 1 {
+            let outsider = self.groups.iter().find(|group| !current.groups.contains_key(group));
+            return toggled(current, *outsider.unwrap_or(&group));
+        }
+        if self.store.chance(0.1) {
+            return toggled(current, group);
+        }
+        (0..=self.store.below(2)).fold(current.next(), |next, _| {
+            let shard = *self.any_of(&self.busy);
+            let others = Vec::from_iter(current.groups.keys().filter(|group| **group != current.owners[shard]));
+            next.assign(shard, **self.any_of(&others))
+        })
+    }
+
+    /// The only controller is held up, and goes on.
+    fn hold_up_change(&self, current: &ShardConfig, next: &ShardConfig) {
+        let trap = self.set_trap(&self.store.controller);
+        let change = self.store.begin_change(next.clone());
+        if self.store.wait_for_trap(&trap, &change) {
+            self.disturb_groups(&trap, current, next);
+        }
+        self.store.reconnect(self.store.controller.node);
+        self.store.finish(change);
+    }
+
+    /// A controller is held up for good or for long, and its successors take over.
+    fn interrupt_change(&mut self, current: &ShardConfig, next: &ShardConfig) {
+        let (first, proposal, begun) = (self.store.add_controller(), next.clone(), labsim::elapsed());
+        let (name, trap) = (first.node.name(), self.set_trap(&first));
+        let change = first.start(move |controller| {
+            // The claim of a crashed controller may have arrived only now.
+            controller.recover();
+            if controller.query().number < proposal.number {
+                controller.change_to(&proposal);
+            }
+        });
+        let mut is_interrupted = self.interrupt(first, change, &trap, current, next);
+        let has_begun = self.store.with_watcher(|watcher| watcher.has_called_a_group(&name, begun));
+        while is_interrupted {
+            let (successor, wanted) = (self.store.add_controller(), has_begun.then(|| next.clone()));
+            let trap = if self.store.chance(0.3) { self.set_trap(&successor) } else { Trap::holding(POINTS[0]) };
+            let recovery = successor.start(move |controller| match wanted {
+                Some(wanted) => controller.recover_to(&wanted),
+                None => _ = controller.recover(),
+            });
+            is_interrupted = self.interrupt(successor, recovery, &trap, current, next);
+        }
+    }
+
+    /// Waits for a controller's task. Returns true if its trap has made it a straggler instead.
+    fn interrupt(
+        &mut self,
+        actor: Actor<Controller>,
+        task: Task<()>,
+        trap: &Trap,
+        current: &ShardConfig,
+        next: &ShardConfig,
+    ) -> bool {
+        if !self.store.wait_for_trap(trap, &task) || !trap.holds {
+            self.store.finish(task);
+            return false;
+        }
+        self.disturb_groups(trap, current, next);
+        let crashes = self.level == Level::Crashes || self.store.chance(0.2);
+        if crashes {
+            actor.node.crash();
+        }
+        self.stragglers.push((actor, (!crashes).then_some(task)));
+        true
+    }
+
+    /// Two or three controllers propose different configurations at once, and may lose a message of their claims.
+    fn race(&self, current: &ShardConfig) {
+        let start = |_| {
+            let (rival, next) = (self.store.add_controller(), self.draw_change(current));
+            let point = *self.any_of(&[Point::Before(Act::Claim), Point::After(Act::Claim)]);
+            if self.store.chance(0.7) {
+                self.store.set_trap(rival.node, &Trap::losing(point));
+            }
+            (rival, next)
+        };
+        let rivals = Vec::from_iter((0..2 + self.store.below(2)).map(start));
+        let tasks =
+            rivals.into_iter().map(|(rival, next)| rival.start(move |controller| _ = controller.change_to(&next)));
+        Vec::from_iter(tasks).into_iter().for_each(|task| self.store.finish(task));
+    }
+
+    fn set_trap(&self, controller: &Actor<Controller>) -> Trap {
+        let (point, skipped) = (*self.any_of(&POINTS), self.store.below(4) / 3);
+        let (loses, holds) = *self.any_of(&[(false, true), (false, true), (true, true), (true, false)]);
+        let trap = Trap { skipped, loses, holds, ..Trap::holding(point) };
+        self.store.set_trap(controller.node, &trap);
+        trap
+    }
+
+    /// Injects a fault into the giving or the taking group of the shard at which a trap has sprung, and repairs it.
+    fn disturb_groups(&self, trap: &Trap, current: &ShardConfig, next: &ShardConfig) {
+        let shard =
+            if let Some(Purpose::Step(step)) = trap.sprung.get() { step.shard } else { *self.any_of(&self.busy) };
+        let group =
+            self.store.raft_of(*self.any_of(&[current.owners[shard], current.owners[shard], next.owners[shard]]));
+        self.pause(0, 60);
+        let leader =
+            group.connected_leaders().into_iter().max().map_or_else(|| group.any_server(), |(_, leader)| leader);
+        match self.store.below(6) {
+            0 | 1 => group.crash_all(),
+            2 => group.crash(leader),
+            3 => group.split(&[leader]),
+            _ => return self.pause(100, 500),
+        }
+        self.pause(0, 800);
+        group.restart_missing();
+        (0..SERVERS).for_each(|server| group.join(server, (server + 1) % SERVERS, true));
+        // The clients reach the group again before the controller does.
+        self.pause(300, 1200);
+    }
+
+    fn release_straggler(&mut self) {
+        let (actor, task) = self.stragglers.remove(self.store.below(self.stragglers.len() as u64) as usize);
+        self.store.reconnect(actor.node);
+        self.released.extend(task);
+        if self.level == Level::Crashes {
+            self.pause(100, 200); // Only one controller is at work at a time, so its request has to arrive first.
+        }
+    }
+
+    /// Lets all stragglers go on, and then expects that a change without faults is made.
+    fn settle(mut self) {
+        while !self.stragglers.is_empty() {
+            self.release_straggler();
+        }
+        std::mem::take(&mut self.released).into_iter().for_each(|task| self.store.finish(task));
+        if self.level > Level::Moves {
+            self.pause(100, 200);
+            self.store.finish(self.store.controller.start(Controller::recover));
+        }
+        self.store.change_to(self.draw_change(&self.store.query()));
+    }
+
+    fn any_of<'a, T>(&self, choices: &'a [T]) -> &'a T {
+        &choices[self.store.below(choices.len() as u64) as usize]
+    }
+
+    fn pause(&self, least_ms: u64, most_ms: u64) {
+        self.store.run_for(Duration::from_millis(least_ms + self.store.below(most_ms - least_ms)));
+    }
+}

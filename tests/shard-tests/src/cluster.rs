@@ -1,0 +1,244 @@
+//! Runs the servers of a sharded store on a testbed, and shows the messages of its clients to the watcher.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::{Arc, Weak};
+
+use grading::check::{Code, Finding};
+use grading::harness::{Lab, RaftGroup, Setup};
+use grading::testbed::{Group, Testbed};
+use labrpc::{CallPhase, Network, ObservedMessage};
+use labsim::links::{self, Link};
+use labsim::node::{Node, NodeId};
+use parking_lot::{Mutex, MutexGuard};
+use shard_config::GroupId;
+
+use crate::faults::Faults;
+use crate::student::{PROGRAMS, Programs, Reply};
+use crate::watch::{Purpose, Route, Watcher};
+
+/// The number of servers in each group.
+pub(crate) const SERVERS: usize = 3;
+
+/// The servers of one run. Clones refer to the same servers. Only the test's main thread may add nodes, since the nodes
+/// of a group have to be made one after the other.
+#[derive(Clone)]
+pub(crate) struct Cluster {
+    /// The test's own group, which has no servers. It keeps the history of all clients.
+    pub(crate) lab: Lab,
+    pub(crate) programs: &'static dyn Programs,
+    max_raft_state: Option<usize>,
+    store: Group,
+    groups: Arc<Mutex<Groups>>,
+    shared: Arc<Shared>,
+}
+
+#[derive(Default)]
+struct Groups {
+    all: BTreeMap<GroupId, RaftGroup>,
+    removed: BTreeSet<GroupId>,
+}
+
+/// The state that the network's observer uses. None of its locks is held during a step of the simulation.
+struct Shared {
+    /// The servers, each with its group. The store of configurations has none.
+    servers: Mutex<BTreeMap<NodeId, (Node, Option<GroupId>)>>,
+    /// The names of the methods that the servers of groups offer.
+    methods: Mutex<BTreeSet<&'static str>>,
+    watcher: Mutex<Watcher>,
+    faults: Mutex<Faults>,
+    /// The network, for as long as the test runs. Its observer must not own it.
+    network: Network,
+}
+
+impl Deref for Cluster {
+    type Target = Testbed;
+
+    fn deref(&self) -> &Testbed {
+        &self.lab
+    }
+}
+
+impl Cluster {
+    /// Starts the store of configurations. The groups will take a snapshot when their logs have `max_raft_state` bytes.
+    pub(crate) fn new(lab: &Lab, max_raft_state: Option<usize>) -> Self {
+        let programs = *PROGRAMS.first().expect("the crate `tests` registers the programs with these tests");
+        lab.network().set_long_delays(false);
+        let store = lab.group("store", 1, |_| programs.store());
+        let shared = Arc::new(Shared {
+            servers: Mutex::new([(store.node(0).id(), (store.node(0), None))].into()),
+            methods: Mutex::default(),
+            watcher: Mutex::new(Watcher::new()),
+            faults: Mutex::default(),
+            network: lab.network().clone(),
+        });
+        let observed: Weak<Shared> = Arc::downgrade(&shared);
+        lab.network()
+            .observe(move |message| observed.upgrade().into_iter().for_each(|all| all.observe(programs, message)));
+        Self { lab: lab.clone(), programs, max_raft_state, store, groups: Arc::default(), shared }
+    }
+
+    /// Starts the servers of a new group, which is in no configuration yet, and returns its id. Ids count from 1.
+    pub(crate) fn add_group(&self) -> GroupId {
+        let id = self.groups.lock().all.len() as GroupId + 1;
+        let (programs, max_raft_state, shared) = (self.programs, self.max_raft_state, Arc::downgrade(&self.shared));
+        let setup = Setup::reliable(SERVERS).key_value(max_raft_state);
+        let group = self.raft_group_with(&format!("g{id}"), &setup, move |_, start| {
+            let server = programs.server(id, start, max_raft_state);
+            if let Some(shared) = shared.upgrade().filter(|shared| shared.methods.lock().is_empty()) {
+                let names = Vec::from_iter(server.service().names());
+                shared.methods.lock().extend(names);
+            }
+            server
+        });
+        let nodes = Vec::from_iter((0..SERVERS).map(|server| group.node(server)));
+        self.shared.servers.lock().extend(nodes.into_iter().map(|node| (node.id(), (node, Some(id)))));
+        self.groups.lock().all.insert(id, group);
+        id
+    }
+
+    /// Returns the addresses of a group's servers, for a configuration.
+    pub(crate) fn addresses(group: GroupId) -> Vec<String> {
+        (0..SERVERS).map(|server| format!("g{group}/S{server}")).collect()
+    }
+
+    pub(crate) fn raft_of(&self, group: GroupId) -> RaftGroup {
+        self.groups.lock().all[&group].clone()
+    }
+
+    /// Returns all groups that have not been removed.
+    pub(crate) fn rafts(&self) -> Vec<RaftGroup> {
+        let Groups { all, removed } = &*self.groups.lock();
+        all.iter().filter(|(id, _)| !removed.contains(id)).map(|(_, group)| group.clone()).collect()
+    }
+
+    pub(crate) fn store_node(&self) -> Node {
+        self.store.node(0)
+    }
+
+    /// Crashes all servers of a group.
+    pub(crate) fn take_down(&self, group: GroupId) {
+        self.raft_of(group).crash_all();
+    }
+
+    /// Restarts the servers of a group that are down.
+    pub(crate) fn bring_up(&self, group: GroupId) {
+        self.raft_of(group).restart_missing();
+    }
+
+    /// Turns a group off for good. It must have left the configuration.
+    pub(crate) fn remove(&self, group: GroupId) {
+        self.take_down(group);
+        self.groups.lock().removed.insert(group);
+    }
+
+    pub(crate) fn removed(&self) -> BTreeSet<GroupId> {
+        self.groups.lock().removed.clone()
+    }
+
+    /// Cuts a controller off from all servers that exist by now.
+    pub(crate) fn cut_off(&self, controller: Node) {
+        if self.keeps_fault(|| format!("{} is cut off", controller.name())) {
+            self.shared.change_links_from(controller, |link| link.up = false);
+        }
+    }
+
+    /// Repairs the links of a controller, and removes its trap. The requests that were held back are delivered.
+    pub(crate) fn reconnect(&self, controller: Node) {
+        self.faults().traps.remove(&controller.id());
+        self.shared.change_links_from(controller, |link| *link = Link::PERFECT);
+    }
+
+    pub(crate) fn faults(&self) -> MutexGuard<'_, Faults> {
+        self.shared.faults.lock()
+    }
+
+    /// Runs `body` on the watcher, and then reports the watcher's findings.
+    pub(crate) fn with_watcher<T>(&self, body: impl FnOnce(&mut Watcher) -> T) -> T {
+        self.shared.with_watcher(body)
+    }
+
+    /// Ends the run unless the clients' calls so far are linearizable.
+    pub(crate) fn judge_history(&self) {
+        if let Some((finding, calls)) = self.lab.history_violation() {
+            self.end_in_any_case(self.with_watcher(|watcher| watcher.add_move(finding, &calls)));
+        }
+    }
+}
+
+impl Shared {
+    fn with_watcher<T>(&self, body: impl FnOnce(&mut Watcher) -> T) -> T {
+        let mut watcher = self.watcher.lock();
+        let (output, findings) = (body(&mut watcher), watcher.take_findings());
+        drop(watcher); // A finding may end the run.
+        findings.into_iter().for_each(grading::watch::report);
+        output
+    }
+
+    /// Shows a message between a server and a clerk or a controller to the watcher, and then to the faults.
+    fn observe(&self, programs: &dyn Programs, message: &ObservedMessage<'_>) {
+        let servers = self.servers.lock();
+        let Some(&(_, group)) = servers.get(&message.server.id()) else { return };
+        if servers.contains_key(&message.caller.id()) {
+            return;
+        }
+        drop(servers);
+        match message.moment {
+            CallPhase::RequestLeaves => {
+                let route = Route {
+                    caller: message.caller.name(),
+                    server: message.server.name(),
+                    group,
+                    method: message.method,
+                };
+                self.check_method(&route);
+                self.with_watcher(|watcher| {
+                    watcher.request_leaves(message.call, route, programs.request(message.value))
+                });
+            }
+            CallPhase::RequestArrives => return self.with_watcher(|watcher| watcher.request_arrives(message.call)),
+            CallPhase::ReplyLeaves => {
+                let reply = programs.reply(message.value);
+                self.with_watcher(|watcher| watcher.reply_leaves(message.call, reply));
+                if !matches!(reply, Reply::Done(_)) {
+                    return;
+                }
+            }
+            CallPhase::ReplyArrives => return,
+        }
+        let purpose = self.watcher.lock().purpose(message.call);
+        if let Some(shard) = purpose.shard().filter(|_| message.moment == CallPhase::RequestLeaves) {
+            labsim::record::amend(message.event, || vec![("shard", shard.into())]);
+        }
+        let fate = self.faults.lock().fate(message, &purpose);
+        fate.diversion.into_iter().for_each(|diversion| self.network.divert(message.call, message.moment, diversion));
+        fate.held.into_iter().for_each(|controller| self.change_links_from(controller, |link| link.held = true));
+    }
+
+    /// Ends the run if a request names a method that the groups lack. Its caller would otherwise repeat it for ever.
+    fn check_method(&self, Route { caller, group, method, .. }: &Route) {
+        let methods = self.methods.lock();
+        if group.is_some() && !methods.contains(method) {
+            let known = Vec::from_iter(methods.iter().copied()).join("`, `");
+            let text =
+                format!("{caller} calls the method `{method}`, and the service of a group's server has only `{known}`");
+            drop(methods);
+            grading::watch::report(Finding::quoting(Code::UnknownMethod, text));
+        }
+    }
+
+    fn change_links_from(&self, node: Node, change: impl Fn(&mut Link)) {
+        let servers = Vec::from_iter(self.servers.lock().values().map(|(server, _)| *server));
+        servers.into_iter().for_each(|server| links::change(node, server, &change));
+    }
+}
+
+impl Purpose {
+    fn shard(&self) -> Option<usize> {
+        match self {
+            Self::Read(shard) | Self::Write(shard) => Some(*shard),
+            Self::Step(step) => Some(step.shard),
+            Self::Publish(_) | Self::Claim(_) | Self::Other => None,
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! The verbs in which the tests are written: groups join and leave, and one client writes keys and checks them.
+//!
+//! That client keeps its clerk through the whole test, so the clerk's configuration is out of date after each change.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use grading::check::{Code, Finding};
+use grading::harness::{Client, Lab};
+use labsim::time::Duration;
+use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, ShardConfig, shard_of};
+
+use crate::actors::{Actor, Controller, Task};
+use crate::cluster::Cluster;
+
+/// The number of keys that [`Driver::fill`] writes. They are in all shards.
+pub(crate) const KEYS: usize = 60;
+/// The pause after each of several joins or leaves.
+const CHANGE_PAUSE: Duration = Duration::from_millis(200);
+
+/// A running store, as the main thread of a test uses it.
+pub(crate) struct Driver {
+    cluster: Cluster,
+    pub(crate) client: Actor<Client>,
+    pub(crate) controller: Actor<Controller>,
+    /// The keys that only `client` writes, with their values.
+    values: BTreeMap<String, String>,
+    /// The number of values that `client` has written. Each value has its number, so no two are equal.
+    writes: usize,
+}
+
+impl Deref for Driver {
+    type Target = Cluster;
+
+    fn deref(&self) -> &Cluster {
+        &self.cluster
+    }
+}
+
+/// Starts a store whose first group owns all shards, runs `script` on it, and judges the history of its clients.
+pub(crate) fn play(lab: &Lab, max_raft_state: Option<usize>, script: impl FnOnce(&mut Driver)) {
+    let cluster = Cluster::new(lab, max_raft_state);
+    let controller = initialized(&cluster);
+    cluster.add_group();
+    let mut driver = Driver { client: cluster.add_client(), controller, cluster, values: BTreeMap::new(), writes: 0 };
+    script(&mut driver);
+    driver.judge_history();
+    if max_raft_state.is_none() {
+        driver.check_logs();
+    }
+}
+
+/// Adds a controller, and lets it store the first configuration.
+pub(crate) fn initialized(cluster: &Cluster) -> Actor<Controller> {
+    let controller = cluster.add_controller();
+    cluster
+        .finish(controller.start(|controller| controller.init(&ShardConfig::first(Cluster::addresses(FIRST_GROUP)))));
+    controller
+}
+
+/// Returns the key `k0`, `k1` and so on.
+pub(crate) fn key(number: usize) -> String {
+    format!("k{number}")
+}
+
+/// Returns a key in each shard, in the order of the shards. They are among the keys that [`Driver::fill`] writes.
+pub(crate) fn key_of_each_shard() -> [String; SHARD_COUNT] {
+    std::array::from_fn(|shard| (0..KEYS).map(key).find(|key| shard_of(key) == shard).expect("each shard has a key"))
+}
+
+/// Returns the configuration after `current` in which `group` has joined, or has left if it is a member of `current`.
+pub(crate) fn toggled(current: &ShardConfig, group: GroupId) -> ShardConfig {
+    match current.groups.contains_key(&group) {
+        true => current.next().leave(group),
+        false => current.next().join(group, Cluster::addresses(group)),
+    }
+}
+
+impl Driver {
+    /// Returns the current configuration.
+    pub(crate) fn query(&self) -> ShardConfig {
+        self.finish(self.controller.start(Controller::query))
+    }
+
+    /// Lets a new controller begin the change to `next`. No other controller may be at work.
+    pub(crate) fn begin_change(&self, next: ShardConfig) -> Task<()> {
+        self.controller.start(move |controller| {
+            controller.renew();
+            controller.change_alone(&next);
+        })
+    }
+
+    pub(crate) fn change_to(&self, next: ShardConfig) {
+        self.finish(self.begin_change(next));
+    }
+
+    pub(crate) fn join(&self, group: GroupId) {
+        self.change_to(self.query().next().join(group, Cluster::addresses(group)));
+    }
+
+    pub(crate) fn leave(&self, group: GroupId) {
+        self.change_to(self.query().next().leave(group));
+    }
+
+    /// Starts this many new groups, and lets them join one by one.
+    pub(crate) fn join_new(&self, count: usize) -> Vec<GroupId> {
+        let join = |_| {
+            let group = self.add_group();
+            self.join(group);
+            self.run_for(CHANGE_PAUSE);
+            group
+        };
+        (0..count).map(join).collect()
+    }
+
+    /// Lets groups leave one by one, and removes each group that has left.
+    pub(crate) fn leave_and_remove(&self, groups: &[GroupId]) {
+        for group in groups {
+            self.leave(*group);
+            self.remove(*group);
+            self.run_for(CHANGE_PAUSE);
+        }
+    }
+
+    /// Writes [`KEYS`] short values.
+    pub(crate) fn fill(&mut self) {
+        self.put_all((0..KEYS).map(key), 20);
+    }
+
+    /// Puts a new value of at least `bytes` bytes into each key.
+    pub(crate) fn put_all(&mut self, keys: impl IntoIterator<Item = String>, bytes: usize) {
+        let puts = Vec::from_iter(keys.into_iter().map(|key| (key, format!("{:-<bytes$}", self.new_value()))));
+        self.values.extend(puts.clone());
+        self.finish(self.client.start(move |client| puts.iter().for_each(|(key, value)| client.put(key, value))));
+    }
+
+    /// Appends a new value to each key that the driver has written.
+    pub(crate) fn append_all(&mut self) {
+        let keys = Vec::from_iter(self.values.keys().cloned());
+        let task = self.begin_appends(keys);
+        self.finish(task);
+    }
+
+    /// Lets the driver's client begin to append a new value to each of these keys.
+    pub(crate) fn begin_appends(&mut self, keys: impl IntoIterator<Item = String>) -> Task<()> {
+        let appends = Vec::from_iter(keys.into_iter().map(|key| (key, self.new_value())));
+        appends.iter().for_each(|(key, value)| self.values.entry(key.clone()).or_default().push_str(value));
+        self.client.start(move |client| appends.iter().for_each(|(key, value)| client.append(key, value)))
+    }
+
+    fn new_value(&mut self) -> String {
+        self.writes += 1;
+        format!("(v{})", self.writes)
+    }
+
+    /// Reads each key that the driver has written, and ends the run if it has another value.
+    pub(crate) fn check(&self) {
+        self.finish(self.begin_check(&self.client, |_| true));
+    }
+
+    /// Lets `client` begin to check the keys for which `is_wanted` is true.
+    pub(crate) fn begin_check(&self, client: &Actor<Client>, is_wanted: impl Fn(&str) -> bool) -> Task<()> {
+        let (mut values, cluster) = (self.values.clone(), self.cluster.clone());
+        values.retain(|key, _| is_wanted(key));
+        client.start(move |client| {
+            for (key, value) in values {
+                if client.get(&key) != value {
+                    cluster.judge_history();
+                    cluster.end(Finding::quoting(Code::HarnessFault, format!("another client has written {key}")));
+                }
+            }
+        })
+    }
+
+    /// Takes a group down, and lets a new client read from each shard. The shards of the other groups must be served
+    /// meanwhile, and those of this group must wait for its restart.
+    pub(crate) fn probe(&self, group: GroupId) {
+        let config = self.query();
+        self.take_down(group);
+        let read =
+            |(key, owner): (String, GroupId)| (owner, self.begin_check(&self.add_client(), |other| other == key));
+        let reads = key_of_each_shard().into_iter().zip(config.owners).map(read);
+        let (waiting, served): (Vec<_>, Vec<_>) = reads.partition(|(owner, _)| *owner == group);
+        served.into_iter().for_each(|(_, read)| self.finish(read));
+        self.run_for(Duration::from_secs(1));
+        if let Some((_, read)) = waiting.iter().find(|(_, read)| read.is_done()) {
+            let text =
+                format!("{} has read a shard of g{group} while all servers of that group are down", read.node.name());
+            self.end(Finding::quoting(Code::ForeignShardServed, text));
+        }
+        self.bring_up(group);
+        waiting.into_iter().for_each(|(_, read)| self.finish(read));
+    }
+
+    /// Crashes all groups, and restarts them.
+    pub(crate) fn restart_groups(&self) {
+        let groups = self.rafts();
+        groups.iter().for_each(|group| group.crash_all());
+        groups.iter().for_each(|group| group.restart_missing());
+    }
+
+    /// Ends the run if a log is too long, or if there is a snapshot although none was asked for.
+    pub(crate) fn check_logs(&self) {
+        self.rafts().iter().for_each(|group| group.check_sizes());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_thirty_keys_are_in_all_shards() {
+        let keys = Vec::from_iter((0..30).map(key));
+        assert_eq!(Vec::from_iter(key_of_each_shard().into_iter().filter(|key| !keys.contains(key))), [""; 0]);
+    }
+}

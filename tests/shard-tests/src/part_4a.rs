@@ -1,0 +1,301 @@
+//! The tests of part 4A: shards move, and one controller at a time moves them.
+//!
+//! The first fourteen tests are those of MIT's lab 5A, and the last five are from its lab 4 of 2021. Each doc comment
+//! ends with the test's name there.
+
+use std::sync::Arc;
+
+use grading::check::{Code, Finding};
+use grading::harness::Lab;
+use grading::suites::{LabTest, test};
+use labsim::sync::atomic::{AtomicBool, Ordering};
+use labsim::time::Duration;
+use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, shard_of};
+
+use crate::actors::Controller;
+use crate::cluster::{Cluster, SERVERS};
+use crate::driver::{Driver, KEYS, initialized, key, key_of_each_shard, play, toggled};
+use crate::workload::Workload;
+use crate::{PART_4A, RELIABLE, UNRELIABLE};
+
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_4A, "init_query_4a", RELIABLE, init_query).shows("the first configuration is stored, and read back"),
+    test(PART_4A, "static_one_group_4a", RELIABLE, |lab| play(lab, None, static_one_group))
+        .shows("one group serves all shards, also under a new leader"),
+    test(PART_4A, "join_basic_4a", RELIABLE, |lab| play(lab, None, join_basic))
+        .shows("a group joins, and each group serves just its own shards"),
+    test(PART_4A, "delete_basic_4a", RELIABLE, |lab| play(lab, Some(10_000), delete_basic))
+        .shows("the snapshot of a group lacks the shards that it has given away"),
+    test(PART_4A, "join_leave_basic_4a", RELIABLE, |lab| play(lab, None, join_leave_basic))
+        .shows("a group leaves, and comes back"),
+    test(PART_4A, "many_join_leave_reliable_4a", RELIABLE, |lab| play(lab, None, many_join_leave))
+        .shows("eight groups join and leave"),
+    test(PART_4A, "many_join_leave_unreliable_4a", UNRELIABLE, |lab| play(lab, None, many_join_leave))
+        .shows("eight groups join and leave on an unreliable network"),
+    test(PART_4A, "shutdown_4a", RELIABLE, |lab| play(lab, None, shutdown)).shows("all groups restart from their logs"),
+    test(PART_4A, "progress_shutdown_4a", RELIABLE, |lab| play(lab, None, progress_shutdown))
+        .shows("groups serve their shards while other groups are down"),
+    test(PART_4A, "progress_join_4a", RELIABLE, |lab| play(lab, None, progress_join))
+        .shows("the shards that stay are served during a change"),
+    test(PART_4A, "one_concurrent_clerk_reliable_4a", RELIABLE, |lab| play(lab, None, concurrent_clerks::<1>))
+        .shows("a client works while eight groups join and leave"),
+    test(PART_4A, "many_concurrent_clerks_reliable_4a", RELIABLE, |lab| play(lab, None, concurrent_clerks::<10>))
+        .shows("ten clients work while eight groups join and leave"),
+    test(PART_4A, "one_concurrent_clerk_unreliable_4a", UNRELIABLE, |lab| play(lab, None, concurrent_clerks::<1>))
+        .shows("a client works during those changes, on an unreliable network"),
+    test(PART_4A, "many_concurrent_clerks_unreliable_4a", UNRELIABLE, |lab| play(lab, None, concurrent_clerks::<10>))
+        .shows("ten clients work during those changes, on an unreliable network"),
+    test(PART_4A, "snapshot_kv_4a", RELIABLE, |lab| play(lab, Some(1000), snapshot_kv))
+        .shows("shards move, and all groups restart from their snapshots"),
+    test(PART_4A, "miss_change_4a", RELIABLE, |lab| play(lab, Some(1000), miss_change))
+        .shows("servers miss moves, and catch up"),
+    test(PART_4A, "concurrent_3_4a", RELIABLE, |lab| play(lab, Some(300), concurrent_3))
+        .shows("all groups restart in the middle of changes, while clients work"),
+    test(PART_4A, "unreliable_3_4a", UNRELIABLE, |lab| play(lab, Some(100), unreliable_3))
+        .shows("clients work during changes, with snapshots and on an unreliable network"),
+    test(PART_4A, "deletion_4a", RELIABLE, |lab| play(lab, Some(1), deletion))
+        .shows("no disk keeps a shard that has moved away"),
+];
+
+const SECOND: Duration = Duration::from_secs(1);
+/// The size of a value in the tests that measure disks.
+const LARGE_BYTES: usize = 1000;
+
+/// Another controller reads the configuration that the first controller has stored (InitQuery).
+pub(crate) fn init_query(lab: &Lab) {
+    let cluster = Cluster::new(lab, None);
+    initialized(&cluster);
+    cluster.finish(cluster.add_controller().start(Controller::query));
+}
+
+/// The keys outlive the leader of their group (StaticOneShardGroup).
+pub(crate) fn static_one_group(store: &mut Driver) {
+    store.fill();
+    store.check();
+    let group = store.raft_of(FIRST_GROUP);
+    group.crash(group.check_one_leader());
+    store.check();
+}
+
+/// After a join, the keys are divided between the two groups (JoinBasic).
+fn join_basic(store: &mut Driver) {
+    store.fill();
+    let second = store.join_new(1)[0];
+    for group in [FIRST_GROUP, second] {
+        store.probe(group);
+        store.check();
+    }
+}
+
+/// The two groups' snapshots together are hardly larger than the values (DeleteBasic).
+fn delete_basic(store: &mut Driver) {
+    store.put_all((0..KEYS).map(key), LARGE_BYTES);
+    store.join_new(1);
+    store.check();
+    // Each group needs a snapshot from after the moves, however small its commands are.
+    store.put_all((0..KEYS).map(key), LARGE_BYTES);
+    store.check();
+    let largest = |group: &Lab| (0..SERVERS).map(|server| group.snapshot_bytes(server)).max().unwrap_or(0);
+    let bytes = store.rafts().iter().map(largest).sum();
+    check_forgotten(store, "the snapshots of the two groups", bytes, KEYS * LARGE_BYTES + 10_000);
+    store.check_logs();
+}
+
+/// The first group gives all its shards away, and later takes half of them back (JoinLeaveBasic).
+fn join_leave_basic(store: &mut Driver) {
+    store.fill();
+    let second = store.join_new(1)[0];
+    store.probe(FIRST_GROUP);
+    store.check();
+
+    store.leave(FIRST_GROUP);
+    store.take_down(FIRST_GROUP);
+    store.append_all();
+
+    store.bring_up(FIRST_GROUP);
+    store.join(FIRST_GROUP);
+    store.check();
+    store.probe(second);
+}
+
+/// The keys spread over nine groups, and return to the first group (ManyJoinLeaveReliable, ManyJoinLeaveUnreliable).
+fn many_join_leave(store: &mut Driver) {
+    store.fill();
+    let groups = store.join_new(8);
+    store.probe(groups[0]);
+    store.check();
+    store.leave_and_remove(&groups);
+    store.check();
+}
+
+/// The moves are in the logs (Shutdown).
+fn shutdown(store: &mut Driver) {
+    store.fill();
+    let groups = store.join_new(2);
+    store.probe(groups[0]);
+    store.check();
+    store.restart_groups();
+    store.check();
+}
+
+/// A group needs no other group to serve its shards (ProgressShutdown).
+fn progress_shutdown(store: &mut Driver) {
+    store.fill();
+    let down = store.join_new(4)[..2].to_vec();
+    let config = store.query();
+    down.iter().for_each(|group| store.take_down(*group));
+    store.finish(store.begin_check(&store.add_client(), |key| !down.contains(&config.owners[shard_of(key)])));
+}
+
+/// Groups that give and take shards go on serving their other shards at the usual speed (ProgressJoin).
+fn progress_join(store: &mut Driver) {
+    const GETS: usize = 100;
+    const ALLOWED: Duration = Duration::from_secs(8);
+
+    store.fill();
+    store.join_new(4);
+    let (extra, before) = (store.add_group(), store.query());
+    let (joined, is_over) = (toggled(&before, extra), Arc::new(AtomicBool::new(false)));
+    let stays = |key: &str| before.owners[shard_of(key)] == joined.owners[shard_of(key)];
+
+    // The change cannot end while the new group is down, and a shard is frozen meanwhile.
+    store.take_down(extra);
+    let change = store.begin_change(joined.clone());
+    store.run_for(SECOND);
+    store.finish(store.begin_check(&store.client, stays));
+    store.bring_up(extra);
+    store.finish(change);
+
+    let (mut next, mut other, is_told) = (before.clone(), joined.clone(), Arc::clone(&is_over));
+    let changes = store.controller.start(move |controller| {
+        while !is_told.load(Ordering::Relaxed) {
+            next.number = controller.query().number + 1;
+            controller.change_alone(&next);
+            std::mem::swap(&mut next, &mut other);
+        }
+    });
+    let (keys, begun) = (Vec::from_iter(key_of_each_shard().into_iter().filter(|key| stays(key))), labsim::elapsed());
+    store.finish(store.client.start(move |client| keys.iter().cycle().take(GETS).for_each(|key| _ = client.get(key))));
+    let took_ms = (labsim::elapsed() - begun).as_millis() as u64;
+    store.economy(took_ms, ALLOWED.as_millis() as u64, "ms for 100 gets of shards that stay during changes");
+    is_over.store(true, Ordering::Relaxed);
+    store.finish(changes);
+    store.check();
+}
+
+/// Clients use all shards while these move (OneConcurrentClerk and ManyConcurrentClerk, Reliable and Unreliable).
+fn concurrent_clerks<const CLIENTS: usize>(store: &mut Driver) {
+    let workload = Workload::on_all_shards(store, CLIENTS);
+    let groups = store.join_new(8);
+    store.leave_and_remove(&groups);
+    workload.stop(store);
+}
+
+/// Starts two more groups, and writes 30 keys of this size. Returns all three groups.
+fn three_groups(store: &mut Driver, bytes: usize) -> [GroupId; 3] {
+    store.put_all((0..30).map(key), bytes);
+    [FIRST_GROUP, store.add_group(), store.add_group()]
+}
+
+/// The moves are in the snapshots (Snapshot).
+fn snapshot_kv(store: &mut Driver) {
+    let [first, second, third] = three_groups(store, 20);
+    store.join(second);
+    store.join(third);
+    store.leave(first);
+    store.append_all();
+
+    store.leave(second);
+    store.join(first);
+    store.append_all();
+    store.run_for(SECOND);
+    store.check();
+    store.check_logs();
+
+    store.restart_groups();
+    store.check();
+}
+
+/// One server of each group is down during changes, and is needed for a majority afterwards (MissChange).
+fn miss_change(store: &mut Driver) {
+    let [first, second, third] = three_groups(store, 20);
+    let crash = |store: &Driver, server| store.rafts().iter().for_each(|group| group.crash(server));
+    let restart = |store: &Driver, server| store.rafts().iter().for_each(|group| group.restart(server));
+    store.join(second);
+    crash(store, 0);
+    store.join(third);
+    store.leave(second);
+    store.leave(first);
+    store.append_all();
+    store.join(second);
+    store.append_all();
+
+    restart(store, 0);
+    store.run_for(2 * SECOND);
+    crash(store, 1);
+    store.join(first);
+    store.leave(third);
+    store.append_all();
+
+    restart(store, 1);
+    store.run_for(SECOND);
+    crash(store, 2);
+    store.check();
+    store.check_logs();
+}
+
+/// For twelve seconds two groups join and leave, and all groups restart at any point of that (Concurrent3).
+fn concurrent_3(store: &mut Driver) {
+    let others = [store.add_group(), store.add_group()];
+    let workload = Workload::on_all_shards(store, 10);
+    let up_to_900_ms = || store.run_for(Duration::from_millis(store.below(900)));
+    let end = labsim::elapsed() + 12 * SECOND;
+    while labsim::elapsed() < end {
+        let next = others.iter().fold(store.query(), |config, group| {
+            let mut next = toggled(&config, *group);
+            next.number = config.number;
+            next
+        });
+        let change = store.begin_change(next.next());
+        up_to_900_ms();
+        store.restart_groups();
+        store.finish(change);
+        up_to_900_ms();
+    }
+    workload.stop(store);
+}
+
+/// Ten clients work through five changes (Unreliable3).
+fn unreliable_3(store: &mut Driver) {
+    let [first, second, third] = [FIRST_GROUP, store.add_group(), store.add_group()];
+    let workload = Workload::on_all_shards(store, 10);
+    for group in [second, third, first, second, second, first] {
+        store.run_for(SECOND / 2);
+        store.change_to(toggled(&store.query(), group));
+    }
+    store.run_for(SECOND);
+    workload.stop(store);
+}
+
+/// After many moves, the nine disks together have each value only three times (Challenge1Delete).
+fn deletion(store: &mut Driver) {
+    let [first, second, third] = three_groups(store, LARGE_BYTES);
+    for group in [second, first, third, second, first, third].repeat(2).into_iter().chain([second, third]) {
+        store.change_to(toggled(&store.query(), group));
+    }
+    store.check();
+    store.run_for(2 * SECOND);
+    let on_disks = |group: &Lab| {
+        (0..SERVERS).map(|server| group.state_bytes(server) + group.snapshot_bytes(server)).sum::<usize>()
+    };
+    check_forgotten(store, "the disks of all nine servers", store.rafts().iter().map(on_disks).sum(), 117_000);
+}
+
+fn check_forgotten(store: &Driver, what: &str, bytes: usize, allowed: usize) {
+    if bytes > allowed {
+        let text = format!("{what} have {bytes} bytes, where {allowed} are enough for all {SHARD_COUNT} shards");
+        let moments = store.with_watcher(|watcher| watcher.moments_of_change(watcher.current_number()));
+        let moments = moments.into_iter().chain([crate::watch::remark(|| text.clone())]);
+        store.end(Finding::quoting(Code::MovedShardKept, text).evidence(moments).by_omission());
+    }
+}

@@ -1,0 +1,147 @@
+//! Judges the configurations that become current (OneConfiguration, CompleteChange).
+//!
+//! The watcher learns of a current configuration from a put into the store, and from the answer to a `query`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use grading::check::{Code, Finding};
+use shard_config::{ConfigNumber, ShardConfig};
+
+use super::shard_history::{ShardHistory, found};
+use super::{Watcher, narrate, remark};
+use crate::student::{Step, StepKind};
+
+#[derive(Default)]
+pub(super) struct Configurations {
+    /// The different configurations that the test has given to controllers, by their numbers, with the time of each call.
+    proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
+    /// The times at which controllers have stored a configuration under another key than `current`.
+    claims: Vec<(ConfigNumber, Duration)>,
+    /// The configurations that have been current, with the time at which the watcher learned that.
+    pub(super) published: BTreeMap<ConfigNumber, (ShardConfig, Duration)>,
+}
+
+impl Configurations {
+    pub(super) fn claimed(&mut self, caller: &str, config: &ShardConfig) {
+        let at = remark(|| format!("{caller} stores its claim to configuration {}", config.number));
+        self.claims.push((config.number, at));
+    }
+
+    /// Returns the times at which the configurations with this number were proposed and claimed.
+    pub(super) fn moments_of(&self, number: ConfigNumber) -> impl Iterator<Item = Duration> {
+        let proposals = self.proposed.get(&number).into_iter().flatten().map(|(_, at)| *at);
+        proposals.chain(self.claims.iter().filter(move |(claimed, _)| *claimed == number).map(|(_, at)| *at))
+    }
+
+    pub(super) fn check_number(&self, caller: &str, step: Step) -> Option<Finding> {
+        let (latest, _) = self.proposed.last_key_value()?;
+        // No shard moves for the first configuration.
+        (step.number <= 1 || !self.proposed.contains_key(&step.number)).then(|| {
+            let text = format!("{caller} sends {step} in the change to configuration {latest}");
+            found(Code::WrongStepNumber, text, self.moments_of(*latest))
+        })
+    }
+
+    /// Checks that the Installs with this number all belong to one configuration.
+    pub(super) fn check_installs(&self, number: ConfigNumber, shards: &[ShardHistory]) -> Option<Finding> {
+        let rivals = self.proposed.get(&number).filter(|rivals| rivals.len() > 1)?;
+        let answers = shards.iter().flat_map(ShardHistory::first_answers);
+        let installs = answers.filter(|done| (done.step.kind, done.step.number) == (StepKind::Install, number));
+        let mut installs = Vec::from_iter(installs);
+        installs.sort_by_key(|install| install.at);
+        let published = self.published.get(&number);
+        let has_all =
+            |config: &ShardConfig| installs.iter().all(|install| config.owners[install.step.shard] == install.group);
+        if published.map_or_else(|| rivals.iter().any(|(config, _)| has_all(config)), |(config, _)| has_all(config)) {
+            return None;
+        }
+        let last = installs.last()?;
+        let text = format!("g{} executes {} for another configuration {number} than the first", last.group, last.step);
+        let first = published.map_or(installs[0].at, |(_, at)| *at);
+        Some(Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at])))
+    }
+}
+
+impl Watcher {
+    /// Returns the highest number that is known to have been current.
+    pub(crate) fn current_number(&self) -> ConfigNumber {
+        self.configurations.published.last_key_value().map_or(0, |(number, _)| *number)
+    }
+
+    /// Notes that the test gives `config` to a controller at the time `at`.
+    pub(crate) fn propose(&mut self, config: &ShardConfig, at: Duration) {
+        let rivals = self.configurations.proposed.entry(config.number).or_default();
+        if rivals.iter().all(|(known, _)| known != config) {
+            rivals.push((config.clone(), at));
+        }
+    }
+
+    /// Returns the times of the proposals and the claims of this number, and of the last step that has this number.
+    pub(crate) fn moments_of_change(&self, number: ConfigNumber) -> Vec<Duration> {
+        let last_step = self.shards.iter().flat_map(|history| history.moments_of(number)).max();
+        self.configurations.moments_of(number).chain(last_step).collect()
+    }
+
+    /// Judges a configuration that is current, or has just been. `floor` is the highest number that had been current
+    /// before, and `text` says how the watcher knows.
+    pub(crate) fn is_current(&mut self, config: &ShardConfig, floor: ConfigNumber, text: &str) {
+        let (number, Configurations { proposed, published, .. }) = (config.number, &self.configurations);
+        let is_proposed = proposed.get(&number).is_some_and(|rivals| rivals.iter().any(|(known, _)| known == config));
+        let finding = match published.get(&number) {
+            _ if !is_proposed => {
+                let moments =
+                    proposed.keys().last().into_iter().flat_map(|latest| self.configurations.moments_of(*latest));
+                found(Code::WrongConfiguration, format!("{text}: {}", config.encode()), moments)
+            }
+            Some((first, at)) if first != config => {
+                let text = format!("{text}, which differs from the first configuration {number}");
+                found(Code::TwoConfigurations, text, self.configurations.moments_of(number).chain([*at]))
+            }
+            first if number < floor => {
+                let moments = first.into_iter().chain(published.get(&floor)).map(|(_, at)| *at);
+                let moments = self.configurations.moments_of(number).take(1).chain(moments);
+                found(Code::ConfigurationGoesBack, format!("{text}, after configuration {floor}"), moments)
+            }
+            Some(_) => return,
+            None => {
+                let at = narrated_configuration(config, text);
+                self.configurations.published.insert(number, (config.clone(), at));
+                let finding = self.check_arrivals(config, at);
+                return self.suspect(finding);
+            }
+        };
+        self.findings.push(finding);
+    }
+
+    /// Checks that each shard is at its owner, and is not frozen there. A later change may have begun already.
+    fn check_arrivals(&self, config: &ShardConfig, at: Duration) -> Option<Finding> {
+        let number = config.number;
+        let is_rivalled = self.configurations.proposed[&number].len() > 1;
+        self.shards.iter().zip(config.owners).enumerate().find_map(|(shard, (history, owner))| {
+            let is_frozen = history.frozen_at(owner).is_some_and(|frozen| frozen.step.number == number);
+            let (is_foreign_step, flaw) = match history.holder {
+                _ if history.installed > number => return None,
+                holder if holder != owner => (history.installed == number, format!("the shard is at g{holder}")),
+                _ if is_frozen => (true, "the shard is frozen there".to_owned()),
+                _ => return None,
+            };
+            let code = if is_foreign_step && is_rivalled { Code::TwoConfigurations } else { Code::PublishedEarly };
+            let text = format!("configuration {number} is current and gives shard {shard} to g{owner}, but {flaw}");
+            let moments = self.configurations.moments_of(number).chain(history.moments_of(number).take(2));
+            Some(Finding::quoting(code, text).evidence(moments.chain([at])))
+        })
+    }
+}
+
+fn narrated_configuration(config: &ShardConfig, text: &str) -> Duration {
+    let fields = || {
+        vec![
+            ("number", config.number.into()),
+            ("owners", Vec::from(config.owners.map(u64::from)).into()),
+            ("groups", Vec::from_iter(config.groups.keys().map(|group| u64::from(*group))).into()),
+            ("is_highlight", true.into()),
+        ]
+    };
+    narrate("configuration", || text.to_owned(), fields)
+}

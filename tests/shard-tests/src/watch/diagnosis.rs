@@ -1,0 +1,160 @@
+//! Explains why a call does not return, and what has happened to the shard of a history that is not linearizable.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use grading::check::{Code, Finding};
+use linear::Operation;
+use shard_config::{GroupId, ShardId, shard_of};
+
+use super::shard_history::{AnsweredStep, Turn, found};
+use super::{Purpose, Rpc, Watcher};
+use crate::student::{Reply, StepKind};
+
+/// The requests of this last stretch of time show what a stuck caller is doing.
+const RECENT: Duration = Duration::from_secs(5);
+
+/// A call of a clerk or a controller that has not returned yet.
+#[derive(Clone)]
+pub(crate) struct OpenCall {
+    pub(crate) since: Duration,
+    pub(crate) method: &'static str,
+    /// The shard of a clerk's key. A controller's call has none.
+    pub(crate) shard: Option<ShardId>,
+}
+
+/// The reason why a call does not return.
+pub(crate) enum Diagnosis {
+    Found(Box<Finding>),
+    /// This group gives no result, so its Raft has to be asked. The text says what the caller has tried.
+    SilentGroup(GroupId, String),
+}
+
+impl Watcher {
+    /// Explains why the `call` of `caller` does not return. `removed` are the groups that are gone for good.
+    pub(crate) fn diagnose(&self, caller: &str, call: &OpenCall, removed: &BTreeSet<GroupId>) -> Diagnosis {
+        let own = || self.rpcs.values().rev().filter(|rpc| &*rpc.route.caller == caller && rpc.sent_at >= call.since);
+        let recent = || own().take_while(|rpc| rpc.sent_at + RECENT >= labsim::elapsed());
+        let stuck = if call.shard.is_some() { Code::NoProgress } else { Code::ChangeStuck };
+        let waits = format!("{caller}'s {} does not return", call.method);
+        let conclude = |code, text: String, moments: Vec<Duration>| {
+            Diagnosis::Found(Box::new(found(code, format!("{waits}: {text}"), moments.into_iter().chain([call.since]))))
+        };
+
+        let Some((last, group)) = recent().find_map(|rpc| Some((rpc, rpc.route.group?))) else {
+            let text = match own().next() {
+                _ if recent().next().is_some() => "it calls only the store of configurations".to_owned(),
+                Some(Rpc { route, reply: None, .. }) => {
+                    format!("{} has not answered its {}", route.server, route.method)
+                }
+                _ => "it sends no request".to_owned(),
+            };
+            return conclude(stuck, text, Vec::new());
+        };
+        let asks = match &last.purpose {
+            Purpose::Step(step) => format!("it sends {step} to g{group} again and again"),
+            _ => format!("it sends {} to g{group} again and again", last.route.method),
+        };
+        let published = || self.configurations.published.values();
+        if removed.contains(&group) {
+            let left = published().skip_while(|(config, _)| !config.groups.contains_key(&group));
+            let left = left.filter(|(config, _)| !config.groups.contains_key(&group)).map(|(_, at)| *at);
+            return conclude(Code::CallsRemovedGroup, format!("{asks}, which is gone"), left.take(1).collect());
+        }
+        let to_group = || recent().filter(|rpc| rpc.route.group == Some(group));
+        let Some(reply) = to_group().find_map(|rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader)) else {
+            let asked = BTreeSet::from_iter(to_group().map(|rpc| &*rpc.route.server));
+            let asked = Vec::from_iter(asked).join(", ");
+            return Diagnosis::SilentGroup(group, format!("{waits}: {asks}, and has no result from {asked}"));
+        };
+        let answer = match reply {
+            Reply::Done(_) => "Ok".to_owned(),
+            Reply::Unknown => "with a reply of your own".to_owned(),
+            refusal => format!("{refusal:?}"),
+        };
+        let text = format!("{asks}, which answers {answer}");
+        match (call.shard, &last.purpose, published().last()) {
+            (Some(shard), _, Some((current, at))) if reply == Reply::WrongGroup => {
+                let (number, owner) = (current.number, current.owners[shard]);
+                if owner != group {
+                    let text = format!("{text}; configuration {number} gives shard {shard} to g{owner}");
+                    return conclude(Code::CallsFormerOwner, text, vec![*at]);
+                }
+                let (code, fact, moments) = self.why_refused(shard, group);
+                conclude(code, format!("{text}; {fact}"), moments)
+            }
+            (None, Purpose::Step(step), _) => {
+                let history = &self.shards[step.shard];
+                let late = self.late_step(step.shard, group).filter(|_| reply == Reply::WrongGroup);
+                let moments = history.moments_of(late.map_or(step.number, |_| history.installed));
+                let moments = moments.take(2).chain(late.map(|late| late.at)).collect();
+                conclude(late.map_or(stuck, |_| Code::OutdatedStepExecuted), text, moments)
+            }
+            _ => conclude(stuck, text, Vec::new()),
+        }
+    }
+
+    /// Says why the owner of a shard refuses its clerks.
+    fn why_refused(&self, shard: ShardId, owner: GroupId) -> (Code, String, Vec<Duration>) {
+        let history = &self.shards[shard];
+        if let Some(frozen) = history.frozen_at(owner) {
+            let fact = format!("no controller completes the change to configuration {}", frozen.step.number);
+            return (Code::ChangeNotRecovered, fact, history.moments_of(frozen.step.number).collect());
+        }
+        let installed =
+            history.first_answers().rfind(|done| (done.group, done.step.kind) == (owner, StepKind::Install));
+        let moments = installed.map(|installed| installed.at).into_iter();
+        match self.late_step(shard, owner) {
+            Some(late) => {
+                let fact = format!("it has answered Ok to the outdated {}", late.step);
+                (Code::OutdatedStepExecuted, fact, moments.chain([late.at]).collect())
+            }
+            None => (Code::OwnShardRefused, format!("g{owner} owns shard {shard}"), moments.collect()),
+        }
+    }
+
+    /// Returns an outdated Freeze or Delete to which `group` has answered `Ok` since the shard last arrived there.
+    fn late_step(&self, shard: ShardId, group: GroupId) -> Option<&AnsweredStep> {
+        let is_arrival = |done: &AnsweredStep| (done.turn, done.step.kind) == (Turn::First, StepKind::Install);
+        let at_group = self.shards[shard].answered.iter().rev().filter(|done| done.group == group);
+        let since_arrival = at_group.take_while(|done| !is_arrival(done));
+        since_arrival.filter(|done| done.turn == Turn::Outdated && done.step.kind != StepKind::Install).last()
+    }
+
+    /// Adds the move that explains it best to the finding of a history that is not linearizable. `calls` has the call
+    /// with the impossible answer, and then the call that it contradicts, if a single call does.
+    pub(crate) fn add_move(&self, mut finding: Finding, calls: &[Operation]) -> Finding {
+        let (Some(wrong), Some(earlier)) = (calls.first(), calls.last()) else { return finding };
+        let Some(shard) = wrong.call.key().map(|key| shard_of(key)) else { return finding };
+        let [begin, earlier_end, end] =
+            [earlier.called_at, earlier.returned_at, wrong.returned_at].map(Duration::from_nanos);
+        let steps = self.shards[shard].answered.iter().filter(|done| done.at <= end);
+        let mut freezes = steps.clone().filter(|done| (done.turn, done.step.kind) == (Turn::First, StepKind::Freeze));
+        let overlapping = freezes.clone().find(|freeze| (begin..=earlier_end).contains(&freeze.at) && calls.len() > 1);
+        let mut again = steps.clone().filter(|done| done.turn != Turn::First && done.step.kind == StepKind::Install);
+        let again = again.rfind(|install| install.at >= begin).filter(|_| finding.code != Code::ExecutedTwice);
+
+        let (number, note) = match (again, overlapping) {
+            (Some(again), _) => {
+                finding.moments.push(again.at);
+                (
+                    Some(again.step.number),
+                    "an Install has come again between the two calls, and must not replace the shard",
+                )
+            }
+            (None, Some(freeze)) if finding.code == Code::ExecutedTwice => (
+                Some(freeze.step.number),
+                "the shard has moved during the write, and has to carry along which writes were executed",
+            ),
+            (None, Some(freeze)) => (
+                Some(freeze.step.number),
+                "the shard was frozen during the earlier call: a command that follows the Freeze in the log must be refused",
+            ),
+            (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), ""),
+        };
+        let of_move = steps.filter(|done| done.turn == Turn::First && Some(done.step.number) == number);
+        finding.moments.extend(of_move.take(2).map(|done| done.at));
+        finding.notes.extend((!note.is_empty()).then(|| format!("the key is in shard {shard}; {note}")));
+        finding
+    }
+}

@@ -1,0 +1,250 @@
+//! Checks the rules of the sharded store, from the messages between groups, clerks and controllers.
+//!
+//! The watcher never looks into a server, and reads only messages of the given types. A reply proves that its request
+//! took effect at some moment after the request was sent, and no more. So a finding needs two requests of which the
+//! first was answered before the second began. A program with message types of its own is judged by its answers alone.
+//!
+//! | file | reports when | rules |
+//! |---|---|---|
+//! | `shard_history.rs` | a group serves a shard that it does not hold, or a step comes out of turn | ShardOwner, ShardMove, Fencing |
+//! | `configurations.rs` | a configuration is current too early, again, or beside another one | OneConfiguration, CompleteChange |
+//! | `diagnosis.rs` | (asked when a call does not return, or a history is not linearizable) | Routing, and the rules above |
+//!
+//! In a recorded run the watcher writes these events. Each has a `narration`, and findings cite them by their times.
+//!
+//! | kind | fields | when |
+//! |---|---|---|
+//! | `shard` | `shard`, `number`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`), `is_first` | a group answers `Ok` to a step |
+//! | `configuration` | `number`, `owners` (a group's id for each shard), `groups` | a configuration becomes current |
+//! | `remark` | | a controller's call begins or ends, a claim is stored, or a finding needs a last line |
+//!
+//! It also adds the field `shard` to the `send` of each request that concerns a shard.
+
+mod configurations;
+mod diagnosis;
+mod shard_history;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+use std::time::Duration;
+
+use grading::check::Finding;
+use labsim::record::{self, Class, Field};
+use shard_config::{CURRENT, ConfigNumber, GroupId, SHARD_COUNT, ShardConfig, ShardId, shard_of};
+
+use self::configurations::Configurations;
+pub(crate) use self::diagnosis::{Diagnosis, OpenCall};
+use self::shard_history::ShardHistory;
+use crate::student::{Reply, Request, Step, StepKind};
+
+/// The watcher of one run. Its methods collect findings, which the caller takes and reports.
+pub(crate) struct Watcher {
+    /// The RPCs of clerks and controllers, by their numbers. A copy of a request may arrive at any time, so all are kept.
+    rpcs: BTreeMap<u64, Rpc>,
+    /// The tick at which each write was first sent, by a digest of its clerk, its key and its value.
+    writes: BTreeMap<u64, u64>,
+    shards: Vec<ShardHistory>,
+    configurations: Configurations,
+    /// Counts the events, since several may happen at the same time.
+    tick: u64,
+    /// The time at which a group has last executed a new step.
+    last_step_at: Duration,
+    sees_freezes: bool,
+    /// False until an Install of the given type is sent. Shards may move in messages that the watcher cannot read, so
+    /// the findings about them wait in `suspicions` until then.
+    sees_installs: bool,
+    suspicions: Vec<Finding>,
+    findings: Vec<Finding>,
+}
+
+/// The two ends of an RPC.
+#[derive(Clone, Debug)]
+pub(crate) struct Route {
+    pub(crate) caller: Arc<str>,
+    pub(crate) server: Arc<str>,
+    /// The group of the server, or `None` for the store of configurations.
+    pub(crate) group: Option<GroupId>,
+    pub(crate) method: &'static str,
+}
+
+/// What an RPC asks for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Purpose {
+    Read(ShardId),
+    Write(ShardId),
+    Step(Step),
+    /// A put of the current configuration. It is `None` if the value has another encoding than the given one.
+    Publish(Option<ShardConfig>),
+    /// Any other put into the store of configurations.
+    Claim(Option<ShardConfig>),
+    Other,
+}
+
+struct Rpc {
+    route: Route,
+    purpose: Purpose,
+    sent_at: Duration,
+    /// The tick before which the request cannot have taken effect. For a write that is the tick of its first try.
+    begun: u64,
+    /// The highest number that was current when the request was sent.
+    current_before: ConfigNumber,
+    /// The number of the request's copies that have arrived and have no reply, and the tick at which the first arrived.
+    open: (u32, u64),
+    /// The last reply, without its data.
+    reply: Option<Reply<'static>>,
+}
+
+impl Watcher {
+    pub(crate) fn new() -> Self {
+        Self {
+            rpcs: BTreeMap::new(),
+            writes: BTreeMap::new(),
+            shards: (0..SHARD_COUNT).map(ShardHistory::new).collect(),
+            configurations: Configurations::default(),
+            tick: 0,
+            last_step_at: Duration::ZERO,
+            sees_freezes: false,
+            sees_installs: false,
+            suspicions: Vec::new(),
+            findings: Vec::new(),
+        }
+    }
+
+    /// Removes the findings that have not been reported yet.
+    pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
+        std::mem::take(&mut self.findings)
+    }
+
+    pub(crate) fn purpose(&self, rpc: u64) -> Purpose {
+        self.rpcs.get(&rpc).map_or(Purpose::Other, |rpc| rpc.purpose.clone())
+    }
+
+    pub(crate) fn last_step_at(&self) -> Duration {
+        self.last_step_at
+    }
+
+    /// Returns true if `caller` has sent a request to any group at or after the time `since`.
+    pub(crate) fn has_called_a_group(&self, caller: &str, since: Duration) -> bool {
+        let mut recent = self.rpcs.values().rev().take_while(|rpc| rpc.sent_at >= since);
+        recent.any(|rpc| &*rpc.route.caller == caller && rpc.route.group.is_some())
+    }
+
+    /// Judges a request as it leaves a clerk or a controller.
+    pub(crate) fn request_leaves(&mut self, number: u64, route: Route, request: Option<Request<'_>>) {
+        let mut begun = self.next_tick();
+        let purpose = match (request, route.group) {
+            (Some(Request::Get { key }), Some(_)) => Purpose::Read(shard_of(key)),
+            (Some(Request::Write { key, value }), Some(_)) => {
+                // A group may answer a retry from its memory of the first try, also after a Freeze.
+                begun = *self.writes.entry(digest((&route.caller, key, value))).or_insert(begun);
+                Purpose::Write(shard_of(key))
+            }
+            (Some(Request::Step { step, data }), Some(group)) if step.shard < SHARD_COUNT => {
+                self.step_leaves(&route.caller, group, step, data);
+                Purpose::Step(step)
+            }
+            (Some(Request::Store { key: CURRENT, value }), None) => Purpose::Publish(ShardConfig::decode(value)),
+            (Some(Request::Store { value, .. }), None) => Purpose::Claim(ShardConfig::decode(value)),
+            _ => Purpose::Other,
+        };
+        let (sent_at, current_before) = (labsim::elapsed(), self.current_number());
+        self.rpcs.insert(number, Rpc { route, purpose, sent_at, begun, current_before, open: (0, 0), reply: None });
+    }
+
+    fn step_leaves(&mut self, caller: &str, group: GroupId, step: Step, data: &[u8]) {
+        self.sees_freezes |= step.kind == StepKind::Freeze;
+        self.sees_installs |= step.kind == StepKind::Install;
+        let history = &self.shards[step.shard];
+        let finding = self.configurations.check_number(caller, step).or_else(|| match step.kind {
+            StepKind::Install if self.sees_freezes => history.check_install(caller, step, digest(data)),
+            StepKind::Delete => history.check_delete(caller, group, step),
+            _ => None,
+        });
+        self.suspect(finding);
+    }
+
+    pub(crate) fn request_arrives(&mut self, number: u64) {
+        let tick = self.next_tick();
+        let Some(rpc) = self.rpcs.get_mut(&number) else { return };
+        rpc.open = (rpc.open.0 + 1, if rpc.open.0 == 0 { tick } else { rpc.open.1 });
+        if let (Purpose::Step(step), Some(group)) = (&rpc.purpose, rpc.route.group) {
+            self.shards[step.shard].step_arrives(group, *step);
+        }
+    }
+
+    /// Judges a reply as it leaves its server. It counts whether or not it arrives.
+    pub(crate) fn reply_leaves(&mut self, number: u64, reply: Reply<'_>) {
+        let tick = self.next_tick();
+        let Some(rpc) = self.rpcs.get_mut(&number) else { return };
+        rpc.open.0 = rpc.open.0.saturating_sub(1);
+        rpc.reply = Some(match reply {
+            Reply::Done(_) => Reply::Done(&[]),
+            Reply::NotLeader => Reply::NotLeader,
+            Reply::WrongGroup => Reply::WrongGroup,
+            Reply::Outdated => Reply::Outdated,
+            Reply::Unknown => Reply::Unknown,
+        });
+        let (route, begun, arrived, floor) = (rpc.route.clone(), rpc.begun, rpc.open.1, rpc.current_before);
+        match (rpc.purpose.clone(), route.group, reply) {
+            (Purpose::Read(shard) | Purpose::Write(shard), Some(group), Reply::Done(_)) => {
+                let finding = self.shards[shard].check_service(&route, group, begun);
+                self.suspect(finding);
+            }
+            (Purpose::Step(step), Some(group), Reply::Done(data)) => {
+                let history = &mut self.shards[step.shard];
+                let warning = history.step_is_done(&route, group, step, digest(data), (arrived, tick));
+                let is_first = history.was_last_step_new();
+                self.suspect(warning);
+                if is_first {
+                    self.last_step_at = labsim::elapsed();
+                    let finding = self.configurations.check_installs(step.number, &self.shards);
+                    self.suspect(finding);
+                }
+            }
+            (Purpose::Step(step), Some(group), refusal) => {
+                let finding = self.shards[step.shard].step_is_refused(&route, group, step, refusal);
+                self.suspect(finding);
+            }
+            (Purpose::Publish(Some(config)), _, Reply::Done(_)) => {
+                let text = format!("{} makes configuration {} current", route.caller, config.number);
+                self.is_current(&config, floor, &text);
+            }
+            (Purpose::Claim(Some(config)), _, Reply::Done(_)) => self.configurations.claimed(&route.caller, &config),
+            _ => {}
+        }
+    }
+
+    /// Adds a finding that holds only if the watcher can read the messages in which shards arrive.
+    fn suspect(&mut self, finding: Option<Finding>) {
+        if let Some(finding) = finding.filter(|new| self.suspicions.iter().all(|old| old.code != new.code)) {
+            self.suspicions.push(finding);
+        }
+        if self.sees_installs {
+            self.findings.append(&mut self.suspicions);
+        }
+    }
+
+    fn next_tick(&mut self) -> u64 {
+        self.tick += 1;
+        self.tick
+    }
+}
+
+/// Records an event with a sentence for stories, and returns the time by which a finding cites it.
+pub(crate) fn remark(text: impl FnOnce() -> String) -> Duration {
+    narrate("remark", text, Vec::new)
+}
+
+fn narrate(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
+    record::emit_as(Class::Milestone, kind, || [fields(), vec![("narration", text().into())]].concat());
+    labsim::elapsed()
+}
+
+fn digest(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}

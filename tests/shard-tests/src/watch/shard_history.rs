@@ -1,0 +1,226 @@
+//! Follows one shard from group to group, and judges each request that concerns it (ShardOwner, ShardMove, Fencing).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use grading::check::{Code, Finding};
+use shard_config::{ConfigNumber, FIRST_GROUP, GroupId, ShardId};
+
+use super::{Route, narrate, remark};
+use crate::student::{Reply, Step, StepKind};
+
+pub(super) struct ShardHistory {
+    shard: ShardId,
+    /// The group that may have executed the Install with the highest number.
+    pub(super) holder: GroupId,
+    /// The number of that Install, or 0 while the shard is at the first group.
+    pub(super) installed: ConfigNumber,
+    /// The digests of the data that the holders have handed out, by the numbers of the Freezes. `None` stands for a
+    /// reply that the watcher cannot read.
+    frozen_data: BTreeSet<(ConfigNumber, Option<u64>)>,
+    groups: BTreeMap<GroupId, AtGroup>,
+    /// The steps that were answered with `Ok`, in the order of the replies.
+    pub(super) answered: Vec<AnsweredStep>,
+}
+
+/// What is known of the shard at one group.
+#[derive(Default)]
+struct AtGroup {
+    /// The highest number of an Install that has arrived. From its arrival on, the group may serve the shard.
+    received: Option<ConfigNumber>,
+    /// The first Freeze that the group has answered since that Install.
+    frozen: Option<AnsweredStep>,
+    /// How often each step has arrived at any server of the group.
+    arrivals: BTreeMap<Step, u32>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct AnsweredStep {
+    pub(super) step: Step,
+    pub(super) group: GroupId,
+    pub(super) turn: Turn,
+    pub(super) at: Duration,
+    tick: u64,
+}
+
+/// How an answered step relates to the steps that its group had answered before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Turn {
+    First,
+    Repeated,
+    /// The group had answered a later step before this step arrived.
+    Outdated,
+}
+
+impl ShardHistory {
+    pub(super) fn new(shard: ShardId) -> Self {
+        let groups = [(FIRST_GROUP, AtGroup { received: Some(0), ..AtGroup::default() })].into();
+        Self { shard, holder: FIRST_GROUP, installed: 0, frozen_data: BTreeSet::new(), groups, answered: Vec::new() }
+    }
+
+    /// Returns the Freeze since which `group` must not serve the shard, if there is such a Freeze.
+    pub(super) fn frozen_at(&self, group: GroupId) -> Option<AnsweredStep> {
+        self.groups.get(&group)?.frozen
+    }
+
+    /// Returns the steps that groups have answered for the first time.
+    pub(super) fn first_answers(&self) -> impl DoubleEndedIterator<Item = &AnsweredStep> + Clone {
+        self.answered.iter().filter(|answered| answered.turn == Turn::First)
+    }
+
+    pub(super) fn was_last_step_new(&self) -> bool {
+        self.answered.last().is_some_and(|answered| answered.turn == Turn::First)
+    }
+
+    /// Returns the times of the steps in the move with this number.
+    pub(super) fn moments_of(&self, number: ConfigNumber) -> impl Iterator<Item = Duration> {
+        self.first_answers().filter(move |answered| answered.step.number == number).map(|answered| answered.at)
+    }
+
+    /// Checks that an Install has the data which the holder has frozen. Once the shard has arrived, the data of a
+    /// further Install does not matter.
+    pub(super) fn check_install(&self, caller: &str, step: Step, data: u64) -> Option<Finding> {
+        let is_frozen = |data| self.frozen_data.contains(&(step.number, data));
+        if step.number <= self.installed || is_frozen(Some(data)) || is_frozen(None) {
+            return None;
+        }
+        let (holder, has_frozen) = (self.holder, self.frozen_data.iter().any(|(number, _)| *number == step.number));
+        let flaw = match has_frozen {
+            true => format!("with other bytes than g{holder} has handed out"),
+            false => format!("and g{holder}, which holds the shard, has not frozen it"),
+        };
+        let text = format!("{caller} sends {step} {flaw}");
+        let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
+        Some(found(Code::InstalledDataDiffers, text, moments))
+    }
+
+    pub(super) fn check_delete(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
+        (group == self.holder && step.number > self.installed).then(|| {
+            let text = format!("{caller} sends {step} to g{group}, and no other group has confirmed the Install");
+            found(Code::DeletedBeforeInstalled, text, self.moments_of(step.number))
+        })
+    }
+
+    /// Checks that a group which answers a clerk may have served the shard at some moment since the tick `begun`.
+    pub(super) fn check_service(&self, route: &Route, group: GroupId, begun: u64) -> Option<Finding> {
+        let Route { caller, server, method, .. } = route;
+        let answers = || format!("{server} answers a {method} of {caller} for shard {}", self.shard);
+        if self.groups.get(&group).is_none_or(|known| known.received.is_none()) {
+            let text = format!("{}, which no Install has brought to g{group}", answers());
+            return Some(found(Code::ForeignShardServed, text, self.moments_of(self.installed)));
+        }
+        let frozen = self.frozen_at(group).filter(|frozen| frozen.tick < begun)?;
+        let is_late_install = |late: &&AnsweredStep| {
+            (late.group, late.step.kind, late.turn) == (group, StepKind::Install, Turn::Outdated)
+                && late.tick > frozen.tick
+        };
+        let late = self.answered.iter().rfind(is_late_install);
+        let text = format!("{}, which was sent after g{group} had answered {}", answers(), frozen.step);
+        let code = if late.is_some() { Code::OutdatedStepExecuted } else { Code::FrozenShardServed };
+        Some(found(code, text, self.moments_of(frozen.step.number).chain(late.map(|late| late.at))))
+    }
+
+    pub(super) fn step_arrives(&mut self, group: GroupId, step: Step) {
+        let known = self.groups.entry(group).or_default();
+        *known.arrivals.entry(step).or_default() += 1;
+        if step.kind == StepKind::Install {
+            known.received = known.received.max(Some(step.number));
+            known.frozen = known.frozen.filter(|frozen| frozen.step.number > step.number);
+        }
+    }
+
+    /// Notes that a group answers `Ok` at `tick` to a step that has arrived at the tick `arrived`. Returns a warning if
+    /// the step was outdated by then.
+    pub(super) fn step_is_done(
+        &mut self,
+        route: &Route,
+        group: GroupId,
+        step: Step,
+        data: u64,
+        (arrived, tick): (u64, u64),
+    ) -> Option<Finding> {
+        let at_group = || self.first_answers().filter(|earlier| earlier.group == group);
+        let outdates = |later: Step| {
+            later.number > step.number
+                || later.number == step.number && (step.kind, later.kind) == (StepKind::Freeze, StepKind::Delete)
+        };
+        let later = at_group().rfind(|later| later.tick < arrived && outdates(later.step)).copied();
+        let turn = match later {
+            Some(_) => Turn::Outdated,
+            None if at_group().any(|earlier| earlier.step >= step) => Turn::Repeated,
+            None => Turn::First,
+        };
+        let answered = AnsweredStep { step, group, turn, at: narrated_step(route, group, step, turn), tick };
+        self.answered.push(answered);
+        let known = self.groups.entry(group).or_default();
+        match step.kind {
+            StepKind::Freeze => {
+                if known.received < Some(step.number) {
+                    known.frozen.get_or_insert(answered);
+                }
+                self.frozen_data.extend((group == self.holder).then_some((step.number, Some(data))));
+            }
+            StepKind::Install => self.may_be_installed(group, step.number),
+            StepKind::Delete => {}
+        }
+        later.map(|later| {
+            let text = format!("{} answers Ok to {step}, after g{group} has answered {}", route.server, later.step);
+            Finding::quoting(Code::OutdatedStepAccepted, text).evidence([later.at, answered.at])
+        })
+    }
+
+    /// Notes any other reply than `Ok` to a step, and checks that an outdated step can have been outdated.
+    pub(super) fn step_is_refused(
+        &mut self,
+        route: &Route,
+        group: GroupId,
+        step: Step,
+        reply: Reply<'_>,
+    ) -> Option<Finding> {
+        let arrivals = self.groups.get(&group).into_iter().flat_map(|known| known.arrivals.range(step..));
+        if reply == Reply::Outdated && arrivals.map(|(_, count)| count).sum::<u32>() == 1 {
+            let text = format!("{} refuses {step} as outdated, and it is the latest step for that shard", route.server);
+            return Some(found(
+                Code::NewStepRefused,
+                text,
+                self.moments_of(self.installed).chain(self.moments_of(step.number)),
+            ));
+        }
+        match (step.kind, reply) {
+            // The `Ok` may have died with a leader, and a student's group may have its own way to say "done before".
+            (StepKind::Install, Reply::Outdated | Reply::Unknown) => self.may_be_installed(group, step.number),
+            (StepKind::Freeze, Reply::Unknown) => _ = self.frozen_data.insert((step.number, None)),
+            _ => {}
+        }
+        None
+    }
+
+    fn may_be_installed(&mut self, group: GroupId, number: ConfigNumber) {
+        if number > self.installed {
+            (self.holder, self.installed) = (group, number);
+        }
+    }
+}
+
+/// Creates a finding whose story has the events at `moments`, and then the finding's own text.
+pub(super) fn found(code: Code, text: String, moments: impl IntoIterator<Item = Duration>) -> Finding {
+    let now = remark(|| text.clone());
+    Finding::quoting(code, text).evidence(moments.into_iter().chain([now]))
+}
+
+fn narrated_step(route: &Route, group: GroupId, step: Step, turn: Turn) -> Duration {
+    let text = || match turn {
+        Turn::First => format!("{} answers Ok to {step} of {}", route.server, route.caller),
+        Turn::Repeated => format!("{} answers Ok to a repeated {step} of {}", route.server, route.caller),
+        Turn::Outdated => format!("{} answers Ok to the outdated {step} of {}", route.server, route.caller),
+    };
+    narrate("shard", text, || {
+        vec![
+            ("shard", step.shard.into()),
+            ("number", step.number.into()),
+            ("step", format!("{:?}", step.kind).into()),
+            ("group", format!("g{group}").into()),
+            ("is_first", (turn == Turn::First).into()),
+        ]
+    })
+}
