@@ -85,3 +85,7 @@ pub use interface::{
 };
 pub use message::{GetArgs, GetReply, WriteArgs, WriteReply};
 pub use server::ShardServer;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

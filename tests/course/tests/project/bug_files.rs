@@ -12,8 +12,7 @@ use super::root;
 
 /// Returns the solution's file with `edit` applied. Fails if the edit does not apply or changes a unit test.
 fn edited(name: &str, edit: &Edit) -> Result<String, String> {
-    let is_solution = ["raft/src/", "kvraft/src/", "kvraft/single/src/"].iter().any(|src| edit.file.starts_with(src));
-    if !is_solution {
+    if !(["raft/", "kvraft/"].iter().any(|lab| edit.file.starts_with(lab)) && edit.file.contains("/src/")) {
         return Err(format!("{name}: {} is not of the solution", edit.file));
     }
     let text =

@@ -1,1 +1,237 @@
+//! Plays messages to the watcher: for each rule a legal course of events, and the course that breaks the rule.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use grading::check::Code::{self, *};
+use shard_config::{CURRENT, ConfigNumber, GroupId, ShardConfig, shard_of};
+
+use super::{Diagnosis, OpenCall, Route, Watcher};
+use crate::student::StepKind::{self, Delete, Freeze, Install};
+use crate::student::{Reply, Request, Step};
+
+const KEY: &str = "k";
+const OK: Reply<'static> = Reply::Done(&[]);
+const DATA: &[u8] = b"data";
+
+/// The messages of a run in which the shard of [`KEY`] goes to group 2 in each even configuration, and back in each odd one.
+struct Run {
+    watcher: Watcher,
+    rpcs: u64,
+}
+
+fn config(number: ConfigNumber, owner: GroupId) -> ShardConfig {
+    let mut config = ShardConfig::first(Vec::new());
+    config.groups.extend([(2, Vec::new()), (3, Vec::new())]);
+    config.number = number;
+    config.assign(shard_of(KEY), owner)
+}
+
+fn owner(number: ConfigNumber) -> GroupId {
+    2 - number as GroupId % 2
+}
+
+/// Plays `script` after the first configuration has been stored, and returns the codes of the findings.
+fn findings(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<Code> {
+    let outcome = labsim::simulate(labsim::Config::seed(1), || {
+        let mut run = Run { watcher: Watcher::new(), rpcs: 0 };
+        (1..=4).for_each(|number| run.watcher.propose(&config(number, owner(number)), Duration::ZERO));
+        run.publish(&config(1, 1));
+        script(&mut run);
+        Vec::from_iter(run.watcher.take_findings().into_iter().map(|finding| finding.code))
+    });
+    outcome.result.unwrap()
+}
+
+impl Run {
+    /// Lets a request leave and arrive, and returns the number of its RPC.
+    fn send(&mut self, group: Option<GroupId>, request: Option<Request<'_>>) -> u64 {
+        self.rpcs += 1;
+        let route = Route { caller: "caller".into(), server: "server".into(), group, method: "Method" };
+        self.watcher.request_leaves(self.rpcs, route, request);
+        self.watcher.request_arrives(self.rpcs);
+        self.rpcs
+    }
+
+    fn call(&mut self, group: GroupId, request: Request<'_>, reply: Reply<'_>) {
+        let rpc = self.send(Some(group), Some(request));
+        self.watcher.reply_leaves(rpc, reply);
+    }
+
+    fn step_with(&mut self, group: GroupId, (kind, number): (StepKind, ConfigNumber), data: &[u8], reply: Reply<'_>) {
+        self.call(group, Request::Step { step: Step::new(kind, shard_of(KEY), number), data }, reply);
+    }
+
+    /// Takes a step of the usual move with this number, successfully.
+    fn step(&mut self, kind: StepKind, number: ConfigNumber) {
+        let group = owner(if kind == Install { number } else { number - 1 });
+        self.step_with(group, (kind, number), DATA, Reply::Done(DATA));
+    }
+
+    fn publish(&mut self, config: &ShardConfig) {
+        let rpc = self.send(None, Some(Request::Store { key: CURRENT, value: &config.encode() }));
+        self.watcher.reply_leaves(rpc, OK);
+    }
+
+    fn change(&mut self, number: ConfigNumber) {
+        [Freeze, Install, Delete].into_iter().for_each(|kind| self.step(kind, number));
+        self.publish(&config(number, owner(number)));
+    }
+
+    fn get(&mut self, group: GroupId, reply: Reply<'_>) {
+        self.call(group, Request::Get { key: KEY }, reply);
+    }
+}
+
+#[test]
+fn a_shard_is_served_only_between_its_install_and_its_freeze() {
+    let read_after = |steps: &'static [(StepKind, ConfigNumber)], group| {
+        findings(move |run| {
+            run.change(2);
+            steps.iter().for_each(|(kind, number)| run.step(*kind, *number));
+            run.get(group, OK);
+        })
+    };
+    assert_eq!(read_after(&[], 2), []);
+    assert_eq!(read_after(&[], 1), [FrozenShardServed]);
+    assert_eq!(read_after(&[], 3), [ForeignShardServed]);
+    assert_eq!(read_after(&[(Freeze, 3)], 2), [FrozenShardServed]);
+    assert_eq!(read_after(&[(Freeze, 3), (Install, 3)], 1), []);
+    assert_eq!(read_after(&[(Freeze, 3), (Install, 2)], 2), [OutdatedStepAccepted, OutdatedStepExecuted]);
+}
+
+#[test]
+fn a_call_that_began_before_the_freeze_may_be_answered_after_it() {
+    let late_answers = |retried: &'static str| {
+        findings(move |run| {
+            let read = run.send(Some(1), Some(Request::Get { key: KEY }));
+            run.send(Some(1), Some(Request::Write { key: KEY, value: "old" }));
+            run.change(2);
+            run.watcher.reply_leaves(read, OK);
+            run.call(1, Request::Write { key: KEY, value: retried }, OK);
+        })
+    };
+    assert_eq!(late_answers("old"), []);
+    assert_eq!(late_answers("new"), [FrozenShardServed]);
+}
+
+#[test]
+fn the_holders_data_is_installed_before_it_is_deleted() {
+    let install = |frozen_at, data: &'static [u8]| {
+        findings(move |run| {
+            run.step_with(frozen_at, (Freeze, 2), &[], Reply::Done(DATA));
+            run.step_with(2, (Install, 2), data, OK);
+            run.step_with(2, (Install, 2), b"a repeated Install has no effect", OK);
+        })
+    };
+    assert_eq!(install(1, DATA), []);
+    assert_eq!(install(1, b""), [InstalledDataDiffers]);
+    assert_eq!(install(3, DATA), [InstalledDataDiffers]);
+
+    let delete_after = |reply: Reply<'static>| {
+        findings(move |run| {
+            run.step(Freeze, 2);
+            run.step_with(2, (Install, 2), DATA, Reply::NotLeader);
+            run.step_with(2, (Install, 2), DATA, reply);
+            run.step(Delete, 2);
+        })
+    };
+    assert_eq!([OK, Reply::Outdated, Reply::Unknown].map(delete_after), [[]; 3]);
+    assert_eq!(delete_after(Reply::NotLeader), [DeletedBeforeInstalled]);
+}
+
+#[test]
+fn moves_in_messages_of_other_types_are_not_judged() {
+    let own_install = |run: &mut Run| {
+        run.step(Freeze, 2);
+        run.send(Some(2), None);
+        run.step(Delete, 2);
+        run.publish(&config(2, 2));
+        run.get(2, OK);
+    };
+    assert_eq!(findings(own_install), []);
+    let then_a_given_install = findings(move |run| {
+        own_install(run);
+        run.step(Install, 2);
+    });
+    assert_eq!(then_a_given_install, [DeletedBeforeInstalled, PublishedEarly, ForeignShardServed]);
+}
+
+#[test]
+fn only_an_outdated_step_is_refused_as_outdated() {
+    let late = |step, reply: Reply<'static>| {
+        findings(move |run| {
+            (2..=3).for_each(|number| run.change(number));
+            run.step_with(1, step, DATA, reply);
+        })
+    };
+    assert_eq!(late((Delete, 2), Reply::Outdated), []);
+    assert_eq!(late((Delete, 2), OK), [OutdatedStepAccepted]);
+    assert_eq!(late((Install, 3), OK), []);
+    assert_eq!(late((Freeze, 4), Reply::Outdated), [NewStepRefused]);
+    assert_eq!(late((Freeze, 9), OK), [WrongStepNumber]);
+}
+
+#[test]
+fn a_step_that_arrived_in_time_may_be_answered_late() {
+    let overtaken = findings(|run| {
+        let step = Step::new(Freeze, shard_of(KEY), 2);
+        let slow = run.send(Some(1), Some(Request::Step { step, data: &[] }));
+        (2..=3).for_each(|number| run.change(number));
+        run.watcher.reply_leaves(slow, Reply::Done(DATA));
+        run.get(1, OK);
+    });
+    assert_eq!(overtaken, []);
+}
+
+#[test]
+fn each_number_has_one_configuration_which_is_current_after_its_moves() {
+    let after_change = |published: ShardConfig| {
+        findings(move |run| {
+            run.watcher.propose(&config(2, 3), Duration::ZERO);
+            run.change(2);
+            run.publish(&published);
+        })
+    };
+    assert_eq!(after_change(config(2, 2)), []);
+    assert_eq!(after_change(config(2, 3)), [TwoConfigurations]);
+    assert_eq!(after_change(config(1, 1)), [ConfigurationGoesBack]);
+    assert_eq!(after_change(config(3, 1)), [PublishedEarly]);
+    assert_eq!(after_change(config(3, 3)), [WrongConfiguration]);
+
+    let two_takers = findings(|run| {
+        run.watcher.propose(&config(2, 3), Duration::ZERO);
+        [Freeze, Install].into_iter().for_each(|kind| run.step(kind, 2));
+        run.step_with(3, (Install, 2), DATA, OK);
+    });
+    assert_eq!(two_takers, [TwoConfigurations]);
+}
+
+#[test]
+fn a_call_that_does_not_return_is_explained_by_its_last_requests() {
+    /// Returns the code for a get that `group` answers with `reply` after `before`, or `None` if Raft has to be asked.
+    fn diagnosis(before: fn(&mut Run), group: GroupId, reply: Reply<'static>) -> Option<Code> {
+        let (code_tx, code_rx) = std::sync::mpsc::channel();
+        findings(move |run| {
+            run.change(2);
+            before(run);
+            labsim::thread::sleep(Duration::from_millis(1));
+            let call = OpenCall { since: labsim::elapsed(), method: "get", shard: Some(shard_of(KEY)) };
+            run.get(group, reply);
+            if let Diagnosis::Found(finding) = run.watcher.diagnose("caller", &call, &BTreeSet::from([3])) {
+                code_tx.send(finding.code).unwrap();
+            }
+        });
+        code_rx.try_recv().ok()
+    }
+    let late_delete = |run: &mut Run| {
+        run.change(3);
+        run.step(Delete, 2);
+    };
+    assert_eq!(diagnosis(|_| (), 2, Reply::NotLeader), None);
+    assert_eq!(diagnosis(|_| (), 3, Reply::NotLeader), Some(CallsRemovedGroup));
+    assert_eq!(diagnosis(|_| (), 1, Reply::WrongGroup), Some(CallsFormerOwner));
+    assert_eq!(diagnosis(|_| (), 2, Reply::WrongGroup), Some(OwnShardRefused));
+    assert_eq!(diagnosis(|run| run.step(Freeze, 3), 2, Reply::WrongGroup), Some(ChangeNotRecovered));
+    assert_eq!(diagnosis(late_delete, 1, Reply::WrongGroup), Some(OutdatedStepExecuted));
+}
