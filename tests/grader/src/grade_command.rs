@@ -76,7 +76,7 @@ impl GradeArguments {
     ///
     /// If an argument or the machine allows no grading. What is wrong with a hand-in is no error.
     pub fn execute(self, carried: &dyn Fn() -> Result<Sources, String>) -> Result<ExitCode, String> {
-        let workspace = Workspace::choose(self.workspace.as_deref(), carried)?;
+        let workspace = Workspace::choose(self.workspace.as_deref(), &self.parts, carried)?;
         let parts = workspace.select(&self.parts)?;
         self.results.check()?;
         self.check_folders()?;

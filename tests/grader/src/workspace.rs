@@ -21,8 +21,13 @@ pub(crate) struct Workspace {
 
 impl Workspace {
     /// Reads the workspace that the user has named, or else the workspace around the working folder. From a clone of the
-    /// repository a starter with all parts is made, and outside of a workspace from the `carried` sources.
-    pub(crate) fn choose(named: Option<&Path>, carried: &dyn Fn() -> Result<Sources, String>) -> Result<Self, String> {
+    /// repository a starter is made, and outside of a workspace from the `carried` sources. It has the default parts, and
+    /// the `graded` parts.
+    pub(crate) fn choose(
+        named: Option<&Path>,
+        graded: &[String],
+        carried: &dyn Fn() -> Result<Sources, String>,
+    ) -> Result<Self, String> {
         let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
         let root = match named.map(|named| (named, workspace_around(&here.join(named)))) {
             Some((_, Some(root))) if named.is_some_and(|named| root == here.join(named)) => Some(root),
@@ -31,10 +36,10 @@ impl Workspace {
             }
             None => workspace_around(&here),
         };
-        let Some(root) = root else { return Self::of_sources(&carried()?, None) };
+        let Some(root) = root else { return Self::of_sources(&carried()?, graded, None) };
         let course = Course::read(&root)?;
         if course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
-            return Self::of_sources(&Sources::read(&root)?, Some(root));
+            return Self::of_sources(&Sources::read(&root)?, graded, Some(root));
         }
         let names = course.starter.copied.iter().map(String::as_str).chain(TOOLCHAIN_FILES);
         let files = starter::collect(&root, names.filter(|name| root.join(name).exists()))?;
@@ -43,9 +48,19 @@ impl Workspace {
         Ok(Self { files, written: written.into_iter().cloned().collect(), course, folder: Some(root) })
     }
 
-    fn of_sources(sources: &Sources, folder: Option<PathBuf>) -> Result<Self, String> {
+    fn of_sources(sources: &Sources, graded: &[String], folder: Option<PathBuf>) -> Result<Self, String> {
         let course = sources.course()?;
-        let starter = Starter::new(sources, &sources.part_names()?)?;
+        let mut names = sources.default_part_names()?;
+        names.extend(graded.iter().map(|name| name.to_lowercase()));
+        // A part needs only parts above it.
+        for part in course.parts.iter().rev() {
+            if part.on_request && names.contains(&part.name) {
+                names.extend(
+                    part.needs.iter().filter(|name| course.part(name).is_some_and(|part| part.on_request)).cloned(),
+                );
+            }
+        }
+        let starter = Starter::new(sources, &names)?;
         let mut files = starter.files().clone();
         if let Some(root) = &folder {
             files.extend(starter::collect(root, TOOLCHAIN_FILES.into_iter().filter(|name| root.join(name).exists()))?);

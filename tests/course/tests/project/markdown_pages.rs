@@ -15,7 +15,7 @@ use tests::suites::{PARTS, Registry};
 
 use super::lab_command::{lab, stdout};
 use super::root;
-use super::starter::starter;
+use super::starter::{ALL_PARTS, starter};
 
 /// The placeholder words that may stand for an argument in a command on a Markdown page.
 const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "PART", "N"];
@@ -103,18 +103,20 @@ fn normalized(path: &Path) -> PathBuf {
 #[test]
 fn links_lead_somewhere() {
     check_links(&repository(), "the repository");
-    for parts in ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"] {
+    let usual = ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"];
+    for parts in usual.into_iter().chain(["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS]) {
         let starter = starter(parts);
         check_links(starter.files(), &format!("the starter {parts}"));
         assert!(!starter.files()[Path::new("README.md")].contains(&b'{'), "{parts}: something is not filled in");
     }
 }
 
-/// The skeleton code points students to each lab part's instructions. For every part that is not a bonus, it has a `not
+/// The skeleton code points students to each lab part's instructions. For every part that adds a function, it has a `not
 /// implemented yet` panic that names the part's handout page.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
-    for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus) {
+    // A bonus has no skeleton, and part 4C only changes the functions of 4A and 4B.
+    for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus && part.name != "4c") {
         let panics = format!("{}: not implemented yet: {}\"", part.name.to_uppercase(), part.page);
         let skeleton = collect(&root().join(&part.package), ["skeleton/src"]).unwrap();
         assert!(

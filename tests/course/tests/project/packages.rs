@@ -12,12 +12,14 @@ use tempfile::TempDir;
 
 use super::lab_command::{stderr, stdout};
 use super::root;
-use super::starter::{EXCEPTIONS, code_lines, passages, refuses, sources, starter, succeeds};
+use super::starter::{ALL_PARTS, EXCEPTIONS, code_lines, passages, refuses, sources, starter, succeeds};
 
 /// The folders with a solution of Raft, or with pieces of one.
 const RAFTS: [&str; 4] = ["raft/src", "tests/rafts", "tests/bugs", "tests/habits"];
 /// The folders with a solution of another crate.
-const SERVICES: [&str; 3] = ["kvraft/src", "kvraft/single/src", "tests/services"];
+const SERVICES: [&str; 4] = ["kvraft/src", "kvraft/single/src", "kvraft/shards/src", "tests/services"];
+/// The folders with the pieces of solutions that lab 4 builds on.
+const PIECES: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
 
 /// The end of the declaration of `ApplyMsg`, which the page about the interface prescribes.
 const INTERFACE: &str = "Snapshot { index: Index, term: Term, data: Bytes }, }";
@@ -117,7 +119,7 @@ fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>) -> BTreeSet<Stri
 #[test]
 fn a_course_package_has_no_passage_of_any_solution() {
     let (sources, folder) = (sources(), TempDir::new().expect("there is room"));
-    let all = secrets(&[&RAFTS[..], &SERVICES].concat());
+    let all = secrets(&[&RAFTS[..], &SERVICES, &PIECES].concat());
     let file = folder.path().join("new/raftlab.tar.gz");
     assert!(succeeds(&mut lab_package(&file)).contains("It carries no solution."));
     let grading = Package::for_grading(&sources, &["2a", "2b"]).unwrap();
@@ -138,7 +140,7 @@ fn a_course_package_has_no_passage_of_any_solution() {
 #[test]
 fn a_course_package_has_only_what_its_starter_has() {
     let sources = sources();
-    for parts in ["1a,1b,2a,2b,2c,2d,2e,3a,3b", "2a,2b", "3a,3b"] {
+    for parts in ["1a,1b,2a,2b,2c,2d,2e,3a,3b", "2a,2b", "3a,3b", "4a,4b,4c", ALL_PARTS] {
         let names = Vec::from_iter(parts.split(','));
         let (carried, expected) = (carried(&Package::for_course(&sources, &names).unwrap()), starter(parts));
         assert_eq!(carried.part_names().unwrap(), names);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use course_config::COURSE_FILE;
-use starter::{Sources, Starter};
+use starter::{Files, Sources, Starter};
 use tempfile::{NamedTempFile, TempDir};
 
 use super::lab_command::{stderr, stdout};
@@ -16,12 +16,15 @@ pub(crate) fn sources() -> Sources {
     Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Builds a student workspace in memory for these comma-separated lab parts, or for all parts if the list is empty.
+/// Builds a student workspace in memory for these comma-separated lab parts, or the default starter if there are none.
 pub(crate) fn starter(parts: &str) -> Starter {
-    let all = tests::suites::PARTS.iter().map(|part| part.name).collect();
-    let names = if parts.is_empty() { all } else { Vec::from_iter(parts.split(',')) };
-    Starter::new(&sources(), &names).unwrap_or_else(|error| panic!("{error}"))
+    let sources = sources();
+    let names = if parts.is_empty() { sources.default_part_names().unwrap().join(",") } else { parts.to_owned() };
+    Starter::new(&sources, &Vec::from_iter(names.split(','))).unwrap_or_else(|error| panic!("{error}"))
 }
+
+/// All parts of the course, with those that a starter has only on request.
+pub(crate) const ALL_PARTS: &str = "1a,1b,2a,2b,2c,2d,2e,3a,3b,4a,4b,4c";
 
 pub(crate) fn text(starter: &Starter, path: &str) -> String {
     String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
@@ -29,7 +32,8 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
 
 /// Code that the student's skeleton may share with the solution. The test for leaked solution code ignores any passage
 /// that contains one of these strings.
-pub(crate) const EXCEPTIONS: [&str; 3] = ["RequestVoteReply, ServerId, Term,", "pub fn service(", "pub fn status("];
+pub(crate) const EXCEPTIONS: [&str; 4] =
+    ["RequestVoteReply, ServerId, Term,", "let (apply_tx, apply_rx) = ", "pub fn service(", "pub fn status("];
 
 /// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.
 pub(crate) fn passages(bytes: &[u8]) -> Vec<String> {
@@ -48,26 +52,33 @@ pub(crate) fn code_lines(text: &str) -> Vec<&str> {
 
 #[test]
 fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
-    let (mut sources, solution) = (sources(), Path::new("kvraft/src/replica.rs"));
+    let mut sources = sources();
+    let solutions = ["kvraft/src/store.rs", "kvraft/replica/src/replica.rs", "kvraft/shards/src/shard.rs"];
+    let count = |files: &Files| solutions.iter().filter(|path| files.contains_key(Path::new(path))).count();
     let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
     let (service, rest) = (course.find("[[part]]\nname = \"3a\"").unwrap(), course.find("\n[starter]").unwrap());
     sources.files.insert(COURSE_FILE.into(), [&course[..service], &course[rest..]].concat().into_bytes());
-    assert!(sources.files.contains_key(solution));
-    assert!(!Starter::new(&sources, &["2a"]).unwrap().files().contains_key(solution));
+    assert_eq!(count(&sources.files), solutions.len());
+    assert_eq!(count(Starter::new(&sources, &["2a"]).unwrap().files()), 0);
     sources.remove_secret_solutions(&sources.course().unwrap());
-    assert!(!sources.files.contains_key(solution));
+    assert_eq!(count(&sources.files), 0);
+    assert!(Starter::new(&sources, &["2a"]).is_ok());
 }
 
 #[test]
 fn no_passage_of_the_solution_is_given_away() {
     let sources = sources();
-    for (parts, secret, least) in
-        [("", &["raft/src", "kvraft/src", "kvraft/single/src"][..], 1500), ("3a", &["kvraft/src"], 300)]
-    {
+    let own = ["raft/src", "kvraft/src", "kvraft/single/src", "kvraft/shards/src"];
+    let all = [&own[..], &["kvraft/replica/src", "kvraft/versioned/src"]].concat();
+    for (parts, secret, least) in [("", &all[..], 1500), ("3a", &all[1..], 300), (ALL_PARTS, &own, 1500)] {
         let starter = starter(parts);
         let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
         let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
-        let solution = solution.filter(|(path, bytes)| starter.files().get(*path) != Some(bytes));
+        // A skeleton has some files of the solution whole.
+        let is_in_skeleton = |bytes: &Vec<u8>| {
+            sources.files.iter().any(|(path, given)| given == bytes && path.iter().any(|name| name == "skeleton"))
+        };
+        let solution = solution.filter(|(_, bytes)| !is_in_skeleton(bytes));
         let mut solution: BTreeSet<String> = solution.flat_map(|(_, bytes)| passages(bytes)).collect();
         solution.retain(|passage| !EXCEPTIONS.iter().any(|words| passage.contains(words)));
         assert!(solution.len() >= least, "{} passages are hardly a solution", solution.len());

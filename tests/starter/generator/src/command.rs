@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use crate::markdown_docs::with_and;
+use crate::optional_crates::shown_by;
 use crate::sources::with_slashes;
 use crate::update::Update;
 use crate::write::write;
@@ -19,28 +21,46 @@ pub struct StarterArguments {
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// The parts that the student writes, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives
-    /// Raft [default: all parts of the course]
+    /// Raft [default: all parts of the course, except for those that show the solutions of others]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
     /// Update an existing workspace to the current tests. The student's own files stay
     #[arg(long, conflicts_with = "parts")]
     update: bool,
+    /// With --update: the parts to add to the workspace, such as 3a,3b
+    #[arg(long, value_name = "PARTS", value_delimiter = ',', requires = "update", conflicts_with = "parts")]
+    add: Vec<String>,
+    /// With --update: go on although the new parts show pieces of the solutions of other parts
+    #[arg(long, requires = "update", conflicts_with = "parts")]
+    yes: bool,
 }
 
 impl StarterArguments {
     /// Creates or updates a student's workspace from `sources`. `clone` is the repository that the sources were read
     /// from, if any. The workspace must lie outside it.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
-        let all = sources.part_names()?;
-        let starter =
-            (!self.update).then(|| Starter::new(sources, if self.parts.is_empty() { &all } else { &self.parts }));
+        let names = if self.parts.is_empty() { sources.default_part_names()? } else { self.parts.clone() };
+        let starter = (!self.update).then(|| Starter::new(sources, &names));
         let (starter, folder) = (starter.transpose()?, self.folder_outside_of(clone)?);
         warn_of_untracked(sources, clone);
         let Some(starter) = starter else { return self.bring_up_to_date(sources, &folder) };
         if let Some(trouble) = write(starter.files(), &folder)? {
             eprintln!("warning: it is no git repository: {trouble}");
         }
+        if let spoilers @ [_, ..] = &starter.spoilers()[..] {
+            eprintln!(
+                "warning: this starter shows {}, which its student is to write; to keep them back, leave out the parts \
+                 that build on them, and add those later with --update --add",
+                shown_by(spoilers)
+            );
+        }
         let (shown, count) = (shell_word(&self.folder), starter.files().len());
+        let later = Vec::from_iter(sources.part_names()?.into_iter().filter(|name| !names.contains(name))).join(",");
+        if self.parts.is_empty() && sources.is_course_package() && !later.is_empty() {
+            eprintln!(
+                "note: your course has more parts. When they are due: lab starter {shown} --update --add {later}"
+            );
+        }
         let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
         print(&format!(
             "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown}{then} cargo lab watch\n"
@@ -58,17 +78,33 @@ impl StarterArguments {
     }
 
     fn bring_up_to_date(&self, sources: &Sources, folder: &Path) -> Result<(), String> {
-        let update = Update::new(sources, folder)?;
+        let update = Update::new(sources, folder, &self.add)?;
         let (shown, version) = (shell_word(&self.folder), env!("CARGO_PKG_VERSION"));
         if update.written.is_empty() && update.removed.is_empty() {
             return print(&format!("{shown} has the tests of version {version} already\n"));
         }
+        if !update.added_pieces.is_empty() {
+            let pieces = shown_by(&update.added_pieces);
+            // No question is asked, so a script and a student at a terminal get the same, and no habit answers it.
+            if !self.yes {
+                return Err(format!(
+                    "the new parts come with crates that show {pieces}. If you have yet to write one of these parts, do \
+                     that first.\nNothing was changed. To go on, give the same command with --yes"
+                ));
+            }
+            eprintln!("warning: the new parts come with crates that show {pieces}");
+        }
         update.apply()?;
+        let begin = update.added_parts.first().map(|first| {
+            let names = Vec::from_iter(update.added_parts.iter().map(|part| part.name.to_uppercase()));
+            format!("It has {} now. Begin with {}\n", with_and(&names), first.page)
+        });
         print(&format!(
             "{shown} has the tests of version {version} now: {} files are new or replaced, {} removed, and yours are as \
-             they were. `git status` lists the changes, and your last commit has each file that was replaced\n",
+             they were. `git status` lists the changes, and your last commit has each file that was replaced\n{}",
             update.written.len(),
-            update.removed.len()
+            update.removed.len(),
+            begin.unwrap_or_default()
         ))
     }
 }

@@ -3,23 +3,26 @@
 //! A student's crates begin with the files of their `skeleton` folders. These are crates of the repository too, so
 //! the given code is known to compile. Most other files are copied.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use course_config::{COURSE_FILE, Course, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
+use crate::markdown_docs::Subject;
 use crate::sources::{DEBUGGER, Files, Sources, TEMPLATES, is_program};
 use crate::test_list_codegen::{LABS_FILE, step_names};
-use crate::{manifest_trimming, markdown_docs, rust_files};
+use crate::{SolutionPiece, manifest_trimming, markdown_docs, optional_crates, rust_files};
 
 /// The files of a student's workspace, held in memory before they are written to disk.
 #[derive(Clone, Debug)]
 pub struct Starter {
     files: Files,
     parts: Vec<Part>,
-    /// The names of the optional crates that this workspace lacks.
-    pub(crate) absent_crates: Vec<String>,
+    /// The crates of the repository that this workspace lacks, each with its folder.
+    pub(crate) absent_crates: BTreeMap<String, PathBuf>,
+    /// The pieces of solutions that this workspace has.
+    pub(crate) pieces: Vec<SolutionPiece>,
     /// The folders of the crates that the student gets with their solution.
     pub(crate) solved_crates: Vec<String>,
 }
@@ -27,7 +30,7 @@ pub struct Starter {
 impl Starter {
     /// Assembles a workspace in which the student writes the lab parts in `names`, such as `2a`. A crate that these
     /// parts only depend on is included with its solution. A crate that they do not need is left out, if the tests can be
-    /// built without it.
+    /// built without it. A [piece of a solution](SolutionPiece) is there only if a skeleton or a solved crate uses it.
     ///
     /// # Errors
     ///
@@ -44,21 +47,27 @@ impl Starter {
         let mut starter = Self {
             files,
             parts: parts.iter().copied().cloned().collect(),
-            absent_crates: Vec::new(),
+            absent_crates: BTreeMap::new(),
+            pieces: Vec::new(),
             solved_crates: solved.iter().copied().map(str::to_owned).collect(),
         };
-        for package in &sources.student_crates(&course) {
-            let is_used = solved.contains(package.as_str()) || parts.iter().any(|part| part.package == *package);
-            if let Some(name) = manifest_trimming::optional_crate(&starter.files, package)?.filter(|_| !is_used) {
+        let (optional, mut subjects) = (optional_crates::of_tests(&starter.files)?, Vec::new());
+        let crates = sources.student_crates(&course);
+        for package in &crates {
+            let (name, is_solved) = (package.rsplit('/').next().unwrap_or_default(), solved.contains(package.as_str()));
+            if optional.contains(name) && !is_solved && !parts.iter().any(|part| part.package == *package) {
                 drop(starter.take(package));
-                manifest_trimming::unlink(&mut starter.files, &name)?;
-                starter.edit(&format!("{TEMPLATES}/README.md"), |text| markdown_docs::without_row(text, package))?;
-                starter.absent_crates.push(name);
+                optional_crates::unlink_from_tests(&mut starter.files, name)?;
                 continue;
             }
-            starter.place_skeleton(package, solved.contains(package.as_str()))?;
-            starter.fit_pages(&course, package, solved.contains(package.as_str()))?;
+            subjects.push(Subject::read(&starter.files, package, is_solved)?);
+            starter.place_skeleton(package, is_solved)?;
+            starter.fit_pages(&course, package, is_solved)?;
         }
+        let users = crates.iter().map(PathBuf::from).chain(["tests".into()]);
+        optional_crates::remove_unused(&mut starter.files, &optional, users)?;
+        starter.absent_crates = optional_crates::absent(&starter.files)?;
+        starter.pieces = SolutionPiece::all_in(&starter.files)?;
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
         if !solved.contains("raft") {
             starter.edit(DEBUGGER, markdown_docs::without_source)?;
@@ -66,7 +75,8 @@ impl Starter {
         let templates = starter.take(TEMPLATES);
         let labs = String::from_utf8_lossy(sources.files.get(Path::new(LABS_FILE)).map_or(&[], Vec::as_slice));
         starter.files.extend(templates.into_iter().chain(rust_files(&parts, &step_names(&labs))));
-        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, !solved.is_empty()))?;
+        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &subjects))?;
+        markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(starter.absent_crates.values()));
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
@@ -83,8 +93,17 @@ impl Starter {
         &self.parts
     }
 
+    /// Returns the pieces of solutions that this workspace has, and whose parts the student writes here.
+    pub(crate) fn spoilers(&self) -> Vec<SolutionPiece> {
+        let is_written = |piece: &&SolutionPiece| self.parts.iter().any(|part| part.name == piece.part);
+        self.pieces.iter().filter(is_written).cloned().collect()
+    }
+
     /// Replaces a crate's solution with its skeleton (the code that students begin with), unless `is_solved` is set.
     fn place_skeleton(&mut self, package: &str, is_solved: bool) -> Result<(), String> {
+        if !is_solved {
+            optional_crates::unlink_pieces(&mut self.files, package)?;
+        }
         let skeleton = self.take(&format!("{package}/skeleton/src"));
         drop(self.take(&format!("{package}/skeleton")));
         if skeleton.is_empty() {
@@ -174,7 +193,7 @@ fn refuse_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> 
     let Some(part) = parts.iter().find(|part| !offered.contains(&part.name)) else { return Ok(()) };
     Err(format!(
         "this `lab` is for a course with the parts {}, and lacks part {}; choose among these parts, or ask your \
-         instructor for a newer package",
+         instructor for a package that has it",
         offered.join(", "),
         part.name
     ))

@@ -16,6 +16,7 @@ mod git;
 mod manifest_merge;
 mod manifest_trimming;
 mod markdown_docs;
+mod optional_crates;
 mod package;
 mod package_command;
 mod sources;
@@ -27,6 +28,7 @@ pub use course_config::workspace_around;
 
 pub use self::command::StarterArguments;
 pub use self::generate::Starter;
+pub use self::optional_crates::SolutionPiece;
 pub use self::package::Package;
 pub use self::package_command::PackageArguments;
 pub use self::sources::{Files, Sources, collect};

@@ -16,35 +16,22 @@ const HANDOUT: i64 = 3;
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
-/// The manifest of the crate that links the tests with the crates of students.
-const TESTS_MANIFEST: &str = "tests/Cargo.toml";
-
-/// Returns the name of the crate in `folder`, if it is an optional dependency of the tests.
-pub(crate) fn optional_crate(files: &Files, folder: &str) -> Result<Option<String>, String> {
-    let name = folder.rsplit('/').next().unwrap_or_default();
-    let manifest = read(files, Path::new(TESTS_MANIFEST))?;
-    let optional = manifest.get("dependencies").and_then(|all| all.get(name)?.get("optional")?.as_bool());
-    Ok((optional == Some(true)).then(|| name.to_owned()))
-}
-
-/// Removes the optional dependency `name` from the tests. Its feature stays, since their code names it, and is off.
-pub(crate) fn unlink(files: &mut Files, name: &str) -> Result<(), String> {
-    unlink_from(files, Path::new(TESTS_MANIFEST), name)
-}
-
-/// Removes the optional dependency `name` from the manifest at `path`, and from the lock file.
-fn unlink_from(files: &mut Files, path: &Path, name: &str) -> Result<(), String> {
+/// Removes the dependency `name` from the manifest at `path`, and from that package in the lock file.
+pub(crate) fn unlink(files: &mut Files, path: &Path, name: &str) -> Result<(), String> {
     let is_other = |word: &Value| word.as_str().is_none_or(|word| word.trim_start_matches("dep:") != name);
     let mut manifest = read(files, path)?;
     table(&mut manifest, "dependencies")?.remove(name);
-    for enabled in table(&mut manifest, "features")?.iter_mut().filter_map(|(_, list)| list.as_array_mut()) {
+    let features = manifest.get_mut("features").and_then(Item::as_table_mut).into_iter().flat_map(Table::iter_mut);
+    for enabled in features.filter_map(|(_, list)| list.as_array_mut()) {
         enabled.retain(is_other);
+        enabled.fmt();
     }
     write(files, path, &manifest);
 
+    let user = name_of(table(&mut manifest, "package")?);
     let mut lock = read(files, Path::new("Cargo.lock"))?;
     let packages = lock.get_mut("package").and_then(Item::as_array_of_tables_mut).into_iter();
-    for package in packages.flat_map(ArrayOfTables::iter_mut) {
+    for package in packages.flat_map(ArrayOfTables::iter_mut).filter(|package| name_of(package) == user) {
         package.get_mut("dependencies").and_then(Item::as_array_mut).into_iter().for_each(|all| all.retain(is_other));
     }
     write(files, Path::new("Cargo.lock"), &lock);
@@ -91,7 +78,7 @@ pub(crate) fn for_package(files: &mut Files, folder: &str) -> Result<(), String>
     // As members of the workspace, the other crates would need the dependencies of their tests in the lock file.
     table(&mut manifest, "workspace")?.insert("exclude", value(Array::from_iter(["tests"])));
     write(files, root, &manifest);
-    absent.iter().try_for_each(|name| unlink_from(files, root, name))?;
+    absent.iter().try_for_each(|name| unlink(files, root, name))?;
     trim_lock(files)?;
     keep_all_targets(files)
 }
@@ -224,7 +211,7 @@ pub(crate) fn read(files: &Files, path: &Path) -> Result<DocumentMut, String> {
     text.parse().map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn write(files: &mut Files, path: &Path, document: &DocumentMut) {
+pub(crate) fn write(files: &mut Files, path: &Path, document: &DocumentMut) {
     files.insert(path.to_owned(), document.to_string().into_bytes());
 }
 

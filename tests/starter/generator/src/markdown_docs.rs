@@ -2,7 +2,13 @@
 //!
 //! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
 
+use std::path::{Path, PathBuf};
+
 use course_config::Part;
+
+use crate::Files;
+use crate::manifest_trimming::{read, within};
+use crate::optional_crates::setting;
 
 /// The headings of the README sections that are kept for a crate that the student does not write.
 const SECTIONS_FOR_ALL: [&str; 2] = ["How to read a report", "Where to read on"];
@@ -40,13 +46,36 @@ pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
 
 /// Removes the table row of a lab part, such as `| [2C](docs/2c.md) | ..`, from a README.
 pub(crate) fn without_row_of(page: &str, part: &str) -> String {
-    without_row(page, &part.to_uppercase())
+    let row = format!("| [{}](", part.to_uppercase());
+    page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
 }
 
-/// Removes the table row that begins with a link whose text is `title`.
-pub(crate) fn without_row(page: &str, title: &str) -> String {
-    let row = format!("| [{title}](");
-    page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
+/// Removes the links into the `absent` folders from all pages. A table row that begins with such a link goes whole, and
+/// of any other link the text stays.
+pub(crate) fn remove_links(files: &mut Files, absent: &[&PathBuf]) {
+    for (path, bytes) in files.iter_mut().filter(|(path, _)| path.extension().is_some_and(|ending| ending == "md")) {
+        let Ok(page) = str::from_utf8(bytes) else { continue };
+        let is_dead = |target: &str| {
+            let target = within(path.parent().unwrap_or(Path::new("")), Path::new(target));
+            absent.iter().any(|folder| target.starts_with(folder))
+        };
+        *bytes = String::from_iter(page.split_inclusive('\n').map(|line| without_links(line, &is_dead))).into_bytes();
+    }
+}
+
+fn without_links(line: &str, is_dead: &dyn Fn(&str) -> bool) -> String {
+    let (mut kept, mut rest) = (String::new(), line);
+    while let Some((before, after)) = rest.split_once("](")
+        && let Some((target, after)) = after.split_once(')')
+    {
+        match before.rsplit_once('[').filter(|_| is_dead(target)) {
+            Some(("| ", _)) if kept.is_empty() => return String::new(),
+            Some((before, text)) => kept.extend([before, text]),
+            None => kept.extend([before, "](", target, ")"]),
+        }
+        rest = after;
+    }
+    kept + rest
 }
 
 /// Removes the solution's source code from the debugger output that a document quotes, and keeps the line numbers.
@@ -64,45 +93,41 @@ fn is_line_number(text: &str) -> bool {
     !number.is_empty() && number.chars().all(|char| char.is_ascii_digit())
 }
 
-/// The words in which the workspace's main README speaks of one crate that students write.
-struct Subject {
-    folder: &'static str,
+/// The words in which the workspace's main README speaks of one crate that students write. They are in
+/// `[package.metadata.raftlab]` of the skeleton's manifest.
+pub(crate) struct Subject {
+    folder: String,
+    is_solved: bool,
     /// What a student builds in this crate.
-    product: &'static str,
-    /// One test of the crate's first part, and a word that selects it.
-    example: [&'static str; 2],
+    product: String,
+    /// One test of the crate's first part.
+    example: Option<String>,
 }
 
-/// The crates that students write, in the order of the course.
-const SUBJECTS: [Subject; 3] = [
-    Subject {
-        folder: "kvraft/single",
-        product: "a small server and a lock on it as a warm-up",
-        example: ["lossy_put_1a", "lossy_put"],
-    },
-    Subject {
-        folder: "raft",
-        product: "Raft out of ordinary threads, a lock and sleeps",
-        example: ["reelection_2a", "reelection"],
-    },
-    Subject { folder: "kvraft", product: "a key-value service on Raft", example: ["basic_3a", "basic"] },
-];
+impl Subject {
+    pub(crate) fn read(files: &Files, folder: &str, is_solved: bool) -> Result<Self, String> {
+        let path = Path::new(folder).join("skeleton/Cargo.toml");
+        let manifest = if files.contains_key(&path) { read(files, &path)? } else { Default::default() };
+        let product = setting(&manifest, "product").unwrap_or_else(|| format!("the crate `{folder}`"));
+        Ok(Self { folder: folder.to_owned(), is_solved, product, example: setting(&manifest, "example") })
+    }
+}
 
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
-/// `has_solved` is true if a crate is given with its solution.
-pub(crate) fn fill(page: &str, parts: &[&Part], has_solved: bool) -> String {
+pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject]) -> String {
     let parts_in = |folder: &str| Vec::from_iter(parts.iter().copied().filter(|part| part.package == folder));
-    let own = Vec::from_iter(SUBJECTS.iter().filter(|subject| !parts_in(subject.folder).is_empty()));
+    let mut own = Vec::from_iter(subjects.iter().filter(|subject| !parts_in(&subject.folder).is_empty()));
+    own.sort_by_key(|subject| parts.iter().position(|part| part.package == subject.folder));
     let list = |each: &dyn Fn(&Subject) -> String, [between, before_last]: [&str; 2]| {
         let mut items = Vec::from_iter(own.iter().map(|subject| each(subject)));
         let last = items.pop().unwrap_or_default();
         if items.is_empty() { last } else { format!("{}{before_last}{last}", items.join(between)) }
     };
-    let given = if has_solved { ", which is given" } else { "" };
+    let given = if subjects.iter().any(|subject| subject.is_solved) { ", which is given" } else { "" };
     let mut page = page.to_owned();
-    for Subject { folder, .. } in &SUBJECTS {
+    for Subject { folder, is_solved, .. } in subjects {
         let owner = match &parts_in(folder)[..] {
-            [] if has_solved && *folder == "raft" => "given, solved".to_owned(),
+            [] if *is_solved => "given, solved".to_owned(),
             [] => "not in your course; the tests are built with it".to_owned(),
             parts if parts.iter().all(|part| part.optional) => format!("yours, and optional: {}", in_words(parts)),
             parts => format!("yours: {}", in_words(parts)),
@@ -118,9 +143,10 @@ pub(crate) fn fill(page: &str, parts: &[&Part], has_solved: bool) -> String {
             next.page
         )
     });
-    let [test, word] = own.first().map_or([parts[0].name.as_str(); 2], |subject| subject.example);
+    let test = own.first().and_then(|subject| subject.example.as_deref()).unwrap_or(&parts[0].name);
+    let word = test.rsplit_once('_').map_or(test, |(word, _)| word);
     let filled = [
-        ("{build}", list(&|subject| subject.product.to_owned(), ["; then ", "; and then "]) + given),
+        ("{build}", list(&|subject| subject.product.clone(), ["; then ", "; and then "]) + given),
         (
             "{read}",
             list(
@@ -137,6 +163,14 @@ pub(crate) fn fill(page: &str, parts: &[&Part], has_solved: bool) -> String {
         ("{crate}", parts[0].package_name().to_owned()),
     ];
     filled.iter().fold(page, |page, (place, what)| page.replace(place, what))
+}
+
+/// Joins words for a sentence, as `a, b and c`.
+pub(crate) fn with_and(words: &[String]) -> String {
+    match words {
+        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        _ => words.concat(),
+    }
 }
 
 /// Formats a list of lab parts for a sentence, as `lab 2A`, `labs 2A and 2B` or `labs 2A to 2D`.
@@ -159,6 +193,15 @@ mod tests {
         let page = "# A\n\n| [2A](docs/2a.md) | a |\n| [2B](docs/2b.md) | b |\n\nb\n";
         assert_eq!(without_row_of(page, "2b"), "# A\n\n| [2A](docs/2a.md) | a |\n\nb\n");
         assert_eq!(without_row_of(page, "2c"), page);
+    }
+
+    #[test]
+    fn no_link_leads_into_an_absent_crate() {
+        let page = "| [b](../b/README.md) | c |\n| [c](c.md) | [b](../b/docs/x.md#y) |\n[d] [b](../b), [e](../bb/e.md) a[0](\n";
+        let mut files = Files::from([("a/README.md".into(), page.into())]);
+        remove_links(&mut files, &[&"b".into()]);
+        let page = String::from_utf8_lossy(&files[Path::new("a/README.md")]);
+        assert_eq!(page, "| [c](c.md) | b |\n[d] b, [e](../bb/e.md) a[0](\n");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
-use crate::{Files, Sources, Starter, archive, manifest_trimming};
+use crate::{Files, SolutionPiece, Sources, Starter, archive, manifest_trimming, markdown_docs};
 
 /// The crate that the program shares with a starter.
 const COURSE_CONFIG: &str = "tests/course-config";
@@ -19,6 +19,8 @@ const GENERATOR: &str = "tests/starter/generator";
 pub struct Package {
     files: Files,
     solved_crates: Vec<String>,
+    /// The pieces of solutions that the package carries.
+    pub(crate) pieces: Vec<SolutionPiece>,
 }
 
 impl Package {
@@ -28,7 +30,7 @@ impl Package {
     pub const SOURCES_FILE: &str = "course.tar.gz";
 
     /// Assembles the instructor's package. Its `lab` grades, makes packages, and makes starters of any parts, so it
-    /// carries the solutions of `given_solved`.
+    /// carries the solutions of `given_solved`, and the pieces of solutions that parts build on.
     ///
     /// # Errors
     ///
@@ -92,7 +94,8 @@ impl Package {
         manifest_trimming::for_package(&mut files, PROGRAM)?;
         files.insert(Self::SOURCES_FILE.into(), carried.pack());
         let crates = carried.student_crates(&carried.course()?).into_iter();
-        Ok(Self { files, solved_crates: crates.filter(|package| carried.has_solution(package)).collect() })
+        let solved_crates = crates.filter(|package| carried.has_solution(package)).collect();
+        Ok(Self { files, solved_crates, pieces: SolutionPiece::all_in(&carried.files)? })
     }
 }
 
@@ -104,14 +107,15 @@ fn of_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Sources, St
     let (starter, course) = (Starter::new(sources, parts)?, sources.course()?);
     let crates = sources.student_crates(&course);
     let is_present = |package: &&String| starter.files().contains_key(&Path::new(package).join("Cargo.toml"));
-    let skeletons =
-        BTreeSet::from_iter(crates.iter().filter(is_present).map(|package| format!("{package}/skeleton/src")));
+    let of_skeleton = |package| ["src", "Cargo.toml"].map(|name| format!("{package}/skeleton/{name}"));
+    let skeletons = BTreeSet::from_iter(crates.iter().filter(is_present).flat_map(of_skeleton));
     let mut kept = sources.clone();
     kept.keep_solutions(&course, &starter.solved_crates);
     kept.files.retain(|path, _| {
         let is_given = !is_program(path) && starter.files().contains_key(path);
         is_given || path.starts_with(TEMPLATES) || skeletons.iter().any(|skeleton| path.starts_with(skeleton))
     });
+    markdown_docs::remove_links(&mut kept.files, &Vec::from_iter(starter.absent_crates.values()));
     let names = Vec::from_iter(starter.parts().iter().map(|part| part.name.as_str()));
     kept.files.insert(COURSE_PARTS.into(), names.join("\n").into_bytes());
     Ok(kept)

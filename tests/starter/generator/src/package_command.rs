@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::command::{print, shell_word, warn_of_untracked};
+use crate::optional_crates::shown_by;
 use crate::write::write_new;
 use crate::{Package, Sources};
 
@@ -23,7 +24,7 @@ pub struct PackageArguments {
     #[arg(value_name = "FILE_OR_DIR")]
     place: PathBuf,
     /// The parts of the course, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives Raft
-    /// [default: all, with the optional warm-up 1a,1b]
+    /// [default: those of `lab starter`]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
     /// Make the instructor's package instead, which has the grader and the solved Raft
@@ -38,7 +39,7 @@ impl PackageArguments {
     ///
     /// If the parts make no starter, or the package cannot be written.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
-        let parts = if self.parts.is_empty() { sources.part_names()? } else { self.parts.clone() };
+        let parts = if self.parts.is_empty() { sources.default_part_names()? } else { self.parts.clone() };
         let (package, purpose) = if self.instructor {
             (
                 Package::for_instructor(sources)?,
@@ -50,9 +51,12 @@ impl PackageArguments {
         };
         warn_of_untracked(sources, clone);
         let steps = self.write(&package)?;
-        let solution = match package.solved_crates() {
+        let crates = Some(package.solved_crates()).filter(|crates| !crates.is_empty());
+        let pieces = Some(&package.pieces[..]).filter(|pieces| !pieces.is_empty());
+        let carried = crates.map(|crates| format!("the solution of {}", crates.join(" and ")));
+        let solution = match &Vec::from_iter(carried.into_iter().chain(pieces.map(shown_by)))[..] {
             [] => "It carries no solution.".to_owned(),
-            crates => format!("It carries the solution of {}, which whoever has it can read.", crates.join(" and ")),
+            carried => format!("It carries {}, which whoever has it can read.", carried.join(", and ")),
         };
         let shown = shell_word(&self.place);
         print(&format!("{shown} is {purpose}.\n{solution}\nTo install it and begin:\n{steps}\n  lab starter my-raft\n"))

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use course_config::{COURSE_FILE, Course};
 
 use crate::git::tracked;
-use crate::{archive, markdown_docs};
+use crate::{Starter, archive, markdown_docs, optional_crates};
 
 /// The contents of files, keyed by their paths from the root of a workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -94,6 +94,25 @@ impl Sources {
         })
     }
 
+    /// Returns the names of the parts that a starter has if none are named. A part that is `on_request` is among them
+    /// only if it was named for this course package, and shows no solution of a part that the course's students write.
+    ///
+    /// # Errors
+    ///
+    /// If the course's file has a mistake.
+    pub fn default_part_names(&self) -> Result<Vec<String>, String> {
+        let (course, all) = (self.course()?, self.part_names()?);
+        let is_usual = |name: &&String| course.part(name).is_none_or(|part| !part.on_request);
+        let usual = Vec::from_iter(all.iter().filter(is_usual).cloned());
+        let is_named = self.is_course_package() && usual != all;
+        let has_all = usual.is_empty() || is_named && Starter::new(self, &all)?.spoilers().is_empty();
+        Ok(if has_all { all } else { usual })
+    }
+
+    pub(crate) fn is_course_package(&self) -> bool {
+        self.files.contains_key(Path::new(COURSE_PARTS))
+    }
+
     /// Parses the course's configuration, `tests/course.toml`, from the source files.
     ///
     /// # Errors
@@ -105,9 +124,14 @@ impl Sources {
     }
 
     /// Removes the solution of each crate that is never handed to students in solved form (those not in `given_solved`
-    /// of `course.toml`), so that the remaining files can be published.
+    /// of `course.toml`), so that the remaining files can be published. A piece of a solution stays if a part of the
+    /// course builds on it.
     pub fn remove_secret_solutions(&mut self, course: &Course) {
         self.keep_solutions(course, &course.starter.given_solved);
+        let skeletons = course.parts.iter().map(|part| Path::new(&part.package).join("skeleton"));
+        let users = skeletons.chain(course.starter.given_solved.iter().map(PathBuf::from));
+        // It fails only for a manifest that is no TOML, and then no starter can be made, which reports the manifest.
+        let _ = optional_crates::remove_unused(&mut self.files, &BTreeSet::new(), users);
     }
 
     /// Removes the solutions of all crates except `kept`, and the lines of them that the debugger guide quotes.

@@ -9,12 +9,12 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course_config::{Course, Metadata};
+use course_config::{Course, Metadata, Part};
 
 use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
 use crate::git::git;
 use crate::sources::with_lf;
-use crate::{Files, Sources, Starter, manifest_merge, manifest_trimming, write_over};
+use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
 /// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
 /// `Cargo.toml` has no such list. These paths must not change.
@@ -28,21 +28,32 @@ pub(crate) struct Update {
     pub(crate) written: Files,
     /// Files that are not needed any more.
     pub(crate) removed: Vec<PathBuf>,
+    /// The parts that the workspace did not have before.
+    pub(crate) added_parts: Vec<Part>,
+    /// The pieces of solutions that the workspace did not have before.
+    pub(crate) added_pieces: Vec<SolutionPiece>,
 }
 
 impl Update {
-    /// Plans the update by comparing the student's workspace in `folder` with a new workspace for the same lab parts.
+    /// Plans the update by comparing the student's workspace in `folder` with a new workspace for the same lab parts and
+    /// those named in `added`.
     ///
     /// # Errors
     ///
-    /// If it is no student's workspace, or if git does not have all files that would be replaced or removed.
-    pub(crate) fn new(sources: &Sources, folder: &Path) -> Result<Self, String> {
+    /// If it is no student's workspace, or if the parts cannot be added to it.
+    pub(crate) fn new(sources: &Sources, folder: &Path, added: &[String]) -> Result<Self, String> {
         let course = sources.course()?;
         let parts = parts_of(folder, &course)?;
-        course
+        let own_parts = course
             .select(&parts)
             .map_err(|error| format!("{error}; correct `parts` in {}", folder.join("Cargo.toml").display()))?;
-        let starter = Starter::new(sources, &parts)?;
+        let starter = Starter::new(sources, &[&parts[..], added].concat())?;
+        let added_parts = Vec::from_iter(starter.parts().iter().filter(|part| !own_parts.contains(part)).cloned());
+        if !added_parts.is_empty() {
+            check_owners(&Starter::new(sources, &parts)?, &starter, folder)?;
+        }
+        let is_new = |piece: &&SolutionPiece| !folder.join(&piece.folder).join("Cargo.toml").exists();
+        let added_pieces = starter.pieces.iter().filter(is_new).cloned().collect();
         let list = FileList::read(folder)?;
         let is_listed_exactly = list.is_some();
         let FileList(handed_out) = list.unwrap_or_else(FileList::former);
@@ -83,7 +94,8 @@ impl Update {
             let serves_student = crates().chain(["", "tests", "tests/labs"].map(Path::new)).any(|own| own == package);
             let is_ours = |key: &str| {
                 let needed = key.split_once("dependencies.").map(|(_, name)| name.to_owned());
-                let may_be_used = serves_student && needed.is_some_and(|name| !starter.absent_crates.contains(&name));
+                let may_be_used =
+                    serves_student && needed.is_some_and(|name| !starter.absent_crates.contains_key(&name));
                 keys.is_some_and(|keys| keys.contains(key)) && !may_be_used
             };
             let has = |file: &Path| stays(&manifest_trimming::within(package, file));
@@ -92,10 +104,13 @@ impl Update {
                 written.insert(path.clone(), now);
             }
         }
-        let update = Self { folder: folder.to_owned(), written, removed };
-        let lost = update.not_in_git();
-        match &lost[..] {
-            [] => Ok(update),
+        Ok(Self { folder: folder.to_owned(), written, removed, added_parts, added_pieces })
+    }
+
+    /// Fails if git does not have all files that would be replaced or removed.
+    fn check_git(&self) -> Result<(), String> {
+        match &self.not_in_git()[..] {
+            [] => Ok(()),
             [first, others @ ..] => {
                 let more = if others.is_empty() { String::new() } else { format!(" and {} more files", others.len()) };
                 Err(format!(
@@ -124,8 +139,10 @@ impl Update {
     ///
     /// # Errors
     ///
-    /// If a file cannot be written or removed. The same command goes on from there.
+    /// If git does not have all files that would be replaced or removed; then nothing is changed. If a file cannot be
+    /// written or removed; the same command goes on from there.
     pub(crate) fn apply(&self) -> Result<(), String> {
+        self.check_git()?;
         // The old list stays until nothing that it names is left to remove.
         let (list, others): (Files, Files) =
             self.written.clone().into_iter().partition(|(path, _)| path == Path::new(FILE_LIST));
@@ -137,6 +154,27 @@ impl Update {
         }
         write_over(&list, &self.folder)
     }
+}
+
+/// Fails if the parts that are added turn a crate of the student into a solved crate, or a solved crate into the
+/// student's. An update keeps the sources of these crates, so either crate would have the wrong sources.
+fn check_owners(before: &Starter, after: &Starter, folder: &Path) -> Result<(), String> {
+    let changed = |solved: &Starter, other: &Starter| {
+        let stays = |package: &&String| folder.join(package).join("src").exists();
+        solved.solved_crates.iter().filter(stays).find(|package| !other.solved_crates.contains(package)).cloned()
+    };
+    if let Some(package) = changed(after, before) {
+        return Err(format!(
+            "these parts build on {package}, and an update never replaces {package}/src; add the parts of that crate \
+             too, or move {package}/src out of the workspace to get its solution"
+        ));
+    }
+    changed(before, after).map_or(Ok(()), |package| {
+        Err(format!(
+            "{package} was given solved, and an update never replaces {package}/src; to write that crate yourself, move \
+             {package}/src out of the workspace first"
+        ))
+    })
 }
 
 /// Returns what an update writes to the existing file `path`: the release's version `newer`. For `Cargo.toml`,
@@ -175,8 +213,9 @@ fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
     let text =
         text.ok_or_else(|| format!("{shown} is no workspace of the labs: it has no {}", FORMER_PARTS_FILES[0]))?;
-    // Without such a line the workspace has all parts, as it has for its tests. It is older than the optional parts.
+    // Without such a line the workspace has all parts, as it has for its tests. It is older than the other kinds of parts.
     let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
     let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));
-    Ok(course.parts.iter().filter(|part| !part.optional).map(|part| part.name.clone()).filter(is_named).collect())
+    let usual = course.parts.iter().filter(|part| !part.optional && !part.on_request);
+    Ok(usual.map(|part| part.name.clone()).filter(is_named).collect())
 }

@@ -54,7 +54,8 @@ impl Autograder {
         let source = root.join("source");
         let (path, secret) = (source.join(SETTINGS), source.join(SECRET));
         let settings = Settings::parse(&fs::read(&path).map_err(at(&path))?)?;
-        let workspace = Workspace::choose(Some(&source.join(WORKSPACE)), &|| Err("the kit is damaged".to_owned()))?;
+        let workspace =
+            Workspace::choose(Some(&source.join(WORKSPACE)), &[], &|| Err("the kit is damaged".to_owned()))?;
         let parts = workspace.select(&settings.parts)?;
         // A new secret would give each submission other seeds.
         fs::metadata(&secret).map_err(at(&secret))?;

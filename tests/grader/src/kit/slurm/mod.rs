@@ -53,7 +53,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     replace(&lab, &program, 0o755)?;
     files::remove_folder(&copy)?;
     starter::write_over(&request.workspace.files, &copy)?;
-    let workspace = Workspace::choose(Some(&copy), &|| Err(format!("{} is no workspace", copy.display())))?;
+    let workspace = Workspace::choose(Some(&copy), &[], &|| Err(format!("{} is no workspace", copy.display())))?;
     let framework = Framework::prepare(&workspace, &cache)?;
 
     let mut grade_arguments = vec![

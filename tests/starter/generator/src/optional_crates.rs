@@ -1,0 +1,150 @@
+//! Finds the crates that a starter has only if something in it uses them.
+//!
+//! These are the optional dependencies of the tests, and the pieces of solutions. The manifest of a piece names the part
+//! whose solution it was cut from. The mark is not in `tests/course.toml`, since a course's own file may be older than
+//! the piece, and would then hand it out.
+//!
+//! ```toml
+//! [package.metadata.raftlab]
+//! solution-of = "3a"
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use toml_edit::{DocumentMut, Item, Value};
+
+use crate::Files;
+use crate::manifest_trimming::{read, unlink, write};
+use crate::markdown_docs::with_and;
+
+/// The manifest of the crate that links the tests with the crates of students.
+const TESTS_MANIFEST: &str = "tests/Cargo.toml";
+
+/// A crate that is a piece of the solution of one part, and that another part may build on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct SolutionPiece {
+    /// The name of the crate.
+    pub name: String,
+    /// The folder of the crate, from the root of the workspace.
+    pub folder: PathBuf,
+    /// The name of the part whose solution the crate shows.
+    pub part: String,
+}
+
+impl SolutionPiece {
+    /// Returns the pieces among the crates of a workspace.
+    ///
+    /// # Errors
+    ///
+    /// If a manifest is no TOML.
+    pub fn all_in(files: &Files) -> Result<Vec<Self>, String> {
+        let mut pieces = Vec::new();
+        for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
+            let part = setting(&read(files, &folder.join("Cargo.toml"))?, "solution-of");
+            pieces.extend(part.map(|part| Self { name, folder, part }));
+        }
+        Ok(pieces)
+    }
+}
+
+/// Says what some pieces show, as in `parts of the solutions of 3A and 1A (in kvraft/a and kvraft/b)`.
+pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
+    let mut parts = Vec::from_iter(pieces.iter().map(|piece| piece.part.to_uppercase()));
+    parts.dedup();
+    let folders = Vec::from_iter(pieces.iter().map(|piece| piece.folder.display().to_string()));
+    let solutions = if parts.len() == 1 { "solution" } else { "solutions" };
+    format!("parts of the {solutions} of {} (in {})", with_and(&parts), with_and(&folders))
+}
+
+/// Returns a text from `[package.metadata.raftlab]`.
+pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
+    let item = ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key));
+    item?.as_str().map(str::to_owned)
+}
+
+/// Returns the folder of each crate that `[workspace.dependencies]` names by a path.
+fn folders(files: &Files) -> Result<BTreeMap<String, PathBuf>, String> {
+    let manifest = read(files, Path::new("Cargo.toml"))?;
+    let all = manifest.get("workspace").and_then(|workspace| workspace.get("dependencies")?.as_table_like());
+    let all = all.into_iter().flat_map(|all| all.iter());
+    Ok(all.filter_map(|(name, needed)| Some((name.to_owned(), needed.get("path")?.as_str()?.into()))).collect())
+}
+
+fn has_crate(files: &Files, folder: &Path) -> bool {
+    files.contains_key(&folder.join("Cargo.toml"))
+}
+
+/// Returns the crates that `[workspace.dependencies]` names and `files` lack, each with its folder.
+pub(crate) fn absent(files: &Files) -> Result<BTreeMap<String, PathBuf>, String> {
+    Ok(folders(files)?.into_iter().filter(|(_, folder)| !has_crate(files, folder)).collect())
+}
+
+/// Returns the names in `[dependencies]` of the crate in `folder`, or none if `files` lack that crate.
+fn dependencies(files: &Files, folder: &Path) -> Result<BTreeSet<String>, String> {
+    if !has_crate(files, folder) {
+        return Ok(BTreeSet::new());
+    }
+    let manifest = read(files, &folder.join("Cargo.toml"))?;
+    let all = manifest.get("dependencies").and_then(Item::as_table_like).into_iter().flat_map(|all| all.iter());
+    Ok(all.map(|(name, _)| name.to_owned()).collect())
+}
+
+/// Returns the names of the optional dependencies of the tests.
+pub(crate) fn of_tests(files: &Files) -> Result<BTreeSet<String>, String> {
+    let manifest = read(files, Path::new(TESTS_MANIFEST))?;
+    let all = manifest.get("dependencies").and_then(Item::as_table_like).into_iter().flat_map(|all| all.iter());
+    let optional = all.filter(|(_, needed)| needed.get("optional").and_then(Item::as_bool) == Some(true));
+    Ok(optional.map(|(name, _)| name.to_owned()).collect())
+}
+
+/// Removes the optional crate `name` from the tests, with the dependencies that only the feature of that name turns on.
+/// The feature stays, since the code of the tests names it, and is off.
+pub(crate) fn unlink_from_tests(files: &mut Files, name: &str) -> Result<(), String> {
+    let path = Path::new(TESTS_MANIFEST);
+    let mut manifest = read(files, path)?;
+    let (mut own, mut others) = (BTreeSet::new(), BTreeSet::new());
+    for (feature, list) in
+        manifest.get_mut("features").and_then(Item::as_table_mut).into_iter().flat_map(|all| all.iter_mut())
+    {
+        let Some(list) = list.as_array_mut() else { continue };
+        let turned_on = list.iter().filter_map(Value::as_str).filter_map(|word| word.strip_prefix("dep:"));
+        if feature == name {
+            own.extend(turned_on.map(str::to_owned));
+            list.clear();
+        } else {
+            others.extend(turned_on.map(str::to_owned));
+        }
+    }
+    write(files, path, &manifest);
+    own.difference(&others).map(String::as_str).chain([name]).try_for_each(|name| unlink(files, path, name))
+}
+
+/// Removes the pieces of solutions that its skeleton does not use from the dependencies of the crate in `package`.
+pub(crate) fn unlink_pieces(files: &mut Files, package: &str) -> Result<(), String> {
+    let package = Path::new(package);
+    // The sources of a course package lack the pieces that the course does not need.
+    let pieces = SolutionPiece::all_in(files)?.into_iter().map(|piece| piece.name).chain(absent(files)?.into_keys());
+    let (listed, needed) = (dependencies(files, package)?, dependencies(files, &package.join("skeleton"))?);
+    let mut unused = pieces.filter(|name| listed.contains(name) && !needed.contains(name));
+    unused.try_for_each(|name| unlink(files, &package.join("Cargo.toml"), &name))
+}
+
+/// Removes the files of the pieces of solutions and of the `optional` crates, except for those that the crates in the
+/// folders `users` depend on.
+pub(crate) fn remove_unused(
+    files: &mut Files,
+    optional: &BTreeSet<String>,
+    users: impl IntoIterator<Item = PathBuf>,
+) -> Result<(), String> {
+    let pieces = SolutionPiece::all_in(files)?;
+    let mut unused = folders(files)?;
+    unused.retain(|name, _| optional.contains(name) || pieces.iter().any(|piece| piece.name == *name));
+    let mut due = Vec::from_iter(users);
+    while let Some(user) = due.pop() {
+        due.extend(dependencies(files, &user)?.iter().filter_map(|name| unused.remove(name)));
+    }
+    files.retain(|path, _| !unused.values().any(|folder| path.starts_with(folder)));
+    Ok(())
+}
