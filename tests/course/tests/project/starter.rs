@@ -32,8 +32,13 @@ pub(crate) fn text(starter: &Starter, path: &str) -> String {
 
 /// Code that the student's skeleton may share with the solution. The test for leaked solution code ignores any passage
 /// that contains one of these strings.
-pub(crate) const EXCEPTIONS: [&str; 4] =
-    ["RequestVoteReply, ServerId, Term,", "let (apply_tx, apply_rx) = ", "pub fn service(", "pub fn status("];
+pub(crate) const EXCEPTIONS: [&str; 5] = [
+    "RequestVoteReply, ServerId, Term,",
+    "let (apply_tx, apply_rx) = ",
+    "pub type GetReply",
+    "pub fn service(",
+    "pub fn status(",
+];
 
 /// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.
 pub(crate) fn passages(bytes: &[u8]) -> Vec<String> {
