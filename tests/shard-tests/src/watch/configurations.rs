@@ -137,9 +137,9 @@ impl Watcher {
 fn narrated_configuration(config: &ShardConfig, text: &str) -> Duration {
     let fields = || {
         vec![
-            ("number", config.number.into()),
+            ("configuration", config.number.into()),
             ("owners", Vec::from(config.owners.map(u64::from)).into()),
-            ("groups", Vec::from_iter(config.groups.keys().map(|group| u64::from(*group))).into()),
+            ("group_ids", Vec::from_iter(config.groups.keys().map(|group| u64::from(*group))).into()),
             ("is_highlight", true.into()),
         ]
     };

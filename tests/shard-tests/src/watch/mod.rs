@@ -14,8 +14,8 @@
 //!
 //! | kind | fields | when |
 //! |---|---|---|
-//! | `shard` | `shard`, `number`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`), `is_first` | a group answers `Ok` to a step |
-//! | `configuration` | `number`, `owners` (a group's id for each shard), `groups` | a configuration becomes current |
+//! | `shard` | `shard`, `configuration`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`), `turn` | a group answers `Ok` to a step (`turn` is `first`, `repeated` or `outdated`), or refuses it as outdated (`refused`) |
+//! | `configuration` | `configuration` (its number), `owners` (a group's id for each shard), `group_ids` | a configuration becomes current |
 //! | `remark` | | a controller's call begins or ends, a claim is stored, or a finding needs a last line |
 //!
 //! It also adds the field `shard` to the `send` of each request that concerns a shard.

@@ -186,6 +186,10 @@ impl ShardHistory {
                 self.moments_of(self.installed).chain(self.moments_of(step.number)),
             ));
         }
+        if reply == Reply::Outdated {
+            let text = || format!("{} refuses the outdated {step} of {}", route.server, route.caller);
+            record_step(group, step, "refused", text);
+        }
         match (step.kind, reply) {
             // The `Ok` may have died with a leader, and a student's group may have its own way to say "done before".
             (StepKind::Install, Reply::Outdated | Reply::Unknown) => self.may_be_installed(group, step.number),
@@ -214,13 +218,22 @@ fn narrated_step(route: &Route, group: GroupId, step: Step, turn: Turn) -> Durat
         Turn::Repeated => format!("{} answers Ok to a repeated {step} of {}", route.server, route.caller),
         Turn::Outdated => format!("{} answers Ok to the outdated {step} of {}", route.server, route.caller),
     };
+    let turn = match turn {
+        Turn::First => "first",
+        Turn::Repeated => "repeated",
+        Turn::Outdated => "outdated",
+    };
+    record_step(group, step, turn, text)
+}
+
+fn record_step(group: GroupId, step: Step, turn: &'static str, text: impl FnOnce() -> String) -> Duration {
     narrate("shard", text, || {
         vec![
             ("shard", step.shard.into()),
-            ("number", step.number.into()),
+            ("configuration", step.number.into()),
             ("step", format!("{:?}", step.kind).into()),
             ("group", format!("g{group}").into()),
-            ("is_first", (turn == Turn::First).into()),
+            ("turn", turn.into()),
         ]
     })
 }
