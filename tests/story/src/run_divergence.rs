@@ -123,6 +123,14 @@ fn sentence(record: &Record, event: &Event) -> String {
         }
         "cut" | "heal" | "link" | "loss" | "duplicate" | "call" | "kill" | "violation" | "fail" => words,
         "members" => format!("{node} {words}"),
-        _ => sentences::sentence(record, &TypedEvent::decode(event)).unwrap_or_else(|| format!("{node}: {words}")),
+        _ if event.field("narration").is_some() => words,
+        _ => {
+            let typed = TypedEvent::decode(event);
+            match (sentences::sentence(record, &typed), typed.node) {
+                // The sentence calls a server by its node's number, which is not its name in a named group.
+                (Some(text), Some(server)) if event.kind != "invoke" => text.replacen(&server.to_string(), &node, 1),
+                (text, _) => text.unwrap_or_else(|| format!("{node}: {words}")),
+            }
+        }
     }
 }

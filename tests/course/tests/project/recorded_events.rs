@@ -228,6 +228,23 @@ fn a_log_has_lines_that_others_read() {
 }
 
 #[test]
+fn the_texts_of_a_sharded_run_have_its_narrations_and_the_names_of_its_servers() {
+    let (lab, run) = (solution(), "step_move_4a --seed 0");
+    for format in ["short", "dslogs"] {
+        let parts = ["answers Ok to Freeze(shard", "makes configuration 2 current", "calls change_to"];
+        lab.run(&format!("replay {run} --log {format}")).prints(&parts);
+    }
+    let changes = lab.run(&format!("why {run} --server g2/S1 --field commit")).exits(0).stdout;
+    let mut lines = changes.lines().filter(|line| !line.contains("because"));
+    assert!(changes.contains("commit index 0 -> ") && lines.all(|line| line.contains(" g2/S1 ")), "{changes}");
+    lab.run(&format!("why {run} --server g1/S3 --field role")).refuses("store/S0, g1/S0 to g1/S2, g2/S0 to g2/S2");
+
+    let parting = lab.run("diff step_move_4a 0 1").exits(1).stdout;
+    let actors = parting.lines().rev().take(2).map(|line| line.split_whitespace().nth(2).unwrap_or_default());
+    assert_eq!(actors.filter(|actor| actor.starts_with('g') && actor.contains("/S")).count(), 2, "{parting}");
+}
+
+#[test]
 fn why_tells_each_change_and_its_cause() {
     let text = solution().run("why basic_agree_2b --seed 1 --server 0 --field commit").exits(0).stdout;
     for index in 1..=3 {

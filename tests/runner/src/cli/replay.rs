@@ -18,7 +18,7 @@ use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
 use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
-use story::events::{LogFormat, read_ndjson, why, write_log};
+use story::events::{LogFormat, find_server, read_ndjson, why, write_log};
 
 /// Repeat one run, and record its events.
 #[derive(Args)]
@@ -106,9 +106,9 @@ pub(super) fn show(page: &Path) {
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
-    /// The server whose state to trace, as 0 or S0
-    #[arg(long, value_parser = |word: &str| word.trim_start_matches(['S', 's']).parse::<usize>())]
-    server: usize,
+    /// The server whose state to trace, as 0 or S0, or as g1/S0 in a named group
+    #[arg(long)]
+    server: String,
     /// The field of the server's state whose changes to list: term, role, vote, log, snapshot, commit, applied, saved,
     /// match or timer
     #[arg(long)]
@@ -236,17 +236,11 @@ impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let (result, record) = self.run.choose(registry)?.recorded();
         let Some(record) = record else { return Ok(without_record(&result, false)) };
-        let servers = result.run.stats.servers;
-        if self.server >= servers {
-            return Err(match servers {
-                0 => "this run has no servers".to_owned(),
-                _ => format!("this run has the servers 0 to {}", servers - 1),
-            });
-        }
-        let lines = why(&record, servers, self.server, &self.field)?;
+        let node = find_server(&record, result.run.stats.servers, &self.server)?;
+        let lines = why(&record, record.nodes.len(), node, &self.field)?;
         let mut text = lines.iter().map(|line| format!("{line}\n")).collect::<String>();
         if lines.is_empty() {
-            text = format!("S{}'s {} has not changed in this run\n", self.server, self.field);
+            text = format!("{}'s {} has not changed in this run\n", record.nodes[node], self.field);
         }
         print(&text);
         note_dropped_events(&record);

@@ -102,7 +102,7 @@ fn fields_in_words(event: &Event) -> String {
         "fail" => first_line.to_owned(),
         "violation" => format!("{}: {first_line}", event.text_of("rule").unwrap_or("violation")),
         "warning" => format!("warning {}: {first_line}", text("code")),
-        kind => kind.to_owned(),
+        kind => event.text_of("narration").unwrap_or(kind).to_owned(),
     }
 }
 

@@ -43,7 +43,7 @@ pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
 pub(crate) use self::server_groups::GroupRecord;
-pub use self::server_groups::topology;
+pub use self::server_groups::{find_server, topology};
 pub(crate) use self::state_replay::{ClusterState, ServerState};
 pub use self::text_log::{LogFormat, write_log};
 pub use self::typed::node_of;

@@ -32,6 +32,30 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
     topology
 }
 
+/// Returns the node number of the server with a name such as `0`, `S0` or `g1/S0`. `servers` is the number of servers in
+/// the test's setup.
+///
+/// # Errors
+///
+/// If the run has no such server. The message lists the servers that it has.
+pub fn find_server(record: &Record, servers: usize, name: &str) -> Result<usize, String> {
+    let topology = topology(record, servers);
+    let (group, server) = name.rsplit_once('/').unwrap_or(("", name));
+    let server = server.trim_start_matches(['S', 's']).parse::<u32>().ok();
+    let found = topology.find(group).zip(server).filter(|(group, server)| *server < group.servers);
+    found.map(|(group, server)| (group.first + server) as usize).ok_or_else(|| {
+        let range = |group: &GroupLayout| match (&group.name, group.servers.saturating_sub(1)) {
+            (None, last) => format!("0 to {last}"),
+            (Some(name), 0) => format!("{name}/S0"),
+            (Some(name), last) => format!("{name}/S0 to {name}/S{last}"),
+        };
+        match &topology.groups[..] {
+            [] => "this run has no servers".to_owned(),
+            groups => format!("this run has the servers {}", Vec::from_iter(groups.iter().map(range)).join(", ")),
+        }
+    })
+}
+
 /// The recorded events of one server group and of all clients. The group's servers are renumbered to be the first
 /// nodes.
 pub(crate) struct GroupRecord<'a> {

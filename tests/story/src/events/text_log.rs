@@ -93,6 +93,7 @@ fn topic(event: &Event) -> Option<&'static str> {
         ("note" | "values", _) => "INFO",
         ("warning", _) => "WARN",
         ("violation", _) => "ERRO",
+        _ if event.field("narration").is_some() => "INFO",
         _ => return None,
     })
 }
