@@ -5,7 +5,8 @@ const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
-const { drawn, uses } = require("./uses.js");
+const { drawn } = require("./reader.js");
+const { uses } = require("./uses.js");
 
 const [classes, folder] = process.argv.slice(2).map((argument) => path.resolve(argument));
 

@@ -2,17 +2,8 @@
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
-
-const drawn = (page) => page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
-const text = (page, selector) => page.locator(selector).textContent();
-const count = async (page, selector) => {
-  await drawn(page);
-  return page.locator(selector).count();
-};
-const press = async (page, key) => {
-  await page.keyboard.press(key);
-  await drawn(page);
-};
+const { usesOfGroups } = require("./groups.js");
+const { count, drawn, press, text } = require("./reader.js");
 
 const theViolatedRuleIsSelected = async (page) => {
   assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
@@ -124,37 +115,6 @@ const aWarningIsMarked = async (page) => {
   assert.match(await text(page, "#about"), /7 biscuits, where a frugal program needs at most 2/);
 };
 
-const names = (page) => page.locator("#states > div:not(.time) > b").allTextContents();
-
-const groupsStandSideBySide = async (page) => {
-  const servers = (group, count) => Array.from({ length: count }, (_, server) => `${group}/S${server}`);
-  assert.deepEqual(await names(page), [...servers("controller", 3), ...servers("shard", 5)]);
-  assert.deepEqual([await count(page, "#picture .border"), await count(page, "#states .border")], [1, 1]);
-  assert.match(await text(page, "#headline"), /^Group shard: S1 /);
-  await page.locator("#steps button", { hasText: "S1 crashes" }).click();
-  const cells = await page.locator("#states > div:not(.time)").allTextContents();
-  assert.deepEqual(cells.filter((cell) => cell.endsWith("down")), ["controller/S1 down", "shard/S1 down"]);
-  assert.ok(await count(page, "#states .pill.leader") > 0);
-  const [pin, cell] = await Promise.all([page.locator("#picture .pin.now"), page.locator("#states > div", { hasText: "shard/S1" })].map((it) => it.boundingBox()));
-  assert.ok(pin.x + pin.width / 2 > cell.x && pin.x < cell.x + cell.width, "the step is in the column of its server");
-};
-
-const eachGroupHasItsOwnIsolatedServers = async (page) => {
-  const cuts = await page.evaluate(() => drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).cuts.map(({ column, from, to }) => [column, to.at - from.at]));
-  assert.deepEqual(cuts.filter(([, lasts]) => lasts > 1e6).map(([column]) => column).sort(), [1, 2, 6, 7]);
-};
-
-const aStateThatIsNotRaftsHasNamesAndValues = async (page) => {
-  assert.deepEqual((await names(page)).slice(0, 3), ["desk/S0", "desk/S1", "C0"]);
-  assert.deepEqual((await page.locator("#states .values").allTextContents()).includes("ticket 1"), true);
-  assert.equal(await count(page, "#states .pill"), 0);
-  assert.match(await text(page, "#picture"), /ticket to 1/);
-  assert.ok(await count(page, "#picture .message") >= 4, "the calls of clients are drawn");
-  assert.equal(await page.locator("#legend .of-raft").first().isVisible(), false);
-  await page.locator("#steps button", { hasText: "crashes" }).click();
-  assert.match(await text(page, "#states"), /desk\/S\d down(desk|C0)/, "a crash takes the values away");
-};
-
 // `what_if_lines.rs` has played these lines, and has found that each hits its message.
 const aMessageOffersItsLines = async (page, file, address) => {
   const offers = JSON.parse(fs.readFileSync(new URL(address.replace(/html$/, "json"))));
@@ -196,9 +156,7 @@ const uses = [
   ["red/what-if-markup.html", theLinesOfAFileStayText],
   ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],
   ["red/what-if-own.html", aPauseIsDrawn],
-  ["red/lost_disk_2c.html", groupsStandSideBySide],
-  ["red/two_groups_2c.html", eachGroupHasItsOwnIsolatedServers],
-  ["red/unsynced_tickets_1a.html", aStateThatIsNotRaftsHasNamesAndValues],
+  ...usesOfGroups,
   ["red/warning.html", aWarningIsMarked],
   ["red/version-1.html", theViolatedRuleIsSelected],
   ["red/version-2.html", theViolatedRuleIsSelected],
@@ -213,4 +171,4 @@ const uses = [
   ["backup_2b.html", eventsAreFilteredAndEntriesNamed],
 ];
 
-module.exports = { drawn, uses };
+module.exports = { uses };

@@ -10,7 +10,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The kinds of events that the page shows, or needs to reconstruct the servers' states.
-const SHOWN: [&str; 39] = [
+const SHOWN: [&str; 42] = [
     "append",
     "applied",
     "apply",
@@ -18,6 +18,7 @@ const SHOWN: [&str; 39] = [
     "call",
     "check",
     "commit",
+    "configuration",
     "crash",
     "cut",
     "deadline",
@@ -34,6 +35,7 @@ const SHOWN: [&str; 39] = [
     "order",
     "pause",
     "progress",
+    "remark",
     "restart",
     "result",
     "resume",
@@ -41,6 +43,7 @@ const SHOWN: [&str; 39] = [
     "role",
     "saved",
     "send",
+    "shard",
     "snapshot",
     "state",
     "sync",
@@ -52,8 +55,8 @@ const SHOWN: [&str; 39] = [
     "warning",
 ];
 /// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
-/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, and those that the
-/// failure report cites.
+/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, those with a narration,
+/// and those that the failure report cites. A run with named groups has the same room again for the events outside them.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 13] = [
     "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
@@ -137,7 +140,14 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
         let states = shown.iter().skip_while(|event| event.number < first.number);
         let last = states.take_while(|event| event.kind == "state").last().unwrap_or(&first);
         header["whole_from"] = last.number.into();
-        let is_kept = |event: &Event| ALWAYS_SHOWN.contains(&event.kind) || named.contains(&event.number);
+        let outside = outside_groups(record, &header, &shown);
+        let outside = &outside[outside.len().saturating_sub(EVENTS_MAX)..];
+        let is_kept = |event: &Event| {
+            ALWAYS_SHOWN.contains(&event.kind)
+                || named.contains(&event.number)
+                || event.field("narration").is_some()
+                || outside.binary_search(&event.number).is_ok()
+        };
         shown.retain(|event| event.number >= first.number || is_kept(event));
     }
     for event in &shown {
@@ -169,6 +179,24 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     let is_first = |at: usize| shown[at].kind == "state" && shown[at - 1].kind != "state";
     let first = (wanted..shown.len()).find(|at| is_first(*at)).unwrap_or(wanted);
     Some(shown[first])
+}
+
+/// Returns the numbers of the events that the page draws while all named groups are closed: the calls of clients, and
+/// the messages that enter or leave a group. The list is empty for a run without named groups.
+fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event]) -> Vec<u64> {
+    if !header["groups"].as_array().is_some_and(|groups| groups.iter().any(|group| group["name"].is_string())) {
+        return Vec::new();
+    }
+    // A server is called `GROUP/S0`, or `S0` in the group without a name.
+    let group_of = |event: &Event, end| {
+        let name = record.nodes.get(event.number_of(end)? as usize)?;
+        name.rsplit_once('S').map(|(group, _)| group)
+    };
+    let is_outside = |event: &&&Event| match event.kind {
+        "send" | "deliver" | "loss" | "duplicate" => group_of(event, "from") != group_of(event, "to"),
+        kind => matches!(kind, "invoke" | "result"),
+    };
+    shown.iter().filter(is_outside).map(|event| event.number).collect()
 }
 
 /// Returns the earlier events that the page shows as the causes of `event`. A cause of a kind that the page omits is
@@ -247,5 +275,23 @@ mod tests {
         let packed = pack(&header, &record).expect("it can be written");
         assert_eq!(packed.columns.number[..4], [3, 2, 5, 5], "a step, and the roles");
         assert!(packed.columns.number.len() > EVENTS_MAX && packed.header["whole_from_us"].as_u64() > Some(0));
+    }
+
+    #[test]
+    fn a_long_run_keeps_the_early_events_outside_its_named_groups() {
+        let event = |number: u64| {
+            let (kind, fields) = match number {
+                2 => ("send", vec![("from", 2_u64.into()), ("to", 0_u64.into())]),
+                4 => ("shard", vec![("narration", "g1/S0 answers".into())]),
+                5 => ("invoke", Vec::new()),
+                _ => ("send", vec![("from", 0_u64.into()), ("to", 1_u64.into())]),
+            };
+            Event { number, at: Duration::ZERO, node: None, thread: 0, kind, causes: Vec::new(), fields }
+        };
+        let (events, nodes) = ((1..=EVENTS_MAX as u64 + 9).map(event).collect(), ["g1/S0", "g1/S1", "C0"]);
+        let record = Record { events, nodes: nodes.map(str::to_owned).into(), ..Record::default() };
+        let gaps = |header| pack(&header, &record).expect("it can be written").columns.number;
+        assert_eq!(gaps(serde_json::json!({"groups": [{"name": "g1"}]}))[..4], [2, 2, 1, 5]);
+        assert_eq!(gaps(serde_json::json!({}))[..2], [4, 6]);
     }
 }

@@ -9,6 +9,9 @@
 //! | `scripts/data.js` | the same events, unpacked |
 //! | `scripts/fold.js` | the state of every server after any event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
+//! | `scripts/columns.js`, `groups.js`, `parties.js` | for a run with named groups: its columns, what is drawn in them, and their heads |
+//! | `scripts/shards.js` | the chart of the groups that hold each shard |
+//! | `scripts/calls.js`, `followed_call.js` | a client's call with its tries, and the moves that it meets |
 //! | `scripts/about.js` | what is said of a message or a mark |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
 //! | `scripts/source.js` | the student's source lines |
@@ -30,16 +33,22 @@ use self::event_packing::pack;
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 /// The page's JavaScript sources, in dependency order.
-const SCRIPTS: [&str; 15] = [
+const SCRIPTS: [&str; 21] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
+    include_str!("scripts/columns.js"),
+    include_str!("scripts/shards.js"),
+    include_str!("scripts/calls.js"),
+    include_str!("scripts/groups.js"),
     include_str!("scripts/axis.js"),
     include_str!("scripts/about.js"),
     include_str!("scripts/draw.js"),
     include_str!("scripts/locks.js"),
     include_str!("scripts/states.js"),
+    include_str!("scripts/parties.js"),
     include_str!("scripts/story.js"),
+    include_str!("scripts/followed_call.js"),
     include_str!("scripts/source.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),

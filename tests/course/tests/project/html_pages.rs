@@ -177,6 +177,21 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
+/// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
+#[test]
+fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
+    let path = |name: &str, ending: &str| red(&format!("{name}.{ending}")).display().to_string();
+    for name in ["step_session_moves_4a", "join_basic_4a"] {
+        assert!(lab(&["replay", name, "--seed", "0", "--html", &path(name, "html")]).status.success(), "{name}");
+    }
+    let [record, page] = ["ndjson", "html"].map(|ending| path("step_late_install_4a", ending));
+    assert!(lab(&["replay", "step_late_install_4a", "--seed", "0", "--ndjson", &record]).status.success());
+    assert!(lab(&["replay", &record, "--html", &page]).status.success());
+    let page = fs::read_to_string(page).expect("it was written");
+    assert!(page.contains("refuses the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
+    assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
+}
+
 /// `lab replay` can show a saved record in either version of the file format. Both sample files record a run in which
 /// server S0 withdraws its vote.
 #[test]

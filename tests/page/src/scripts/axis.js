@@ -12,17 +12,19 @@ const STRETCH_MAX = 3.2;
 const axisOf = (run, drawn, room, zoom = 1) => {
   const rows = [];
   const row = (event, limits = {}) => rows.push({ event, ...limits });
-  drawn.marks.forEach((mark) => row(mark.event, { column: mark.column }));
+  drawn.marks.forEach((mark) => row(mark.event, { column: mark.column, ...(mark.isWide && { above: 14, below: 14 }) }));
   drawn.beats.forEach((beat) => row(beat.event, { column: beat.column }));
   drawn.bars.forEach((bar) => row(bar.from));
+  // The thin line of a call has no mark at its end.
+  drawn.bars.forEach((bar) => bar.slot !== undefined && bar.to && row(bar.to));
   drawn.cuts.forEach((cut) => [cut.from, cut.to].forEach((event) => event && row(event)));
-  drawn.messages.forEach(({ sent, arrived }) => {
-    row(sent);
+  drawn.messages.forEach(({ sent, arrived, hasWords }) => {
+    row(sent, hasWords ? { above: 6, below: arrived.length > 0 ? 6 : 18 } : {});
     arrived.forEach((event) => row(event, { after: sent.number }));
   });
   // The pin of a step needs as much room as a mark, unless it is on one.
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
-    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: serverOf(event, run.columns) });
+    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: drawn.columnOf(serverOf(event, run.columns)) });
   }
   // The line at which a run that passes parts from this one has its words above it.
   const parting = run.eventOf(run.header.story.neighbour?.event);
@@ -47,8 +49,8 @@ const axisOf = (run, drawn, room, zoom = 1) => {
     if (after !== undefined) y = Math.max(y, (heights.get(after) ?? 0) + MESSAGE_FALLS);
     if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
-    y += below;
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });
+    y += below;
     [at, number] = [event.at, event.number];
   }
   const stretch = zoom * Math.min(STRETCH_MAX, Math.max(1, (room - 80) / y));

@@ -3,15 +3,36 @@
 // A moment in seconds. A history without times has lines or events in their place.
 const momentOf = ({ header }, at, digits = 4) => (header.clock && header.clock !== "seconds" ? `${header.clock} ${at}` : (at / 1e6).toFixed(digits));
 
+// A function of a run that computes its value only once.
+const once = (compute) => {
+  const values = new WeakMap();
+  return (run) => (values.has(run) ? values : values.set(run, compute(run))).get(run);
+};
+
+// A map from each key to the things that have it.
+const grouped = (things, keyOf) => {
+  const groups = new Map();
+  for (const thing of things) {
+    const key = keyOf(thing);
+    if (groups.has(key)) groups.get(key).push(thing);
+    else groups.set(key, [thing]);
+  }
+  return groups;
+};
+
 // The most clients that have a column of their own although they make no calls of the key-value service.
 const PLAIN_CLIENTS_MAX = 6;
 
 // The group of a node; undefined for a client. A header without `groups` has one Raft group.
 const groupOf = ({ header }, node) => (header.groups ?? [{ first: 0, servers: header.servers, is_raft: true }]).find(({ first, servers }) => node >= first && node < first + servers);
 
-// How many of the first nodes have a column: all servers, and the clients whose calls are shown in no other way.
+const hasNamedGroups = ({ groups }) => groups?.some(({ name }) => name) ?? false;
+
+// How many of the first nodes have a column: all servers, and the clients whose calls are shown in no other way. With
+// named groups all nodes have a column, which they may share (`columns.js`).
 const columnsOf = ({ groups, servers, nodes }, events) => {
   if (!groups?.length) return servers;
+  if (hasNamedGroups({ groups })) return nodes.length;
   const end = groups.at(-1).first + groups.at(-1).servers;
   return Math.min(nodes.length, events.some((event) => event.kind === "invoke") ? end : end + PLAIN_CLIENTS_MAX);
 };
@@ -49,5 +70,5 @@ const readRun = (packed) => {
     events.push(event);
   }
   const commands = new Map(events.filter((event) => event.digest !== undefined).map(({ digest, command }) => [digest, command]));
-  return { header: packed.header, columns: columnsOf(packed.header, events), events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
+  return { header: packed.header, hasNamedGroups: hasNamedGroups(packed.header), columns: columnsOf(packed.header, events), events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
 };

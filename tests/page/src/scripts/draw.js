@@ -1,7 +1,5 @@
 // The picture: SVG of what is in view. Text of the run is set as text, and never as markup.
 
-const GUTTER = 62;
-
 const svg = (name, attributes, text) => {
   const element = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
@@ -67,7 +65,10 @@ const pictureOf = (run, drawn, axis, colour) => {
   const point = (event) => [axis.heightOf(event), axis.heightOf(event)];
   // A step that is no server's has its pin among the times.
   const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && serverOf(event, servers) === undefined).map(axis.heightOf);
+  const chart = chartOf(run, drawn, axis);
   const inView = {
+    strips: bandsOf(chart.strips, ({ from, to }) => [from, to]),
+    signs: bandsOf(chart.signs, ({ from, to }) => [from, to]),
     cuts: bandsOf(drawn.cuts, (cut) => [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end]),
     ticks: bandsOf(axis.ticks.filter((tick) => !inGutter.some((y) => Math.abs(y - tick.y) < 17)), (tick) => [tick.y, tick.y]),
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
@@ -90,11 +91,16 @@ const pictureOf = (run, drawn, axis, colour) => {
     return `url(#${hatches.get(fill)})`;
   };
 
-  const drawBar = (add, x, bar) => {
+  const drawBar = (add, x, room, bar) => {
     const width = { leader: 18, candidate: 14, follower: 4, down: 8, paused: 8, call: 14 }[bar.look];
     const from = axis.heightOf(bar.from);
     const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from) };
-    if (bar.look === "call") return add("rect", { ...shape, class: "call" });
+    if (bar.slot !== undefined) {
+      const d = `M${x + 14 + bar.slot * Math.min(room - 36, 130)} ${from}v${shape.height}`;
+      add("path", { class: bar.crosses ? "thin crosses" : "thin", d });
+      return add("path", { class: "reach", d });
+    }
+    if (bar.look === "call") return add("rect", { ...shape, class: bar.crosses ? "call crosses" : "call" });
     const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
     if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "paused" });
     if (bar.look === "candidate") return add("rect", { ...shape, fill: hatched(fill, 1.8), stroke: fill });
@@ -118,16 +124,18 @@ const pictureOf = (run, drawn, axis, colour) => {
       add("path", { class: "arrow", style, d: `M${endX} ${endY}L${corner(0.42)}L${corner(-0.42)}Z` });
       // In a storm these words would hide the lines: the first zoom shows all of them.
       const fate = axis.stretch > 1.5 || isStep || event !== arrived[0] || event.at - sent.at >= SLOW ? fateOf(message, event) : "";
-      const words = [axis.stretch > 1.5 && sayingOf(event), fate].filter(Boolean).join(", ");
-      // In the last gap between two columns, and near the end of a long line.
-      const share = Math.min(0.5 / Math.max(1, Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from))), 120 / (endY - y));
+      const words = [(axis.stretch > 1.5 || message.hasWords || (fate && message.words)) && (message.words ?? sayingOf(event)), fate].filter(Boolean).join(", ");
+      // In the last gap between two columns or halfway between two parties, and near the end of a long line.
+      const gaps = message.words ? 1 : Math.max(1, Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)));
+      const share = Math.min(0.5 / gaps, 120 / (endY - y));
       if (words) add("text", { class: "saying", x: endX + (x - endX) * share, y: endY + (y - endY) * share - 5 }, words);
     }
     if (arrived.length > 0) return;
     const [endX, endY] = [x + 28 * towards, y + 9];
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
+    if (message.hasWords) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, `${message.words}${lost ? ", lost" : ""}`);
+    else if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost", "stroke-dasharray": "none", d: lost ? cross : tip });
@@ -145,8 +153,8 @@ const pictureOf = (run, drawn, axis, colour) => {
       ? svg("circle", { class: "mark", cx: x, cy: y, r: 4.5 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const words = fitting(mark.labels, Math.floor((width - 34) / (names ? 8 : 7.3)));
-    add("text", { x: x + 20, y: y + 4, class: isWarning ? `${names} warning` : names }, words);
+    const words = fitting(mark.labels, Math.max(drawn.columns ? 3 : -Infinity, Math.floor((width - 34) / (names ? 8 : 7.3))));
+    add("text", { x: x + 20, y: y + 4, class: isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names }, words);
   };
 
   // A failure that lasts has a red line from its begin.
@@ -156,26 +164,26 @@ const pictureOf = (run, drawn, axis, colour) => {
   // The step of a message is on its line, left of one of its columns, where no words stand; at its end if the line is so
   // steep that another part of it could be out of view.
   const STEEP = 160;
-  const placeOfPin = (event, columnX) => {
+  const placeOfPin = (event, columnX, widthOf) => {
     const y = axis.heightOf(event);
     const message = event.kind === "deliver" && drawn.messages.find((other) => other.arrived.includes(event));
     const from = message ? axis.heightOf(message.sent) : y;
     if (message && y - from < STEEP) {
       const [start, end] = [columnX(drawn.columnOf(event.from)), columnX(drawn.columnOf(event.to))];
-      const x = Math.max(start, end) - 0.3 * (columnX(1) - columnX(0));
+      const x = Math.max(start, end) - 0.3 * widthOf(drawn.columnOf(event.to));
       return [x, from + ((y - from) * (x - start)) / (end - start)];
     }
     const mark = drawn.marks.find((other) => other.changes.includes(event));
-    const column = mark?.column ?? serverOf(event, servers);
+    const column = mark?.column ?? drawn.columnOf(serverOf(event, servers));
     return [column === undefined ? GUTTER - 24 : columnX(column), y];
   };
 
-  const drawPins = (add, columnX, chosen) => {
+  const drawPins = (add, columnX, widthOf, chosen) => {
     const taken = [];
     [...steps.entries()].reverse().forEach(([at, step]) => {
       const event = run.eventOf(step.event);
       if (!event) return;
-      let [x, y] = placeOfPin(event, columnX);
+      let [x, y] = placeOfPin(event, columnX, widthOf);
       // Steps at one place are side by side, the earlier one on the left.
       while (taken.some((other) => Math.hypot(other[0] - x, other[1] - y) < 20)) x -= 24;
       taken.push([x, y]);
@@ -192,9 +200,11 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   // A layer for each sort of thing: what comes into view is added, and what has left it is removed.
-  const layers = new Map(["cuts", "ticks", "bars", "messages", "beats", "notes", "marks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
+  const layers = new Map(["cuts", "ticks", "strips", "signs", "bars", "messages", "beats", "notes", "marks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
   const pins = svg("g", {});
-  target.replaceChildren(defs, ...[...layers.values()].map((layer) => layer.group), pins);
+  const guides = svg("g", {});
+  target.classList.toggle("following", drawn.followed !== undefined);
+  target.replaceChildren(defs, guides, ...[...layers.values()].map((layer) => layer.group), pins);
   target.setAttribute("height", axis.height);
   let last = "";
 
@@ -206,20 +216,21 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
   };
 
-  const draw = (top, width, height, chosen) => {
-    const column = (width - GUTTER) / Math.max(1, servers + drawn.clients.length);
-    const columnX = (at) => GUTTER + at * column + 18;
+  const draw = (top, { width, leftOf, widthOf }, height, chosen) => {
+    const columnX = (at) => leftOf(at) + 18;
     const drawOne = {
+      strips: (add, strip) => strip.draw(add, { hatched }),
+      signs: (add, sign) => sign.draw(add, { columnX }),
       cuts: (add, cut) => {
         const [from, to] = [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end];
-        add("rect", { class: "cut", x: columnX(cut.column) - 16, y: from, width: column - 4, height: to - from });
+        add("rect", { class: "cut", x: columnX(cut.column) - 16, y: from, width: widthOf(cut.column) - 4, height: to - from });
       },
       ticks: (add, tick) => add("text", { class: "quiet", x: 6, y: tick.y + 4 }, tick.words),
-      bars: (add, bar) => drawBar(add, columnX(bar.column), bar),
+      bars: (add, bar) => drawBar(add, columnX(bar.column), widthOf(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message),
-      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.labels, Math.floor((column - 20) / 6.6))),
+      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.labels, Math.floor((widthOf(beat.column) - 20) / 6.6))),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
-      marks: (add, mark) => drawMark(add, columnX(mark.column), column, mark, chosen),
+      marks: (add, mark) => drawMark(add, columnX(mark.column), mark.isWide ? width - leftOf(mark.column) : widthOf(mark.column), mark, chosen),
     };
     const now = `${width} ${chosen.event} ${chosen.step}`;
     const isNew = now !== last;
@@ -236,8 +247,10 @@ const pictureOf = (run, drawn, axis, colour) => {
       }
       for (const thing of seen) if (!shown.has(thing)) {
         const element = svg("g", {});
-        const event = thing.sent ?? (thing.changes && thing.event);
+        const event = name === "beats" ? undefined : (thing.sent ?? thing.event);
         if (event) element.dataset.event = event.number;
+        if (thing.about) element.dataset.about = thing.about;
+        if (drawn.followed && (event || thing.about || name === "beats")) element.classList.add(thing.isFollowed ? "followed" : "dimmed");
         if (traced.has(event?.number)) element.classList.add("cause");
         drawOne[name](adderTo(element), thing);
         shown.set(thing, element);
@@ -248,9 +261,15 @@ const pictureOf = (run, drawn, axis, colour) => {
     pins.replaceChildren();
     const add = adderTo(pins);
     // A line before each group but the first, and before the clients.
-    for (let node = 1; node < servers && run.header.groups; node += 1) {
+    for (let node = 1; node < servers && run.header.groups && !drawn.columns; node += 1) {
       if (groupOf(run, node) !== groupOf(run, node - 1)) add("path", { class: "border", d: `M${columnX(node) - 18} 0V${axis.height}` });
     }
+    // With named groups many messages end at a column that has no bar, and the words of marks cross the borders.
+    guides.replaceChildren(...(drawn.columns ?? []).flatMap(({ party }, at) => [
+      svg("path", { class: "guide", d: `M${columnX(at)} 0V${axis.end}` }),
+      ...(at > 0 && party !== drawn.columns[at - 1].party && [at - 1, at].some((side) => drawn.columns[side].party.canClose && !drawn.columns[side].isClosed)
+        ? [svg("path", { class: "border", d: `M${leftOf(at)} 0V${axis.height}` })] : []),
+    ]));
     const cursor = run.eventOf(chosen.event);
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
@@ -261,7 +280,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
       add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`it passes without this: ${parting.text}`], Math.floor((width - GUTTER) / 8)));
     }
-    drawPins(add, columnX, chosen);
+    drawPins(add, columnX, widthOf, chosen);
   };
   return { draw, trace };
 };

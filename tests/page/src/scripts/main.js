@@ -7,7 +7,16 @@ const start = () => {
   const stateAt = foldRun(run);
   const chosen = { event: run.events.at(-1)?.number ?? 0, step: -1 };
   // These depend on the settings in `view`.
-  let view, drawn, axis, picture, drawStates, drawOverview;
+  let view, drawn, axis, geometry, picture, drawStates, drawOverview;
+  // The name of the group that is open only because the chosen event lies inside it.
+  let revealed;
+
+  const measure = (width = scroll.clientWidth, isOnPaper = false) => {
+    geometry = geometryOf(run, drawn, width, isOnPaper);
+    if (!drawn.columns) return;
+    document.getElementById("paper").style.minWidth = geometry.width > width ? `${geometry.width}px` : "";
+    showBands(run, drawn, geometry, toggle);
+  };
 
   const layOut = (wanted) => {
     if (JSON.stringify(wanted) === JSON.stringify(view)) return;
@@ -23,6 +32,7 @@ const start = () => {
       scroll.scrollTop = y - scroll.clientHeight / 2;
     });
     document.getElementById("paper").style.height = `${axis.height}px`;
+    measure();
     draw(true);
   };
 
@@ -33,9 +43,10 @@ const start = () => {
     isAsked = true;
     requestAnimationFrame(() => {
       isAsked = false;
-      const { scrollTop, clientWidth, clientHeight } = scroll;
+      const { scrollTop, scrollLeft, clientHeight } = scroll;
+      for (const id of ["bands", "states"]) document.getElementById(id).style.setProperty("--scrolled", `${scrollLeft}px`);
       drawOverview(scrollTop, clientHeight, false);
-      picture.draw(scrollTop, clientWidth, clientHeight, chosen);
+      picture.draw(scrollTop, geometry, clientHeight, chosen);
     });
   };
 
@@ -43,24 +54,40 @@ const start = () => {
   const show = (number, withCauses = chosen.step < 0) => {
     const event = run.eventOf(number);
     if (!event) return;
-    drawStates(run.placeOf(number), scroll.clientWidth);
+    drawStates(run.placeOf(number), geometry);
     document.getElementById("about").textContent = aboutEvent(run, drawn, event);
-    picture.trace(withCauses ? chainOf(run, event) : new Set());
+    picture.trace(withCauses && !drawn.followed ? chainOf(run, event) : new Set());
+  };
+
+  // Opens the group that hides an event. That group closes again at a step of the story that lies elsewhere.
+  const reveal = (event, isStep) => {
+    const { name } = partyAt(run, event) ?? {};
+    if (isStep && revealed !== undefined && revealed !== name) {
+      layOut({ ...view, open: view.open.filter((other) => other !== revealed) });
+      revealed = undefined;
+    }
+    if (!drawn.columns.some(({ party, isClosed }) => isClosed && party.name === name) || !isInside(run, drawn, event)) return;
+    layOut({ ...view, open: [...view.open, name] });
+    revealed = name;
   };
 
   const choose = {
-    event: (number, step = steps.findIndex((other) => other.event === number)) => {
+    event: (number, step = steps.findIndex((other) => other.event === number), mayOpen = true) => {
       const event = run.eventOf(number);
       if (!event) return;
+      if (mayOpen && drawn.columns) reveal(event, step >= 0);
       Object.assign(chosen, { event: number, step });
       show(number);
       showStory(chosen);
+      showCall(drawn.followed, chosen);
+      const column = drawn.columns && drawn.columnOf(serverOf(event, run.columns));
+      if (mayOpen && column !== undefined) scrollSideways(column, column);
       const y = axis.heightOf(event);
       if (y < scroll.scrollTop + 60 || y > scroll.scrollTop + scroll.clientHeight - 60) scroll.scrollTop = y - scroll.clientHeight * 0.7;
       writeAddress(chosen, view);
       draw();
     },
-    step: (at) => steps[at] && choose.event(steps[at].event, at),
+    step: (at, mayOpen) => steps[at] && choose.event(steps[at].event, at, mayOpen),
     next: (by) => {
       const near = by > 0 ? steps.findIndex(({ event }) => event > chosen.event) : steps.findLastIndex(({ event }) => event < chosen.event);
       choose.step(chosen.step < 0 ? near : chosen.step + by);
@@ -72,14 +99,47 @@ const start = () => {
   showSource(run.header);
   const showEvents = eventsOf(run, choose);
   const showWhatIf = whatIfOf(run);
+  const showCall = callPanelOf(run, choose, (call) => follow(call));
+  const chooseAgain = () => choose.event(chosen.event, chosen.step, false);
 
   // The chosen event stays in view if it was; if not, the event in the middle of the window does.
   const change = (settings) => {
     const middle = run.eventOf(axis.eventAt(scroll.scrollTop + scroll.clientHeight / 2));
     const y = middle && axis.heightOf(run.eventOf(chosen.event)) - scroll.scrollTop;
     layOut({ ...view, ...settings });
-    choose.event(chosen.event, chosen.step);
+    chooseAgain();
     if (y < 0 || y > scroll.clientHeight) scroll.scrollTop = axis.heightOf(middle) - scroll.clientHeight / 2;
+    else if (middle && drawn.columns) scroll.scrollTop = axis.heightOf(run.eventOf(chosen.event)) - y;
+  };
+  const scrollSideways = (first, last) => {
+    const right = geometry.leftOf(last) + geometry.widthOf(last);
+    scroll.scrollLeft = Math.min(geometry.leftOf(first), Math.max(scroll.scrollLeft, right - scroll.clientWidth));
+  };
+  // Closes these parties if any of them is open, and otherwise opens them.
+  const toggle = (parties) => {
+    const names = parties.map(({ name }) => name);
+    const others = view.open.filter((name) => !names.includes(name));
+    if (names.includes(revealed)) revealed = undefined;
+    change({ open: others.length < view.open.length ? others : [...others, ...names] });
+    const isFirst = ({ party }) => party === parties[0];
+    if (parties.length === 1) scrollSideways(drawn.columns.findIndex(isFirst), drawn.columns.findLastIndex(isFirst));
+  };
+  // The party of the chosen event, or else all groups.
+  const toggleChosen = () => {
+    const party = run.eventOf(chosen.event) && partyAt(run, run.eventOf(chosen.event));
+    toggle(party?.canClose ? [party] : partiesOf(run).filter(({ group, canClose }) => group && canClose));
+  };
+  // Follows a call from its begin, or follows none.
+  const follow = (call) => {
+    change({ call: call?.invoke.number });
+    if (!call) return;
+    choose.event(call.invoke.number);
+    scroll.scrollTop = axis.heightOf(call.invoke) - 70;
+  };
+  const followNext = (by) => {
+    const calls = crossingCallsOf(run);
+    const at = calls.indexOf(drawn.followed);
+    if (calls.length > 0) follow(calls.at(at < 0 ? Math.min(0, by) : (at + by) % calls.length));
   };
   const zoom = (by) => change({ zoom: ZOOMS[ZOOMS.indexOf(view.zoom) + by] ?? view.zoom });
   const marks = () => drawn.marks.map(({ event }) => event);
@@ -93,53 +153,69 @@ const start = () => {
     "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
+    ...(run.hasNamedGroups && { g: toggleChosen, c: () => followNext(1), C: () => followNext(-1), Escape: () => follow(undefined) }),
   };
 
   const fromAddress = () => {
-    const given = readAddress();
+    const given = readAddress(run);
     layOut(given.view);
-    if (steps[given.step]) choose.step(given.step);
-    else if (run.eventOf(given.event)) choose.event(given.event);
+    revealed = undefined;
+    if (steps[given.step]) choose.step(given.step, !given.namesOpen);
+    else if (run.eventOf(given.event)) choose.event(given.event, undefined, !given.namesOpen);
+    else if (drawn.followed) follow(drawn.followed);
     else {
       // A damaged file may lack the events of the last steps.
       const step = run.header.verdict === "fail" ? steps.length - 1 : 0;
-      if (run.eventOf(steps[step]?.event)) choose.step(step);
-      else choose.event(chosen.event);
+      if (run.eventOf(steps[step]?.event)) choose.step(step, !given.namesOpen);
+      else chooseAgain();
     }
   };
   const eventUnder = ({ target }) => Number(target.closest("[data-event]")?.dataset.event ?? 0);
   // The pointer only previews an event; a click chooses it.
   let previewed = 0;
-  const preview = (number) => {
-    if (number === previewed) return;
-    previewed = number;
+  const preview = (number, words) => {
+    if ((words ?? number) === previewed) return;
+    previewed = words ?? number;
     if (number) show(number, true);
     else show(chosen.event);
+    if (words) document.getElementById("about").textContent = words;
   };
-  scroll.addEventListener("pointermove", (event) => preview(eventUnder(event)));
+  // A strip of the chart has words, and is no event.
+  const wordsUnder = ({ target }) => target.closest("[data-about]")?.dataset.about;
+  scroll.addEventListener("pointermove", (event) => preview(eventUnder(event), wordsUnder(event)));
   scroll.addEventListener("pointerleave", () => preview(0));
   scroll.addEventListener("scroll", () => draw());
   scroll.addEventListener("click", (event) => {
-    if (event.detail > 1) showEvents(chosen.event);
-    else choose.event(eventUnder(event) || axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop));
+    if (event.detail > 1) return showEvents(chosen.event);
+    const [call, words] = [callAt(run, run.eventOf(eventUnder(event))), wordsUnder(event)];
+    choose.event(eventUnder(event) || axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop), undefined, false);
+    if (call && call !== drawn.followed) change({ call: call.invoke.number });
+    if (words) document.getElementById("about").textContent = words;
   });
   for (const button of document.querySelectorAll("[data-key]")) {
     button.title = `${button.title} (key ${button.dataset.key})`;
     button.addEventListener("click", keys[button.dataset.key]);
   }
   addEventListener("resize", () => {
-    choose.event(chosen.event, chosen.step);
+    measure();
+    chooseAgain();
     draw(true);
   });
   // On paper the whole run is in view, as wide as `main` is there.
   const PRINTED = 700;
   addEventListener("beforeprint", () => {
-    if (run.eventOf(chosen.event)) drawStates(run.placeOf(chosen.event), PRINTED);
-    picture.draw(0, PRINTED, axis.height, chosen);
+    measure(PRINTED, true);
+    if (run.eventOf(chosen.event)) drawStates(run.placeOf(chosen.event), geometry);
+    picture.draw(0, geometry, axis.height, chosen);
   });
-  addEventListener("afterprint", () => choose.event(chosen.event, chosen.step));
+  addEventListener("afterprint", () => {
+    measure();
+    chooseAgain();
+  });
   addEventListener("hashchange", fromAddress);
   addEventListener("keydown", (event) => {
+    // The arrow keys belong to the list of calls while it has the focus.
+    if (event.target.id === "crossing" && event.key.startsWith("Arrow")) return;
     if (!keys[event.key] || document.querySelector("dialog[open]") || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     keys[event.key]();

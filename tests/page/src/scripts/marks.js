@@ -57,21 +57,22 @@ const messagesOf = (run, clients = new Map()) => {
 };
 
 // Of the messages, those to draw, and the heartbeats that are only counted.
-const sorted = (run, named, clients) => {
+const sorted = (run, named, all, ofClient) => {
   const led = effective(run);
-  const all = messagesOf(run, clients);
   const matters = (message) => [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
   const callOf = (message) => `${message.sent.call} ${Math.min(message.sent.from, message.sent.to)}`;
   const calls = new Set(all.filter(matters).map(callOf));
   const isRequest = ({ sent }) => sent.method === "AppendEntries" && sent.leg === "request";
   // A client asks one server after the other until one accepts its call.
-  const ofClient = ({ sent }) => clients.has(sent.from) || clients.has(sent.to);
   const idle = new Set(all.filter((message) => (isRequest(message) || ofClient(message)) && !calls.has(callOf(message))).map(callOf));
   return {
     messages: all.filter((message) => !idle.has(callOf(message))),
     heartbeats: all.filter((message) => idle.has(callOf(message)) && isRequest(message)),
   };
 };
+
+// The longest order that explains the calls of a failed run: the place of each call, by its number.
+const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order")?.calls.map((call, at) => [call, at + 1]));
 
 // The clients that the story or the evidence names have columns of their own, with all their calls.
 const CLIENTS_MAX = 12;
@@ -86,8 +87,7 @@ const callsOf = (run, named) => {
   const open = new Map();
   const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
   const nodes = new Map();
-  // The longest order that explains the calls of a failed run, by their numbers.
-  const places = new Map(run.events.find((event) => event.kind === "order")?.calls.map((call, at) => [call, at + 1]));
+  const places = orderOf(run);
   for (const event of run.events) {
     if ((event.kind !== "invoke" && event.kind !== "result") || !clients.includes(clientOf(event))) continue;
     const column = columnOf(event);
@@ -103,12 +103,9 @@ const callsOf = (run, named) => {
   return { clients, nodes, bars, marks };
 };
 
-// `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
-const drawnOf = (run, view = {}) => {
+// The marks, bars, notes and cuts of all servers. The `column` of each is its node.
+const changesOf = (run, view) => {
   const servers = run.columns;
-  const named = new Set(run.header.story.steps.map((step) => step.event));
-  const calls = callsOf(run, named);
-  const { messages, heartbeats } = view.heartbeats ? { messages: messagesOf(run, calls.nodes), heartbeats: [] } : sorted(run, named, calls.nodes);
   const notes = [];
   const marks = [];
   const bars = [];
@@ -157,6 +154,18 @@ const drawnOf = (run, view = {}) => {
     }
   }
   for (const [column, since] of isolatedSince) cuts.push({ column, from: since, to: null });
+  return { marks, bars, notes, cuts };
+};
+
+// `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
+const drawnOf = (run, view = {}) => {
+  if (run.hasNamedGroups) return groupsDrawnOf(run, view);
+  const named = new Set(run.header.story.steps.map((step) => step.event));
+  const calls = callsOf(run, named);
+  const ofClient = ({ sent }) => calls.nodes.has(sent.from) || calls.nodes.has(sent.to);
+  const between = messagesOf(run, calls.nodes);
+  const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
+  const { marks, bars, notes, cuts } = changesOf(run, view);
   const all = marks.concat(calls.marks);
   return {
     marks: all.toSorted((a, b) => a.event.number - b.event.number),

@@ -3,9 +3,10 @@
 const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
-  target.classList.toggle("logs", run.events.some((event) => event.kind === "append"));
+  const hasServers = drawn.columns?.some(({ party, isClosed }) => party.group?.is_raft && !isClosed) ?? true;
+  target.classList.toggle("logs", hasServers && run.events.some((event) => event.kind === "append"));
   // The lines that a cell has beside those of Raft.
-  target.style.setProperty("--lines", (run.header.groups ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" ? Math.min(event.names.length, 8) : 0), 0));
+  target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" ? Math.min(event.names.length, 8) : 0), 0));
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
   const isWrong = (server, field, index) => facts.some((fact) => fact.server === server && fact.field === field && (index === undefined || fact.index === index));
@@ -33,22 +34,21 @@ const statesOf = (run, drawn, stateAt, colour) => {
     return log;
   };
 
-  return (place, width) => {
+  return (place, geometry) => {
     const event = run.events[place];
     // A critical section changes several things at once.
     const isSame = (other) => other?.at === event.at && other.thread === event.thread;
     let [from, to] = [place, place];
     while (isSame(run.events[from - 1])) from -= 1;
     while (isSame(run.events[to + 1])) to += 1;
-    const { lives, down, paused, values: published } = stateAt(to);
+    const state = stateAt(to);
+    const { lives, down, paused, values: published } = state;
     const before = from > 0 ? stateAt(from - 1).lives : [];
     const time = html("div", "time", "at");
     time.append(html("br"), html("b", "", momentOf(run, event?.at ?? 0)));
     const named = facts.filter((fact) => fact.field === "entry" && fact.index !== null);
-    const room = (width - GUTTER) / (lives.length + drawn.clients.length);
-    const count = Math.max(1, Math.floor((room - 12) / 23));
     // The leader of a group, the end of its longest log, and the first index that is shown.
-    const logsOf = (group) => {
+    const logsOf = (group, count) => {
       const own = lives.slice(group.first, group.first + group.servers).filter(Boolean);
       const [leader] = own.filter((life) => life.role === "leader").sort((a, b) => b.term - a.term);
       const end = Math.max(0, ...own.map(lastIndex));
@@ -57,12 +57,14 @@ const statesOf = (run, drawn, stateAt, colour) => {
       const final = indexes.length > 0 && end - Math.min(...indexes) >= count ? Math.min(end, Math.max(...indexes) + 2) : end;
       return { leader, end, first: Math.max(1, final - count + 1) };
     };
-    const cells = lives.map((life, server) => {
+    const serverCell = (server, room) => {
+      const life = lives[server];
+      const count = Math.max(1, Math.floor((room - 12) / 23));
       const cell = html("div");
       const group = groupOf(run, server);
-      // The name of a group stands in a line of its own.
+      // The name of a group stands above its servers.
       const name = html("b", "", nameOf(run, server).slice(group?.name ? group.name.length + 1 : 0));
-      if (run.header.groups) name.prepend(html("small", "", group?.name ? `${group.name}/` : ""));
+      if (run.header.groups && !drawn.columns) name.prepend(html("small"));
       cell.append(name);
       cell.classList.toggle("border", server > 0 && group?.first !== groupOf(run, server - 1)?.first);
       const pairs = published[server].map(([name, value]) => Object.assign(html("div", "values", `${name} ${value}`), { title: `${name} ${value}` }));
@@ -70,7 +72,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         cell.append(` ${!group ? "a client" : down[server] ? "down" : ""}`, ...pairs);
         return cell;
       }
-      const { leader, end, first } = logsOf(group);
+      const { leader, end, first } = logsOf(group, count);
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
       const pill = html("span", `pill ${life.role}${isWrong(server, "role") ? " wrong" : ""}`, room < (life.role === "candidate" ? 150 : 125) ? `t${life.term}` : room < 165 ? `${verb} t${life.term}` : `${verb} \u00b7 term ${life.term}`);
       pill.style.setProperty("--c", colour(life.term));
@@ -96,7 +98,19 @@ const statesOf = (run, drawn, stateAt, colour) => {
       if (end > 0) cell.append(logOf(life, first, count, leader, server));
       cell.append(unsaved, ...pairs);
       return cell;
-    });
+    };
+    if (drawn.columns) {
+      const now = run.events[to];
+      const cells = drawn.columns.map((column, at) => {
+        const room = geometry.widthOf(at);
+        const cell = !column.party.group ? othersCell(run, column, now, state)
+          : column.isClosed ? closedCell(run, drawn, column, now, state, colour, room) : serverCell(column.nodes[0], room);
+        cell.classList.toggle("border", column.party !== drawn.columns[at - 1]?.party);
+        return sized(cell, room);
+      });
+      return target.replaceChildren(time, ...(shardsOf(run) ? [shardsCell(run, now)] : []), ...cells);
+    }
+    const cells = lives.map((_, server) => serverCell(server, geometry.widthOf(server)));
     const clients = drawn.clients.map((client) => {
       const cell = html("div");
       cell.append(html("b", "", `C${client}`), " a client");

@@ -17,6 +17,8 @@ const storyOf = (run, choose) => {
   document.body.classList.toggle("failed", header.verdict === "fail");
   document.body.classList.toggle("history", run.columns === 0);
   document.body.classList.toggle("no-raft", header.groups?.every((group) => !group.is_raft) ?? false);
+  document.body.classList.toggle("grouped", run.hasNamedGroups);
+  document.body.classList.toggle("sharded", shardsOf(run) !== undefined);
   document.title = header.seed ? `${header.test} seed ${header.seed}` : header.test;
   put("verdict", { fail: "FAILED", pass: "PASSED" }[header.verdict] ?? "UNKNOWN");
   put("run-name", [header.test, header.seed && `seed\u00a0${header.seed}`, header.clock ? "" : `${momentOf(run, header.end_us, 1)}\u00a0s`].filter(Boolean).join(", "));
@@ -24,7 +26,7 @@ const storyOf = (run, choose) => {
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
   const calls = header.rpcs === undefined ? "" : `${header.rpcs} ${header.rpcs === 1 ? "call" : "calls"}, `;
   put("figures", `${calls}${header.events} events`);
-  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `This run is too long for a page: before ${momentOf(run, header.whole_from_us, 1)} s, only elections and faults are shown`, header.ends_at && `the file cannot be read from ${header.ends_at}`];
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `This run is too long for a page: before ${momentOf(run, header.whole_from_us, 1)} s, only elections and faults are shown${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file cannot be read from ${header.ends_at}`];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
