@@ -159,6 +159,14 @@ const manyClientsShareColumns = async (page, file, address) => {
   assert.ok(await page.evaluate(() => [...document.querySelectorAll("#picture .guide")].every((line) => line.getBBox().x < 700)), "a column is beside the paper");
 };
 
+const aClosedGroupIsDown = async (page, file, address) => {
+  const crashes = await eventsOfKind(page, "crash");
+  await goTo(page, address, `event=${crashes[2].number}`);
+  assert.deepEqual([await openParties(page), (await texts(page, "#states .closed"))[0]], [[], "down"]);
+  const downs = await page.evaluate(() => drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).bars.filter(({ look }) => look === "down").map(({ from }) => from.number));
+  assert.equal(downs[0], crashes[1].number, "the bar changes when the majority is gone");
+};
+
 const usesOfGroups = [
   ["red/lost_disk_2c.html", theGroupOfTheFindingIsOpen],
   ["red/two_groups_2c.html", aGroupOpensAndCloses],
@@ -169,6 +177,7 @@ const usesOfGroups = [
   ["red/step_session_moves_4a.html", aCallIsFollowedAcrossAMove],
   ["red/step_late_install_4a.html", lateStepsHaveTheirOwnSigns],
   ["red/join_basic_4a.html", manyClientsShareColumns],
+  ["red/join_basic_4a.html", aClosedGroupIsDown],
 ];
 
 module.exports = { usesOfGroups };

@@ -23,7 +23,7 @@ const packed = (things, spanOf) => {
 const livesOf = once((run) => {
   const spans = new Map();
   for (const event of run.events) {
-    for (const node of [event.target ?? event.node, event.kind === "send" ? event.to : null]) {
+    for (const node of event.kind === "send" ? [event.from, event.to] : [event.target ?? event.node]) {
       if (node !== null && node < run.columns && !groupOf(run, node)) spans.set(node, [spans.get(node)?.[0] ?? event.number, event.number]);
     }
   }
