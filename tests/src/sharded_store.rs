@@ -9,7 +9,9 @@ use grading::raft_interface as known;
 use grading::student::{Clerk, Server, Start};
 use grading::suites::{LINKED_LABS, LinkedLab};
 use labrpc::{ClientEnd, Message, Service};
-use shard_tests::student::{Controller, GroupId, PROGRAMS, Programs, Reply, Request, ShardConfig, Step, StepKind};
+use shard_tests::student::{
+    Controller, Echo, GroupId, PROGRAMS, Programs, Reply, Request, ShardConfig, Step, StepKind,
+};
 use shards::Refusal;
 
 use crate::student_adapter::{raft_settings, started};
@@ -62,6 +64,20 @@ impl Programs for Own {
             let args = message.downcast_ref::<versioned::PutArgs>()?;
             Request::Store { key: &args.key, value: &args.value }
         })
+    }
+
+    fn echo(&self, method: &'static str, message: &dyn Message) -> Option<Echo> {
+        macro_rules! echo {
+            ($args:ty, $reply:ty) => {
+                message
+                    .downcast_ref::<$args>()
+                    .cloned()
+                    .map(|args| -> Echo { Arc::new(move |server| _ = server.call::<$args, $reply>(method, &args)) })
+            };
+        }
+        echo!(shards::FreezeArgs, shards::FreezeReply)
+            .or_else(|| echo!(shards::InstallArgs, shards::StepReply))
+            .or_else(|| echo!(shards::DeleteArgs, shards::StepReply))
     }
 
     fn reply<'a>(&self, message: &'a dyn Message) -> Reply<'a> {

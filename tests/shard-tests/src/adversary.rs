@@ -87,7 +87,7 @@ fn run(lab: &Lab, level: Level) {
         let first_busy = lab.below(SHARD_COUNT as u64) as usize;
         let busy = Vec::from_iter((0..2 + lab.below(2) as usize).map(|more| (first_busy + 5 * more) % SHARD_COUNT));
         let copies = |chance| Copies { chance, delay: Duration::from_millis(50)..COPY_DELAY_MAX };
-        let drawn = (copies(pick(&[0.0, 0.5, 1.0])), copies(pick(&[0.0, 0.1])), pick(&[0.0, 0.1, 0.3]));
+        let drawn = (copies(pick(&[0.0, 0.5])), copies(pick(&[0.0, 0.1])), pick(&[0.0, 0.1, 0.3]));
         let mut faults = store.faults();
         (faults.step_copies, faults.write_copies, faults.lost_write_replies) = drawn;
         drop(faults);
@@ -112,6 +112,7 @@ impl Adversary<'_> {
             Level::Crashes | Level::Rivals => self.interrupt_change(&current, &next),
         }
         self.pause(50, 400);
+        self.echo_old_steps();
         if !self.stragglers.is_empty() && self.store.chance(0.4) {
             self.release_straggler();
         }
@@ -235,6 +236,14 @@ impl Adversary<'_> {
         (0..SERVERS).for_each(|server| group.join(server, (server + 1) % SERVERS, true));
         // The clients reach the group again before the controller does.
         self.pause(300, 1200);
+        self.echo_old_steps();
+    }
+
+    /// May send some earlier steps of the busy shards again.
+    fn echo_old_steps(&self) {
+        if self.store.chance(0.5) {
+            self.store.echo_steps(|step| self.busy.contains(&step.shard) && self.store.chance(0.3));
+        }
     }
 
     fn release_straggler(&mut self) {

@@ -8,17 +8,21 @@ use grading::check::{Code, Finding};
 use grading::harness::{Lab, RaftGroup, Setup};
 use grading::testbed::{Group, Testbed};
 use labrpc::{CallPhase, Network, ObservedMessage};
+use labsim::decision::Kind;
 use labsim::links::{self, Link};
 use labsim::node::{Node, NodeId};
+use labsim::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use shard_config::GroupId;
 
 use crate::faults::Faults;
-use crate::student::{PROGRAMS, Programs, Reply};
+use crate::student::{Echo, PROGRAMS, Programs, Reply, Step};
 use crate::watch::{Purpose, Route, Watcher};
 
 /// The number of servers in each group.
 pub(crate) const SERVERS: usize = 3;
+/// The time that a group is given to answer old steps.
+const ECHO_TIME: Duration = Duration::from_millis(150);
 
 /// The servers of one run. Clones refer to the same servers. Only the test's main thread may add nodes, since the nodes
 /// of a group have to be made one after the other.
@@ -47,6 +51,8 @@ struct Shared {
     methods: Mutex<BTreeSet<&'static str>>,
     watcher: Mutex<Watcher>,
     faults: Mutex<Faults>,
+    /// Each step that a controller has sent, with its group.
+    sent_steps: Mutex<BTreeMap<(Step, GroupId), Echo>>,
     /// The network, for as long as the test runs. Its observer must not own it.
     network: Network,
 }
@@ -70,6 +76,7 @@ impl Cluster {
             methods: Mutex::default(),
             watcher: Mutex::new(Watcher::new()),
             faults: Mutex::default(),
+            sent_steps: Mutex::default(),
             network: lab.network().clone(),
         });
         let observed: Weak<Shared> = Arc::downgrade(&shared);
@@ -149,6 +156,23 @@ impl Cluster {
         self.shared.change_links_from(controller, |link| *link = Link::PERFECT);
     }
 
+    /// Sends each earlier step for which `is_wanted` is true to all servers of its group again, from the node `echo`, and
+    /// waits until a group with a leader has answered. Unlike a copy that the network makes, such a request also reaches
+    /// a new leader.
+    pub(crate) fn echo_steps(&self, is_wanted: impl Fn(&Step) -> bool) {
+        let node = Node::named("echo").unwrap_or_else(|| Node::new("echo"));
+        let steps = self.shared.sent_steps.lock().clone();
+        for ((step, group), echo) in steps.into_iter().filter(|((step, _), _)| is_wanted(step)) {
+            if self.keeps(Kind::Duplicate, 0, || format!("{step} reaches g{group} again")) {
+                for server in (0..SERVERS).map(|server| self.raft_of(group).node(server)) {
+                    let (echo, end) = (Arc::clone(&echo), self.network().end(node, server));
+                    node.spawn("echo", move || echo(&end));
+                }
+            }
+        }
+        self.run_for(ECHO_TIME);
+    }
+
     pub(crate) fn faults(&self) -> MutexGuard<'_, Faults> {
         self.shared.faults.lock()
     }
@@ -209,6 +233,11 @@ impl Shared {
         let purpose = self.watcher.lock().purpose(message.call);
         if let Some(shard) = purpose.shard().filter(|_| message.moment == CallPhase::RequestLeaves) {
             labsim::record::amend(message.event, || vec![("shard", shard.into())]);
+        }
+        if let (Purpose::Step(step), Some(group)) = (&purpose, group)
+            && let Some(echo) = programs.echo(message.method, message.value)
+        {
+            self.sent_steps.lock().entry((*step, group)).or_insert(echo);
         }
         let fate = self.faults.lock().fate(message, &purpose);
         fate.diversion.into_iter().for_each(|diversion| self.network.divert(message.call, message.moment, diversion));

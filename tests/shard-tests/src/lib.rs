@@ -1,7 +1,7 @@
 //! The tests of lab 4, the sharded store.
 //!
-//! A run has the store of configurations (`store/S0`), groups of three servers (`g1/S0` and so on), clients (`C0`) and
-//! controllers (`controller0`). Each group is a Raft group of `grading`, with all of Raft's watchers. One more watcher
+//! A run has the store of configurations (`store/S0`), groups of three servers (`g1/S0` and so on), clients (`C0`),
+//! controllers (`controller0`), and a node that sends old steps again (`echo`). Each group is a Raft group of `grading`, with all of Raft's watchers. One more watcher
 //! sees the messages between groups, clients and controllers, and each test ends with a check of the clients' history.
 //!
 //! | file | has |

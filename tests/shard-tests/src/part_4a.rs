@@ -101,7 +101,8 @@ fn delete_basic(store: &mut Driver) {
     store.check_logs();
 }
 
-/// The first group gives all its shards away, and later takes half of them back (JoinLeaveBasic).
+/// The first group gives all its shards away, and later takes half of them back. Then all steps come again
+/// (JoinLeaveBasic).
 fn join_leave_basic(store: &mut Driver) {
     store.fill();
     let second = store.join_new(1)[0];
@@ -114,6 +115,8 @@ fn join_leave_basic(store: &mut Driver) {
 
     store.bring_up(FIRST_GROUP);
     store.join(FIRST_GROUP);
+    store.append_all();
+    store.echo_steps(|_| true);
     store.check();
     store.probe(second);
 }
@@ -197,7 +200,7 @@ fn three_groups(store: &mut Driver, bytes: usize) -> [GroupId; 3] {
     [FIRST_GROUP, store.add_group(), store.add_group()]
 }
 
-/// The moves are in the snapshots (Snapshot).
+/// The moves are in the snapshots, and so are the numbers that fence their steps off (Snapshot).
 fn snapshot_kv(store: &mut Driver) {
     let [first, second, third] = three_groups(store, 20);
     store.join(second);
@@ -213,6 +216,8 @@ fn snapshot_kv(store: &mut Driver) {
     store.check_logs();
 
     store.restart_groups();
+    store.append_all();
+    store.echo_steps(|_| true);
     store.check();
 }
 

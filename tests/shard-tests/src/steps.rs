@@ -7,7 +7,7 @@ use shard_config::{FIRST_GROUP, GroupId, ShardConfig, ShardId};
 use crate::actors::{Actor, Controller, Task};
 use crate::cluster::Cluster;
 use crate::driver::{Driver, key_of_each_shard, play};
-use crate::faults::{Act, Copies, Point, Trap};
+use crate::faults::{Act, Point, Trap};
 use crate::part_4a::{init_query, static_one_group};
 use crate::student::StepKind::{Delete, Freeze, Install};
 use crate::{PART_4A, PART_4B, PART_4C, RELIABLE};
@@ -97,7 +97,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_4A, 8, "step_snapshot_4a", RELIABLE, |lab| play(lab, Some(1), |store| while_frozen(store, true)))
         .shows("a group restarts from its snapshot in the middle of a move")
-        .situation("A snapshot follows each command. Group 1 restarts between the Freeze and the Install.")
+        .situation("A snapshot follows each command. Group 1 restarts between the Freeze and the Install. \
+                    Later both groups restart, and the steps arrive again.")
         .hints(&[
             "`Replica` calls `snapshot` and `restore` of your machine when they are due.",
             "A snapshot needs the whole machine: values, sessions, numbers, and which shards are frozen or absent.",
@@ -247,6 +248,11 @@ fn while_frozen(store: &mut Driver, restarts: bool) {
     store.finish(change);
     store.finish(read);
     store.finish(append);
+    if restarts {
+        store.restart_groups();
+        store.append_all();
+        store.echo_steps(|_| true);
+    }
     store.check();
 }
 
@@ -269,17 +275,14 @@ fn session_moves(store: &mut Driver) {
 }
 
 fn late_copies(store: &mut Driver, moves_back: bool) {
-    let (group, next) = prepare_move(store);
-    store.raft_of(group).check_one_leader();
-    store.faults().step_copies = Copies { chance: 1.0, delay: 4 * SECOND..5 * SECOND };
+    let (_, next) = prepare_move(store);
     store.change_to(next.clone());
-    store.faults().step_copies = Copies::default();
     if moves_back {
         store.change_to(with_shard_at(&next, SHARD, FIRST_GROUP));
     }
     let append = store.begin_appends([moving_key()]);
     store.finish(append);
-    store.run_for(6 * SECOND);
+    store.echo_steps(|step| step.number == next.number);
     store.check();
 }
 

@@ -25,9 +25,14 @@ pub trait Programs: Sync {
     fn controller(&self, store: ClientEnd) -> Box<dyn Controller>;
     /// Reads a request. Returns `None` if it has a type of the student's own.
     fn request<'a>(&self, message: &'a dyn Message) -> Option<Request<'a>>;
+    /// Returns a closure that sends a step again, or `None` if `message` is no step of a given type.
+    fn echo(&self, method: &'static str, message: &dyn Message) -> Option<Echo>;
     /// Reads a reply.
     fn reply<'a>(&self, message: &'a dyn Message) -> Reply<'a>;
 }
+
+/// A closure that sends a copy of one request to a server, and waits for the reply.
+pub type Echo = Arc<dyn Fn(&ClientEnd) + Send + Sync>;
 
 /// The calls of a controller, as the handouts describe them.
 pub trait Controller: Send {
