@@ -138,8 +138,8 @@ impl Cluster {
         }
         // A wrong answer is the better explanation, and may be the cause.
         self.judge_history();
-        let (name, removed) = (task.node.name(), self.removed());
-        match self.with_watcher(|watcher| watcher.diagnose(&name, &call, &removed)) {
+        let (name, down) = (task.node.name(), self.down());
+        match self.with_watcher(|watcher| watcher.diagnose(&name, &call, &down)) {
             Diagnosis::Found(mut finding) => {
                 finding.waited_since = Some(since);
                 self.end(finding.by_omission())

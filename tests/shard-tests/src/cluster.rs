@@ -33,14 +33,8 @@ pub(crate) struct Cluster {
     pub(crate) programs: &'static dyn Programs,
     max_raft_state: Option<usize>,
     store: Group,
-    groups: Arc<Mutex<Groups>>,
+    groups: Arc<Mutex<BTreeMap<GroupId, RaftGroup>>>,
     shared: Arc<Shared>,
-}
-
-#[derive(Default)]
-struct Groups {
-    all: BTreeMap<GroupId, RaftGroup>,
-    removed: BTreeSet<GroupId>,
 }
 
 /// The state that the network's observer uses. None of its locks is held during a step of the simulation.
@@ -87,7 +81,7 @@ impl Cluster {
 
     /// Starts the servers of a new group, which is in no configuration yet, and returns its id. Ids count from 1.
     pub(crate) fn add_group(&self) -> GroupId {
-        let id = self.groups.lock().all.len() as GroupId + 1;
+        let id = self.groups.lock().len() as GroupId + 1;
         let (programs, max_raft_state, shared) = (self.programs, self.max_raft_state, Arc::downgrade(&self.shared));
         let setup = Setup::reliable(SERVERS).key_value(max_raft_state);
         let group = self.raft_group_with(&format!("g{id}"), &setup, move |_, start| {
@@ -100,7 +94,7 @@ impl Cluster {
         });
         let nodes = Vec::from_iter((0..SERVERS).map(|server| group.node(server)));
         self.shared.servers.lock().extend(nodes.into_iter().map(|node| (node.id(), (node, Some(id)))));
-        self.groups.lock().all.insert(id, group);
+        self.groups.lock().insert(id, group);
         id
     }
 
@@ -110,13 +104,11 @@ impl Cluster {
     }
 
     pub(crate) fn raft_of(&self, group: GroupId) -> RaftGroup {
-        self.groups.lock().all[&group].clone()
+        self.groups.lock()[&group].clone()
     }
 
-    /// Returns all groups that have not been removed.
     pub(crate) fn rafts(&self) -> Vec<RaftGroup> {
-        let Groups { all, removed } = &*self.groups.lock();
-        all.iter().filter(|(id, _)| !removed.contains(id)).map(|(_, group)| group.clone()).collect()
+        self.groups.lock().values().cloned().collect()
     }
 
     pub(crate) fn store_node(&self) -> Node {
@@ -133,14 +125,10 @@ impl Cluster {
         self.raft_of(group).restart_missing();
     }
 
-    /// Turns a group off for good. It must have left the configuration.
-    pub(crate) fn remove(&self, group: GroupId) {
-        self.take_down(group);
-        self.groups.lock().removed.insert(group);
-    }
-
-    pub(crate) fn removed(&self) -> BTreeSet<GroupId> {
-        self.groups.lock().removed.clone()
+    /// Returns the groups whose servers are all down.
+    pub(crate) fn down(&self) -> BTreeSet<GroupId> {
+        let is_down = |group: &RaftGroup| (0..SERVERS).all(|server| !group.is_up(server));
+        self.groups.lock().iter().filter(|(_, group)| is_down(group)).map(|(id, _)| *id).collect()
     }
 
     /// Cuts a controller off from all servers that exist by now.

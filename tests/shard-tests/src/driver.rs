@@ -113,11 +113,11 @@ impl Driver {
         (0..count).map(join).collect()
     }
 
-    /// Lets groups leave one by one, and removes each group that has left.
+    /// Lets groups leave one by one, and turns each group off when it has left.
     pub(crate) fn leave_and_remove(&self, groups: &[GroupId]) {
         for group in groups {
             self.leave(*group);
-            self.remove(*group);
+            self.take_down(*group);
             self.run_for(CHANGE_PAUSE);
         }
     }

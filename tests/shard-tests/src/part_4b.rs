@@ -32,7 +32,7 @@ fn join_leave(store: &mut Driver) {
     let second = store.add_group();
     change_while_down(store, second, FIRST_GROUP);
     change_while_down(store, FIRST_GROUP, second);
-    store.remove(FIRST_GROUP);
+    store.take_down(FIRST_GROUP);
     store.check();
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
         current = toggled(&current, group);
         store.change_to(current.clone());
     }
-    store.remove(group);
+    store.take_down(group);
 
     match predecessor {
         Predecessor::StaysAway => first.node.crash(),

@@ -259,7 +259,7 @@ fn while_frozen(store: &mut Driver, restarts: bool) {
 fn removed(store: &mut Driver) {
     let (group, _) = prepare_move(store);
     store.change_to(store.query().next().join(group, Cluster::addresses(group)).leave(FIRST_GROUP));
-    store.remove(FIRST_GROUP);
+    store.take_down(FIRST_GROUP);
     store.check();
 }
 
@@ -332,7 +332,7 @@ fn returns(store: &mut Driver, kind: crate::student::StepKind) {
     recover_to(store, next);
     store.leave(group);
     if kind == Freeze {
-        store.remove(group);
+        store.take_down(group);
     }
     store.reconnect(actor.node);
     store.finish(change);

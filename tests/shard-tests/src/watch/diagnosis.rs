@@ -31,8 +31,9 @@ pub(crate) enum Diagnosis {
 }
 
 impl Watcher {
-    /// Explains why the `call` of `caller` does not return. `removed` are the groups that are gone for good.
-    pub(crate) fn diagnose(&self, caller: &str, call: &OpenCall, removed: &BTreeSet<GroupId>) -> Diagnosis {
+    /// Explains why the `call` of `caller` does not return. `down` are the groups whose servers are all down. The test
+    /// waits only for calls that need none of these groups.
+    pub(crate) fn diagnose(&self, caller: &str, call: &OpenCall, down: &BTreeSet<GroupId>) -> Diagnosis {
         let own = || self.rpcs.values().rev().filter(|rpc| &*rpc.route.caller == caller && rpc.sent_at >= call.since);
         let recent = || own().take_while(|rpc| rpc.sent_at + RECENT >= labsim::elapsed());
         let stuck = if call.shard.is_some() { Code::NoProgress } else { Code::ChangeStuck };
@@ -56,10 +57,17 @@ impl Watcher {
             _ => format!("it sends {} to g{group} again and again", last.route.method),
         };
         let published = || self.configurations.published.values();
-        if removed.contains(&group) {
-            let left = published().skip_while(|(config, _)| !config.groups.contains_key(&group));
-            let left = left.filter(|(config, _)| !config.groups.contains_key(&group)).map(|(_, at)| *at);
-            return conclude(Code::CallsRemovedGroup, format!("{asks}, which is gone"), left.take(1).collect());
+        if down.contains(&group) {
+            let without = published().rev().take_while(|(config, _)| !config.groups.contains_key(&group));
+            let left_at = without.last().map(|(_, at)| *at);
+            return conclude(Code::CallsRemovedGroup, format!("{asks}, which is turned off"), Vec::from_iter(left_at));
+        }
+        if let (Some(shard), Some((current, at))) = (call.shard, published().last())
+            && current.owners[shard] != group
+        {
+            let (number, owner) = (current.number, current.owners[shard]);
+            let text = format!("{asks}, and configuration {number} gives shard {shard} to g{owner}");
+            return conclude(Code::CallsFormerOwner, text, vec![*at]);
         }
         let to_group = || recent().filter(|rpc| rpc.route.group == Some(group));
         let Some(reply) = to_group().find_map(|rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader)) else {
@@ -73,17 +81,12 @@ impl Watcher {
             refusal => format!("{refusal:?}"),
         };
         let text = format!("{asks}, which answers {answer}");
-        match (call.shard, &last.purpose, published().last()) {
-            (Some(shard), _, Some((current, at))) if reply == Reply::WrongGroup => {
-                let (number, owner) = (current.number, current.owners[shard]);
-                if owner != group {
-                    let text = format!("{text}; configuration {number} gives shard {shard} to g{owner}");
-                    return conclude(Code::CallsFormerOwner, text, vec![*at]);
-                }
+        match (call.shard, &last.purpose) {
+            (Some(shard), _) if reply == Reply::WrongGroup => {
                 let (code, fact, moments) = self.why_refused(shard, group);
                 conclude(code, format!("{text}; {fact}"), moments)
             }
-            (None, Purpose::Step(step), _) => {
+            (None, Purpose::Step(step)) => {
                 let history = &self.shards[step.shard];
                 let late = self.late_step(step.shard, group).filter(|_| reply == Reply::WrongGroup);
                 let moments = history.moments_of(late.map_or(step.number, |_| history.installed));
