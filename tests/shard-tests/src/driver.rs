@@ -17,6 +17,8 @@ use crate::cluster::Cluster;
 pub(crate) const KEYS: usize = 60;
 /// The pause after each of several joins or leaves.
 const CHANGE_PAUSE: Duration = Duration::from_millis(200);
+/// The pause of a controller that makes one change after the other. In a shrunk run a change may take no time at all.
+pub(crate) const LOOP_PAUSE: Duration = Duration::from_millis(20);
 
 /// A running store, as the main thread of a test uses it.
 pub(crate) struct Driver {

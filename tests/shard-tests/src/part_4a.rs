@@ -14,7 +14,7 @@ use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, shard_of};
 
 use crate::actors::Controller;
 use crate::cluster::{Cluster, SERVERS};
-use crate::driver::{Driver, KEYS, initialized, key, key_of_each_shard, play, toggled};
+use crate::driver::{Driver, KEYS, LOOP_PAUSE, initialized, key, key_of_each_shard, play, toggled};
 use crate::workload::Workload;
 use crate::{PART_4A, RELIABLE, UNRELIABLE};
 
@@ -175,6 +175,7 @@ fn progress_join(store: &mut Driver) {
             next.number = controller.query().number + 1;
             controller.change_alone(&next);
             std::mem::swap(&mut next, &mut other);
+            labsim::thread::sleep(LOOP_PAUSE);
         }
     });
     let (keys, begun) = (Vec::from_iter(key_of_each_shard().into_iter().filter(|key| stays(key))), labsim::elapsed());

@@ -9,7 +9,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use shard_config::{FIRST_GROUP, GroupId};
 
-use crate::driver::{Driver, play, toggled};
+use crate::driver::{Driver, LOOP_PAUSE, play, toggled};
 use crate::{PART_4B, RELIABLE};
 
 pub(crate) const TESTS: &[LabTest] = &[
@@ -71,6 +71,7 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
             }
             *proposal.lock() = Some((next.clone(), labsim::elapsed()));
             controller.change_to(&next);
+            labsim::thread::sleep(LOOP_PAUSE);
         }
     });
     store.run_for(Duration::from_millis(1000 + store.below(400)));

@@ -4,7 +4,7 @@ use grading::suites::{LabTest, test};
 use labsim::time::Duration;
 
 use crate::actors::Controller;
-use crate::driver::{Driver, play, toggled};
+use crate::driver::{Driver, LOOP_PAUSE, play, toggled};
 use crate::part_4b::{Predecessor, take_over};
 use crate::workload::Workload;
 use crate::{PART_4C, RELIABLE, UNRELIABLE};
@@ -42,7 +42,7 @@ fn concurrent(store: &mut Driver) {
                 controller.recover();
                 let next = toggled(&controller.query(), group);
                 controller.change_to(&next);
-                labsim::thread::sleep(Duration::from_millis(10));
+                labsim::thread::sleep(LOOP_PAUSE);
             }
         })
     });

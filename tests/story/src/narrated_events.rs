@@ -50,7 +50,8 @@ fn call(record: &Record, invoke: &Event) -> Option<Step> {
     let outcome = result.text_of("outcome").unwrap_or_default();
     let value = outcome.strip_prefix("Value(Some(").and_then(|value| value.strip_suffix("))"));
     let value = value.map_or_else(String::new, |value| format!(" {}", end_of(value)));
-    Some(stepped(result, format!("C{client}'s {what}, called at {:.3}, returns{value}", invoke.at.as_secs_f64())))
+    let (seconds, millis) = (invoke.at.as_secs(), invoke.at.subsec_millis());
+    Some(stepped(result, format!("C{client}'s {what}, called at {seconds}.{millis:03}, returns{value}")))
 }
 
 /// Returns the end of a long value, since the latest appends are there.

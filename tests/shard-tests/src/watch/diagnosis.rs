@@ -7,8 +7,8 @@ use grading::check::{Code, Finding};
 use linear::Operation;
 use shard_config::{GroupId, ShardId, shard_of};
 
-use super::shard_history::{AnsweredStep, Turn, found};
-use super::{Purpose, Rpc, Watcher};
+use super::shard_history::{AnsweredStep, Turn};
+use super::{Purpose, Rpc, Watcher, remark};
 use crate::student::{Reply, StepKind};
 
 /// The requests of this last stretch of time show what a stuck caller is doing.
@@ -39,22 +39,24 @@ impl Watcher {
         let stuck = if call.shard.is_some() { Code::NoProgress } else { Code::ChangeStuck };
         let waits = format!("{caller}'s {} does not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
-            Diagnosis::Found(Box::new(found(code, format!("{waits}: {text}"), moments.into_iter().chain([call.since]))))
+            let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
+            let finding = Finding::quoting(code, format!("{waits}: it {text}"));
+            Diagnosis::Found(Box::new(finding.evidence(moments.into_iter().chain([call.since, now]))))
         };
 
         let Some((last, group)) = recent().find_map(|rpc| Some((rpc, rpc.route.group?))) else {
             let text = match own().next() {
-                _ if recent().next().is_some() => "it calls only the store of configurations".to_owned(),
+                _ if recent().next().is_some() => "calls only the store of configurations".to_owned(),
                 Some(Rpc { route, reply: None, .. }) => {
-                    format!("{} has not answered its {}", route.server, route.method)
+                    format!("waits for {} to answer its {}", route.server, route.method)
                 }
-                _ => "it sends no request".to_owned(),
+                _ => "sends no request".to_owned(),
             };
             return conclude(stuck, text, Vec::new());
         };
         let asks = match &last.purpose {
-            Purpose::Step(step) => format!("it sends {step} to g{group} again and again"),
-            _ => format!("it sends {} to g{group} again and again", last.route.method),
+            Purpose::Step(step) => format!("sends {step} to g{group} again and again"),
+            _ => format!("sends {} to g{group} again and again", last.route.method),
         };
         let published = || self.configurations.published.values();
         if down.contains(&group) {
@@ -73,7 +75,7 @@ impl Watcher {
         let Some(reply) = to_group().find_map(|rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader)) else {
             let asked = BTreeSet::from_iter(to_group().map(|rpc| &*rpc.route.server));
             let asked = Vec::from_iter(asked).join(", ");
-            return Diagnosis::SilentGroup(group, format!("{waits}: {asks}, and has no result from {asked}"));
+            return Diagnosis::SilentGroup(group, format!("{waits}: it {asks}, and has no result from {asked}"));
         };
         let answer = match reply {
             Reply::Done(_) => "Ok".to_owned(),
@@ -109,7 +111,7 @@ impl Watcher {
         let moments = installed.map(|installed| installed.at).into_iter();
         match self.late_step(shard, owner) {
             Some(late) => {
-                let fact = format!("it has answered Ok to the outdated {}", late.step);
+                let fact = format!("g{owner} has answered Ok to the outdated {}", late.step);
                 (Code::OutdatedStepExecuted, fact, moments.chain([late.at]).collect())
             }
             None => (Code::OwnShardRefused, format!("g{owner} owns shard {shard}"), moments.collect()),
