@@ -20,10 +20,12 @@ const goTo = async (page, address, view) => {
   await drawn(page);
 };
 
-const theGroupOfTheFindingIsOpen = async (page) => {
+const theGroupOfTheFindingIsOpen = async (page, file, address) => {
+  // A crash would not open the group by itself.
+  await goTo(page, address, "step=3");
+  assert.match(await text(page, "#steps .now"), /S1 crashes/);
   assert.deepEqual([await openParties(page), await names(page)], [["shard"], ["S0", "S1", "S2", "S3", "S4"]]);
   assert.match(await text(page, "#headline"), /^Group shard: S1 /);
-  await click(page, "#steps button", "S1 crashes");
   assert.match(await text(page, "#states .closed"), /S1 down/, "the closed group has lost a server too");
   const [pin, cell] = await Promise.all([page.locator("#picture .pin.now"), page.locator("#states > div:not(.closed)", { hasText: "S1 down" })].map((it) => it.boundingBox()));
   assert.ok(pin.x + pin.width / 2 > cell.x && pin.x < cell.x + cell.width, "the step is in the column of its server");

@@ -153,7 +153,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       ? svg("circle", { class: "mark", cx: x, cy: y, r: 4.5 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const words = fitting(mark.labels, Math.max(drawn.columns ? 3 : -Infinity, Math.floor((width - 34) / (names ? 8 : 7.3))));
+    const words = fitting(mark.labels, Math.floor((width - 34) / (names ? 8 : 7.3)));
     add("text", { x: x + 20, y: y + 4, class: isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names }, words);
   };
 

@@ -1,14 +1,15 @@
 // What is drawn of a run with named groups. `marks.js` finds the changes of each server, and here they get their
 // columns. A closed group keeps only its leaders, its crashes and its messages to and from other parties.
 
+const FAULT_WORDS = { crash: "crashes", restart: "is up again", pause: "is paused", resume: "goes on" };
+
 // The words for a server's mark in the column of its closed group. Undefined if the mark is hidden there.
 const closedWords = (run, { column: node, event, changes, labels }) => {
   if (event.kind === "warning") return labels;
   const server = nameOf(run, node).split("/").at(-1);
   const won = changes.find(({ kind, role }) => kind === "role" && role === "leader");
-  if (won) return [`${server} leads term ${won.term}`, `${server} leads`, server];
-  const [long, sign] = changes.map(({ kind }) => ({ crash: ["crashes", "\u2193"], restart: ["is up", "\u2191"], pause: ["is paused", "\u2016"], resume: ["goes on", "\u2191"] })[kind]).find(Boolean) ?? [];
-  return long && [`${server} ${long}`, `${server}${sign}`];
+  const words = won ? `leads term ${won.term}` : changes.map(({ kind }) => FAULT_WORDS[kind]).find(Boolean);
+  return words && [`${server} ${words}`];
 };
 
 // The bars of a closed group: down while no majority is up, and otherwise as its latest leader, or else its candidate.
@@ -120,7 +121,7 @@ const groupsDrawnOf = (run, view) => {
   const ofCalls = callBarsOf(run, layout, wanted, followed);
   const ofMove = new Set(followed ? itineraryOf(run, followed).map(({ event }) => event) : []);
   const marks = [
-    ...changes.marks.map((mark) => moved(isApart(mark) ? mark : { ...mark, term: null, labels: closedWords(run, mark) })).filter(({ labels }) => labels),
+    ...changes.marks.map((mark) => moved(isApart(mark) ? mark : { ...mark, term: null, isWide: true, labels: closedWords(run, mark) })).filter(({ labels }) => labels),
     ...narratedMarks(run, columnOf).map((mark) => ({ ...mark, isFollowed: ofMove.has(mark.event) })),
     ...ofCalls.marks,
   ].sort((a, b) => a.event.number - b.event.number);

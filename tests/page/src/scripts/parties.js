@@ -69,7 +69,7 @@ const closedCell = (run, drawn, { party, nodes }, { number }, { lives, down, pau
   for (const [word, isSo] of [["down", (node) => down[node]], ["paused", (node) => paused[node]], ["cut off", isCut]]) {
     const some = nodes.filter(isSo);
     const text = `${some.map(nameIn).join(" ")} ${word}`;
-    if (some.length > 0) cell.append(Object.assign(html("div", "values", text.length * 7 < room ? text : `${some.length} ${word}`), { title: text }));
+    if (some.length > 0) cell.append(Object.assign(html("div", "values", text.length * 7 + 6 < room ? text : `${some.length} ${word}`), { title: text }));
   }
   return cell;
 };

@@ -50,7 +50,7 @@ const aboutPeriod = (run, { shard, from, to, holders }) => {
 // The words for a step, in the column of its group.
 const stepWords = ({ step, shard, configuration, turn }) => {
   const before = { repeated: "a repeated ", outdated: "accepts the outdated ", refused: "refuses the outdated " }[turn] ?? "";
-  return [`${before}${step}(shard ${shard}, number ${configuration})`, `${before}${step} ${shard}`];
+  return [`${before}${step}(shard ${shard}, number ${configuration})`, `${before}${step}(shard ${shard})`, `${before}${step}`];
 };
 
 // The two layers of the chart. Each thing in them says from where to where it reaches, and draws itself.
