@@ -38,7 +38,9 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   let at = rows[0]?.event.at ?? 0;
   let number = -1;
   const ticks = [];
-  for (const { event, column, after, above = 0, below = 0 } of rows) {
+  // The room below an event is added after its last row.
+  let owed = 0;
+  for (const [place, { event, column, after, above = 0, below = 0 }] of rows.entries()) {
     y += above;
     const gap = event.at - at;
     if (event.number !== number) y += run.columns === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
@@ -50,7 +52,8 @@ const axisOf = (run, drawn, room, zoom = 1) => {
     if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });
-    y += below;
+    owed += below;
+    if (rows[place + 1]?.event !== event) [y, owed] = [y + owed, 0];
     [at, number] = [event.at, event.number];
   }
   const stretch = zoom * Math.min(STRETCH_MAX, Math.max(1, (room - 80) / y));
