@@ -177,6 +177,7 @@ impl Grader {
             if !build.compiler_messages.contains(&messages) {
                 let first =
                     messages.lines().find(|line| line.starts_with("error")).unwrap_or("the compiler says no more");
+                build.notes.extend(self.workspace.note_on_crates(&folder, &messages));
                 let what = if own.contains(&folder) { folder } else { format!("{folder}, which uses the hand-in") };
                 build.problems.push((Status::DoesNotCompile, format!("in {what}: {first}")));
                 build.compiler_messages += &messages;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use course_config::{COURSE_FILE, Course, Metadata, Part, workspace_around};
 use starter::{Files, Sources, Starter};
+use toml_edit::DocumentMut;
 
 /// The files with which a workspace may choose its compiler.
 pub(crate) const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
@@ -98,6 +99,18 @@ impl Workspace {
         needed.flat_map(|other| self.crates_of(other)).chain([part.package.clone()]).collect()
     }
 
+    /// Names the crates that the student's crate in `folder` may use, if the compiler's `messages` miss another crate.
+    pub(crate) fn note_on_crates(&self, folder: &str, messages: &str) -> Option<String> {
+        let (missed, _) = messages.split_once("unlinked crate `")?.1.split_once('`')?;
+        let manifest = self.files.get(&Path::new(folder).join("Cargo.toml"))?;
+        let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
+        let given = manifest.get("dependencies")?.as_table_like()?.iter().map(|(name, _)| name);
+        let allowed = BTreeSet::from_iter(given.chain(self.course.hand_in.dependencies.iter().map(String::as_str)));
+        let allowed = Vec::from_iter(allowed).join(", ");
+        let note = format!("`{missed}` is no crate that a hand-in may use in {folder}. These are: {allowed}.");
+        self.student_crates().iter().any(|own| own == folder).then_some(note)
+    }
+
     /// Returns the sources that students began with in these crates.
     pub(crate) fn skeleton(&self, crates: &BTreeSet<String>) -> Files {
         self.files_where(|path| is_source_of(crates, path))
@@ -131,4 +144,25 @@ impl Workspace {
 /// Returns true if `path` lies in the `src` of one of these crates.
 pub(crate) fn is_source_of(crates: &BTreeSet<String>, path: &Path) -> bool {
     crates.iter().any(|folder| path.starts_with(Path::new(folder).join("src")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_starter_has_a_part_on_request_only_if_it_is_graded() {
+        let sources = Sources::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")).unwrap();
+        let grading = |name: &str| Workspace::of_sources(&sources, &[name.to_owned()], None).unwrap();
+        let usual = grading("3a");
+        assert!(!usual.files.keys().any(|path| path.starts_with("kvraft/replica")));
+        assert_eq!(usual.student_crates(), ["kvraft", "kvraft/single", "raft"]);
+
+        let sharded = grading("4B");
+        let parts = sharded.select(&["4B".to_owned()]).unwrap();
+        assert_eq!(Vec::from_iter(sharded.crates_of(&parts[0])), ["kvraft/shards", "raft"]);
+        let note = sharded.note_on_crates("kvraft", "use of unresolved module or unlinked crate `replica`").unwrap();
+        assert!(note.starts_with("`replica` is no crate") && note.contains(" labsim, "), "{note}");
+        assert_eq!(note.matches("replica").count(), 1, "{note}");
+    }
 }

@@ -147,7 +147,8 @@ fn uses_of_std_are_reported_and_cost_nothing() {
 /// The other correct programs of the repository look unlike the solution.
 #[test]
 fn no_other_correct_program_is_warned_of() {
-    for folder in ["tests/rafts/actor", "tests/rafts/handout", "tests/services/handout", "raft/skeleton/src"] {
+    let skeletons = ["raft/skeleton/src", "kvraft/shards/skeleton/src"];
+    for folder in ["tests/rafts/actor", "tests/rafts/handout", "tests/services/handout"].into_iter().chain(skeletons) {
         let read = |path: &str| fs::read_to_string(root().join(path)).ok();
         let lib = format!("{folder}/lib.rs");
         assert_eq!(std_uses::find(&lib, &read), [], "{folder}");

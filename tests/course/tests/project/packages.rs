@@ -12,7 +12,9 @@ use tempfile::TempDir;
 
 use super::lab_command::{stderr, stdout};
 use super::root;
-use super::starter::{ALL_PARTS, EXCEPTIONS, code_lines, passages, refuses, sources, starter, succeeds};
+use super::starter::{
+    ALL_PARTS, EXCEPTIONS, OF_LAB_4, code_lines, of_lab_4, passages, refuses, sources, starter, succeeds,
+};
 
 /// The folders with a solution of Raft, or with pieces of one.
 const RAFTS: [&str; 4] = ["raft/src", "tests/rafts", "tests/bugs", "tests/habits"];
@@ -171,14 +173,39 @@ fn a_course_package_makes_starters_of_its_own_parts_only() {
 }
 
 #[test]
+fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store() {
+    let sources = sources();
+    let of_course = |parts: &str| carried(&Package::for_course(&sources, &Vec::from_iter(parts.split(','))).unwrap());
+    let usual = sources.default_part_names().unwrap().join(",");
+    let without = of_course(&usual);
+    assert_eq!(of_lab_4(&without.files), [""; 0]);
+    let error = Starter::new(&without, &Vec::from_iter(ALL_PARTS.split(','))).expect_err("it is refused");
+    assert!(error.contains("lacks part 4a") && error.contains("ask your instructor"), "{error}");
+
+    // A student who names no parts sees no solution of a part that is still to be written.
+    for (parts, default) in [("4a,4b", "4a,4b"), ("2a,2b,2c,2d,4a", "2a,2b,2c,2d,4a"), (ALL_PARTS, &usual)] {
+        let with = of_course(parts);
+        assert_eq!(of_lab_4(&with.files), OF_LAB_4);
+        assert!(!with.files.keys().any(|path| path.starts_with("kvraft/shards/src")));
+        assert_eq!(with.default_part_names().unwrap().join(","), default);
+    }
+    let folder = TempDir::new().expect("there is room");
+    let told = succeeds(lab_package(folder.path()).args(["--parts", "4a"]));
+    assert!(told.contains("the solution of raft, and parts of the solutions of 3A and 1A"), "{told}");
+}
+
+#[test]
 fn the_instructors_lab_makes_the_same_packages_as_a_clone() {
     let sources = sources();
     let instructors = Package::for_instructor(&sources).unwrap();
     assert_eq!(instructors.solved_crates(), ["raft"]);
     let carried = carried(&instructors);
     assert!(Package::for_instructor(&carried).unwrap().files() == instructors.files());
-    let [ours, theirs] = [&sources, &carried].map(|sources| Package::for_course(sources, &["3a"]).unwrap());
-    assert!(ours.files() == theirs.files());
+    for part in ["3a", "4a"] {
+        let [ours, theirs] = [&sources, &carried].map(|sources| Package::for_course(sources, &[part]).unwrap());
+        assert!(ours.files() == theirs.files(), "{part}");
+    }
+    assert_eq!(carried.default_part_names(), sources.default_part_names());
 }
 
 #[test]

@@ -158,6 +158,71 @@ fn the_warm_up_is_there_only_with_one_of_its_parts() {
     assert!(!has_warm_up(&Starter::new(&sources, &parts).unwrap()));
 }
 
+/// The folders that a starter has only with the sharded store.
+pub(crate) const OF_LAB_4: [&str; 4] = ["kvraft/shards", "kvraft/replica", "kvraft/versioned", "tests/shard-tests"];
+
+/// Returns those folders of [`OF_LAB_4`] in which `files` have a file.
+pub(crate) fn of_lab_4(files: &Files) -> Vec<&'static str> {
+    OF_LAB_4.into_iter().filter(|folder| files.keys().any(|path| path.starts_with(folder))).collect()
+}
+
+#[test]
+fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
+    let manifests = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "kvraft/Cargo.toml", "README.md"];
+    for usual in ["", "1a", "3a,3b"].map(starter) {
+        assert_eq!(of_lab_4(usual.files()), [""; 0]);
+        let named = manifests.map(|file| text(&usual, file)).concat();
+        for word in ["replica", "versioned", "shard-", "kvraft/shards"] {
+            assert!(!named.contains(word), "{word} is named");
+        }
+    }
+    let [given, own, all] = ["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS].map(starter);
+    for starter in [&given, &own, &all] {
+        assert_eq!(of_lab_4(starter.files()), OF_LAB_4);
+        assert!(text(starter, "kvraft/shards/src/clerk.rs").contains("4A: not implemented yet"));
+        assert!(text(starter, "kvraft/src/clerk.rs").contains("3A: not implemented yet"));
+        assert_eq!(text(starter, "raft/src/election.rs").contains("fn begin_election"), std::ptr::eq(starter, &given));
+    }
+    // The student's service and warm-up have to do without the pieces.
+    let depends = |package: &str, name: &str| text(&all, &format!("{package}/Cargo.toml")).contains(name);
+    assert!(depends("kvraft/shards", "replica") && depends("kvraft/shards", "versioned."));
+    assert!(!depends("kvraft", "replica") && !depends("kvraft/single", "versioned."));
+    assert!(!own.files().contains_key(Path::new("kvraft/shards/docs/4b.md")));
+    let readme = text(&given, "README.md");
+    assert!(readme.contains("You build a sharded store on several groups of Raft, which is given."), "{readme}");
+    assert!(readme.contains("| [kvraft/shards](kvraft/shards/README.md) | yours: labs 4A to 4C |"), "{readme}");
+
+    // An instructor's file that has never heard of the pieces hands out none.
+    let mut sources = sources();
+    sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
+    let usual = Starter::new(&sources, &sources.default_part_names().unwrap()).unwrap();
+    assert_eq!(of_lab_4(usual.files()), [""; 0]);
+}
+
+#[test]
+fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
+    let mut sources = sources();
+    let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
+    let course = course.replace(r#"given_solved = ["raft"]"#, r#"given_solved = ["kvraft/single"]"#);
+    let course = course.replace("page = \"raft/docs/2a.md\"", "page = \"raft/docs/2a.md\"\nneeds = [\"1b\"]");
+    sources.files.insert(COURSE_FILE.into(), course.into_bytes());
+    let starter = Starter::new(&sources, &["2a"]).unwrap();
+    assert_eq!(of_lab_4(starter.files()), ["kvraft/versioned"]);
+    assert!(text(&starter, "kvraft/single/Cargo.toml").contains("versioned.workspace"));
+}
+
+#[test]
+fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
+    for (parts, warning) in [("4a,4b,4c", None), ("3a,4a", Some("parts of the solution of 3A (in kvraft/replica),"))] {
+        let workspace = Workspace::empty();
+        let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
+        let told = stderr(&output);
+        assert!(output.status.success() && told.contains(warning.unwrap_or_default()), "{told}");
+        assert_eq!(told.contains("solution"), warning.is_some(), "{told}");
+        succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
+    }
+}
+
 #[test]
 fn marks_are_refused_with_their_line() {
     for (file, mark) in [("raft/src/log.rs", "    // BEGIN 2B"), ("kvraft/README.md", "<!-- BEGIN 3A -->")] {
@@ -294,6 +359,7 @@ fn a_wrong_folder_is_refused() {
         (&["/proc/nothing/here"], "/proc/nothing"),
         (&["x", "--parts", "2f"], "there are 1a, 1b, 2a, 2b, "),
         (&["x", "--parts", "2b"], "name that part too"),
+        (&["x", "--add", "4a"], "--update"),
     ] {
         refuses(lab_starter(root()).args(arguments), message);
     }

@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use super::starter::{Workspace, refuses, starter, succeeds, text};
+use super::lab_command::stderr;
+use super::starter::{OF_LAB_4, Workspace, refuses, starter, succeeds, text};
 
 const FILE_LIST: &str = "tests/handed-out.txt";
 
@@ -162,6 +163,66 @@ fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
 
     workspace.replace("Cargo.toml", r#""1a", "1b", "#, "");
     assert!(!update() && workspace.has("kvraft/single/src/lock.rs"), "the student's files stay");
+}
+
+#[test]
+fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_told() {
+    let workspace = Workspace::new();
+    workspace.write("kvraft/src/store.rs", "mine");
+    workspace.write("raft/src/election.rs", "mine");
+    // The oldest workspaces name no parts, and have all parts of their time.
+    workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
+    workspace.commit();
+    let (add, warning) = (["--add", "4a,4B,4c"], "show parts of the solutions of 3A and 1A");
+    refuses(workspace.update().args(add), warning);
+    assert_eq!(workspace.git(&["status", "--short"]), "");
+    succeeds(workspace.update().arg("--yes"));
+    assert!(!OF_LAB_4.iter().any(|folder| workspace.has(folder)));
+
+    // A part that is written into the manifest is no way around the warning.
+    workspace.commit();
+    workspace.replace("Cargo.toml", r#""3b"]"#, r#""3b", "4a"]"#);
+    refuses(&mut workspace.update(), warning);
+    workspace.git(&["checkout", "Cargo.toml"]);
+
+    let output = workspace.update().args(add).arg("--yes").output().expect("it starts");
+    assert!(output.status.success() && stderr(&output).contains(warning), "{output:?}");
+    assert!(OF_LAB_4.iter().all(|folder| workspace.has(folder)));
+    assert!(workspace.read("Cargo.toml").contains(r#""3b", "4a", "4b", "4c"]"#));
+    assert!(workspace.read("kvraft/shards/src/clerk.rs").contains("4A: not implemented yet"));
+    assert_eq!(["kvraft/src/store.rs", "raft/src/election.rs"].map(|file| workspace.read(file)), ["mine"; 2]);
+    succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
+
+    // From now on, the sharded store is the student's too.
+    workspace.write("kvraft/shards/src/clerk.rs", "mine");
+    workspace.commit();
+    assert!(succeeds(workspace.update().args(add)).contains("already"));
+}
+
+#[test]
+fn added_parts_neither_solve_nor_replace_a_crate() {
+    let with = |parts: &str| {
+        let workspace = Workspace::empty();
+        succeeds(workspace.command().args(["--parts", parts]));
+        workspace
+    };
+    let adding = |workspace: &Workspace, parts: &str| {
+        let mut command = workspace.update();
+        command.args(["--add", parts, "--yes"]);
+        command
+    };
+    let raft = with("2a,2b");
+    refuses(&mut adding(&raft, "4a"), "part 4a needs part 2d: name that part too");
+    refuses(&mut adding(&raft, "4z"), "has no part `4z`");
+    assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("It has 2C now. Begin with raft/docs/2c.md\n"));
+
+    refuses(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft was given solved");
+    let warm_up = with("1a");
+    refuses(&mut adding(&warm_up, "4a"), "an update never replaces raft/src");
+    warm_up.git(&["mv", "raft/src", "raft/mine"]);
+    warm_up.commit();
+    succeeds(&mut adding(&warm_up, "4a"));
+    assert!(warm_up.read("raft/src/election.rs").contains("fn begin_election"));
 }
 
 /// An update refuses to replace files whose changes git could not restore.

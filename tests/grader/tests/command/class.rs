@@ -82,6 +82,23 @@ fn each_hand_in_gets_what_it_deserves() {
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
 }
 
+/// The given crate `replica` lies between the student's Raft and the student's sharded store.
+#[test]
+#[ignore = "builds the framework"]
+fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
+    let desk = Desk::new();
+    let with_raft = |more: [Files; 2]| Files::from_iter(more.into_iter().flatten().chain(correct()));
+    let (shards, single) =
+        (sources("kvraft/shards/src", "kvraft/shards"), sources("tests/services/single", "kvraft/single"));
+    // The solution of the warm-up uses a crate that only the sharded store may use.
+    desk.hand_in("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
+    desk.hand_in("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
+    desk.run("grade class --parts 1a,2a,4b --seeds 1", 0);
+    let refusal = "`versioned` is no crate that a hand-in may use in kvraft/single";
+    desk.check("borrows", "does_not_compile", 35.0, &[refusal, "a controller fails: 15.0 of 15"]);
+    desk.check("broken", "does_not_compile", 20.0, &["in kvraft/shards: error", "one server: 10.0 of 10"]);
+}
+
 /// On a busy machine the limit is reached in the compiler, and otherwise in the first test.
 #[test]
 #[ignore = "builds the framework"]

@@ -1,8 +1,9 @@
 //! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, a substring of a name,
 //! `steps`, `steps_2a`, or a scenario file.
 
-use super::mit_name_hints;
+use super::{mit_name_hints, workspace};
 use crate::run::{ScenarioFile, TestCase};
+use course_config::Course;
 use grading::suites::{LabTest, Registry};
 
 /// The least similarity (1 means equal) that a name needs to be suggested for a mistyped word.
@@ -85,7 +86,8 @@ pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'
 
 fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
-    if let Some(hint) = mit_name_hints::hint(lower, &parts) {
+    let course = workspace().and_then(|root| Course::read(&root)).unwrap_or_default();
+    if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {
         return format!("no part is called `{word}` here. {hint}");
     }
     let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));

@@ -1,7 +1,9 @@
 //! Reads and replays `.run` files. Each holds a seed and the random decisions, such as faults, that shrinking has kept.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use course_config::Course;
 use grading::suites::{LabTest, Registry};
 use grading::watch::Strictness;
 use labsim::record::Record;
@@ -15,8 +17,8 @@ use super::result::Report;
 use super::sources::root;
 use crate::units::seconds;
 
-/// The folders in which a student keeps `.run` files, relative to the root of the workspace.
-const FOLDERS: [&str; 2] = ["raft/runs", "kvraft/runs"];
+/// The folder in which a student keeps `.run` files, in the crate of any part.
+const FOLDER: &str = "runs";
 
 /// A `.run` file with its path.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -41,7 +43,9 @@ impl Saved {
     /// Reads the runs that the student has saved, in the order of their names.
     pub fn all() -> Vec<Result<Self, String>> {
         let Some(root) = root() else { return Vec::new() };
-        let entries = FOLDERS.iter().flat_map(|folder| std::fs::read_dir(root.join(folder))).flatten().flatten();
+        let parts = Course::read(&root).unwrap_or_default().parts.into_iter().chain(Course::default().parts);
+        let folders = BTreeSet::from_iter(parts.map(|part| root.join(part.package).join(FOLDER)));
+        let entries = folders.iter().flat_map(std::fs::read_dir).flatten().flatten();
         // An editor or a file manager keeps its own files beside them.
         let mut paths: Vec<PathBuf> = entries
             .filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."))

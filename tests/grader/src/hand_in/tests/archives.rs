@@ -177,3 +177,18 @@ fn the_work_for_a_hand_in_is_limited() {
 fn a_huge_name_in_a_tar_archive_is_not_read_into_memory() {
     assert_defect(read(&tar(&[(LIB, b""), (&"x".repeat(2 << 20), b"")])), Status::Damaged, "too long");
 }
+
+#[test]
+fn of_the_crates_within_a_crate_only_the_students_own_are_read() {
+    let files = [
+        "src/lib.rs",
+        "shards/src/lib.rs",
+        "shards/src/config/mod.rs",
+        "shards/config/src/lib.rs",
+        "replica/src/lib.rs",
+    ];
+    let files = files.map(|name| format!("mine/kvraft/{name}"));
+    let contents = read(&zip(&files.each_ref().map(|name| (name.as_str(), &b"text"[..])))).unwrap();
+    assert_eq!(paths(&contents), ["kvraft/shards/src/config/mod.rs", "kvraft/shards/src/lib.rs", "kvraft/src/lib.rs"]);
+    assert_eq!(contents.notes, [""; 0]);
+}

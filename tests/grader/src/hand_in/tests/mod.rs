@@ -58,7 +58,7 @@ impl Folder {
 }
 
 fn crates() -> Vec<String> {
-    ["raft", "kvraft", "kvraft/single"].map(String::from).to_vec()
+    ["raft", "kvraft", "kvraft/shards", "kvraft/single"].map(String::from).to_vec()
 }
 
 fn lib(contents: &Contents) -> &str {

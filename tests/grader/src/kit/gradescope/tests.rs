@@ -106,6 +106,7 @@ fn the_autograder_ends_early_and_a_short_time_out_is_named() {
     };
     assert_eq!([warning(10, "2a,2b,2c,2d", 20), warning(30, "3a,3b", 20)], ["", ""]);
     assert!(warning(10, "2a,2b,2c,2d", 60).contains("--timeout 20") && warning(10, "3a,3b", 20).contains("--timeout"));
+    assert!(warning(10, "4a,4b,4c", 20).contains("--timeout 20"));
     assert!(warning(40, "3a,3b", 200).contains("fewer --parts"));
     assert_eq!(release("rustc 1.95.0 (59807616e 2026-04-14)").unwrap(), "1.95.0");
     assert!(release("rustc 1.97.0-nightly (0123abcde 2026-05-01)").is_err());
