@@ -44,8 +44,8 @@ impl Controller {
         self.store.current().config
     }
 
-    /// Moves the shards whose owners differ in `next`, and then makes `next` current. Does nothing unless `next` has
-    /// the number after the current configuration, or if another configuration has that number already.
+    /// Moves the shards whose owners differ in `next`, and then makes `next` current. It makes the change only if
+    /// `next` has the number after the current configuration, and no other configuration has that number.
     ///
     /// The call waits for as long as a group that takes part has no leader.
     pub fn change_to(&mut self, next: &ShardConfig) {

@@ -924,6 +924,11 @@ fn step_removed_4a() {
 }
 
 #[test]
+fn step_restart_4a() {
+    cargo_test("step_restart_4a");
+}
+
+#[test]
 fn step_session_moves_4a() {
     cargo_test("step_session_moves_4a");
 }
@@ -966,6 +971,11 @@ fn step_recover_deleted_4b() {
 #[test]
 fn step_rival_4c() {
     cargo_test("step_rival_4c");
+}
+
+#[test]
+fn step_wrong_number_4c() {
+    cargo_test("step_wrong_number_4c");
 }
 
 #[test]

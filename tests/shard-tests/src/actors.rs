@@ -50,6 +50,8 @@ pub(crate) struct Controller {
 
 /// A student's clerk, whose open call the test can see.
 struct TrackedClerk {
+    cluster: Cluster,
+    name: Arc<str>,
     inner: Box<dyn Clerk>,
     activity: Activity,
 }
@@ -74,9 +76,11 @@ impl Cluster {
     pub(crate) fn add_client(&self) -> Actor<Client> {
         let ((jobs, due), activity) = (channel::unbounded::<Job<Client>>(), Activity::default());
         let ((node_tx, node_rx), programs, tracked) = (channel::bounded(1), self.programs, Arc::clone(&activity));
+        let cluster = self.clone();
         let clerk = move |host: &grading::testbed::Host| -> Box<dyn Clerk> {
             let _ = node_tx.send(host.node());
-            Box::new(TrackedClerk { inner: programs.clerk(host.ends("store").remove(0)), activity: tracked })
+            let inner = programs.clerk(host.ends("store").remove(0));
+            Box::new(TrackedClerk { cluster, name: host.node().name(), inner, activity: tracked })
         };
         self.lab.client_with(&[], clerk, move |client| due.iter().for_each(|job| job(client)));
         Actor { node: node_rx.recv().expect("the client has started"), jobs, activity }
@@ -215,9 +219,15 @@ impl Controller {
 }
 
 impl TrackedClerk {
-    fn call<T>(&mut self, method: &'static str, key: &str, body: impl FnOnce(&mut dyn Clerk) -> T) -> T {
+    fn call<T>(
+        &mut self,
+        method: &'static str,
+        key: &str,
+        body: impl FnOnce(&mut dyn Clerk) -> Result<T, String>,
+    ) -> Result<T, String> {
         let call = OpenCall { since: labsim::elapsed(), method, shard: Some(shard_of(key)) };
-        tracked(&self.activity, call, || body(&mut *self.inner))
+        let result = tracked(&self.activity, call.clone(), || body(&mut *self.inner));
+        result.inspect(|_| self.cluster.with_watcher(|watcher| watcher.clerk_returns(&self.name, &call)))
     }
 }
 

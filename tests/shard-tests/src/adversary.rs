@@ -111,6 +111,7 @@ impl Adversary<'_> {
             Level::Rivals if self.store.chance(0.4) => self.race(&current),
             Level::Crashes | Level::Rivals => self.interrupt_change(&current, &next),
         }
+        self.store.rafts().iter().for_each(end_split);
         self.pause(50, 400);
         self.echo_old_steps();
         if !self.stragglers.is_empty() && self.store.chance(0.4) {
@@ -184,6 +185,11 @@ impl Adversary<'_> {
             return false;
         }
         self.disturb_groups(trap, current, next);
+        // An earlier straggler wakes up in the middle of this change.
+        if self.level == Level::Rivals && !self.stragglers.is_empty() && self.store.chance(0.5) {
+            self.release_straggler();
+            self.pause(100, 300);
+        }
         let crashes = self.level == Level::Crashes || self.store.chance(0.2);
         if crashes {
             actor.node.crash();
@@ -209,7 +215,10 @@ impl Adversary<'_> {
     }
 
     fn set_trap(&self, controller: &Actor<Controller>) -> Trap {
-        let (point, skipped) = (*self.any_of(&POINTS), self.store.below(4) / 3);
+        let (point, skipped) = match self.level == Level::Rivals && self.store.chance(0.3) {
+            true => (Point::Before(Act::Lookup), *self.any_of(&[1, 1, 1, 2, 3, 4, 5])),
+            false => (*self.any_of(&POINTS), self.store.below(4) / 3),
+        };
         let (loses, holds) = *self.any_of(&[(false, true), (false, true), (true, true), (true, false)]);
         let trap = Trap { skipped, loses, holds, ..Trap::holding(point) };
         self.store.set_trap(controller.node, &trap);
@@ -223,20 +232,26 @@ impl Adversary<'_> {
         let group =
             self.store.raft_of(*self.any_of(&[current.owners[shard], current.owners[shard], next.owners[shard]]));
         self.pause(0, 60);
-        let leader =
-            group.connected_leaders().into_iter().max().map_or_else(|| group.any_server(), |(_, leader)| leader);
-        match self.store.below(6) {
+        let leader = leader_of(&group);
+        match self.store.below(8) {
             0 | 1 => group.crash_all(),
             2 => group.crash(leader),
             3 => group.split(&[leader]),
+            // Both leaders take the controller's next steps, and cannot commit them. The episode's end repairs that.
+            4 | 5 => return [current, next].into_iter().for_each(|config| self.isolate_leader(config.owners[shard])),
             _ => return self.pause(100, 500),
         }
         self.pause(0, 800);
         group.restart_missing();
-        (0..SERVERS).for_each(|server| group.join(server, (server + 1) % SERVERS, true));
+        end_split(&group);
         // The clients reach the group again before the controller does.
         self.pause(300, 1200);
         self.echo_old_steps();
+    }
+
+    fn isolate_leader(&self, group: GroupId) {
+        let group = self.store.raft_of(group);
+        group.split(&[leader_of(&group)]);
     }
 
     /// May send some earlier steps of the busy shards again.
@@ -275,4 +290,13 @@ impl Adversary<'_> {
     fn pause(&self, least_ms: u64, most_ms: u64) {
         self.store.run_for(Duration::from_millis(least_ms + self.store.below(most_ms - least_ms)));
     }
+}
+
+/// Returns the leader with the highest term, or any server if none leads.
+fn leader_of(group: &Lab) -> usize {
+    group.connected_leaders().into_iter().max().map_or_else(|| group.any_server(), |(_, leader)| leader)
+}
+
+fn end_split(group: &Lab) {
+    (0..SERVERS).for_each(|server| group.join(server, (server + 1) % SERVERS, true));
 }

@@ -255,7 +255,7 @@ impl Purpose {
         match self {
             Self::Read(shard) | Self::Write(shard) => Some(*shard),
             Self::Step(step) => Some(step.shard),
-            Self::Publish(_) | Self::Claim(_) | Self::Other => None,
+            Self::Publish(_) | Self::Claim(_) | Self::Lookup | Self::Other => None,
         }
     }
 }

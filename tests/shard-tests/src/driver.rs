@@ -12,6 +12,7 @@ use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, ShardConfig, shard_of};
 
 use crate::actors::{Actor, Controller, Task};
 use crate::cluster::Cluster;
+use crate::watch::Watcher;
 
 /// The number of keys that [`Driver::fill`] writes. They are in all shards.
 pub(crate) const KEYS: usize = 60;
@@ -47,6 +48,7 @@ pub(crate) fn play(lab: &Lab, max_raft_state: Option<usize>, script: impl FnOnce
     let mut driver = Driver { client: cluster.add_client(), controller, cluster, values: BTreeMap::new(), writes: 0 };
     script(&mut driver);
     driver.judge_history();
+    driver.with_watcher(Watcher::test_ends);
     if max_raft_state.is_none() {
         driver.check_logs();
     }

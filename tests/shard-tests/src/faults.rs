@@ -19,6 +19,8 @@ const OWNERS: u64 = 1 << 63;
 /// Something that a controller does in a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Act {
+    /// A get from the store of configurations. Only its request can be trapped.
+    Lookup,
     Claim,
     Step(StepKind),
     Publish,
@@ -102,6 +104,7 @@ impl Faults {
 
     fn sprung_trap(&mut self, controller: NodeId, purpose: &Purpose, is_request: bool) -> Option<Trap> {
         let act = match purpose {
+            Purpose::Lookup => Act::Lookup,
             Purpose::Claim(_) => Act::Claim,
             Purpose::Step(step) => Act::Step(step.kind),
             Purpose::Publish(_) => Act::Publish,
@@ -150,6 +153,7 @@ impl std::fmt::Display for Point {
             Self::After(act) => ("after", act),
         };
         match act {
+            Act::Lookup => write!(f, "{when} a get from the store"),
             Act::Claim => write!(f, "{when} its claim"),
             Act::Step(kind) => write!(f, "{when} its {kind:?}"),
             Act::Publish => write!(f, "{when} its put of the current configuration"),

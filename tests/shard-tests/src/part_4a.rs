@@ -178,9 +178,19 @@ fn progress_join(store: &mut Driver) {
             labsim::thread::sleep(LOOP_PAUSE);
         }
     });
-    let (keys, begun) = (Vec::from_iter(key_of_each_shard().into_iter().filter(|key| stays(key))), labsim::elapsed());
-    store.finish(store.client.start(move |client| keys.iter().cycle().take(GETS).for_each(|key| _ = client.get(key))));
-    let took_ms = (labsim::elapsed() - begun).as_millis() as u64;
+    let keys = Vec::from_iter(key_of_each_shard().into_iter().filter(|key| stays(key)));
+    let reads = store.client.start(move |client| {
+        let (begun, mut keys) = (labsim::elapsed(), keys.iter().cycle());
+        keys.by_ref().take(GETS).for_each(|key| _ = client.get(key));
+        let took = labsim::elapsed() - begun;
+        // A quick store has seen few changes by now.
+        for key in keys.take_while(|_| labsim::elapsed() < begun + 4 * SECOND) {
+            client.get(key);
+            labsim::thread::sleep(LOOP_PAUSE);
+        }
+        took
+    });
+    let took_ms = store.finish(reads).as_millis() as u64;
     store.economy(took_ms, ALLOWED.as_millis() as u64, "ms for 100 gets of shards that stay during changes");
     is_over.store(true, Ordering::Relaxed);
     store.finish(changes);
@@ -273,7 +283,7 @@ fn concurrent_3(store: &mut Driver) {
     workload.stop(store);
 }
 
-/// Ten clients work through five changes (Unreliable3).
+/// Ten clients work through six changes (Unreliable3).
 fn unreliable_3(store: &mut Driver) {
     let [first, second, third] = [FIRST_GROUP, store.add_group(), store.add_group()];
     let workload = Workload::on_all_shards(store, 10);

@@ -33,6 +33,15 @@ const SECOND: Duration = Duration::from_secs(1);
 fn concurrent(store: &mut Driver) {
     store.fill();
     let groups = [(); 4].map(|()| store.add_group());
+    // A number that is taken, and a number that is too far ahead, change nothing.
+    let mut wrong = toggled(&store.query(), groups[0]);
+    store.finish(store.controller.start(move |controller| {
+        for number in [1, 3] {
+            wrong.number = number;
+            controller.change_to(&wrong);
+        }
+    }));
+
     let workload = Workload::on_all_shards(store, 2);
     let end = labsim::elapsed() + 4 * SECOND;
     let rivals = groups.map(|group| {

@@ -72,6 +72,14 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "A group that is turned off cannot answer `WrongGroup`.",
             "Read the configuration again whenever you have asked all servers of a group in vain.",
         ]),
+    step(PART_4A, 5, "step_restart_4a", RELIABLE, |lab| play(lab, None, restart))
+        .shows("a group that has restarted learns from its log that it owns a shard")
+        .situation("A shard moves to group 2. Then all servers restart, without snapshots.")
+        .hints(&[
+            "A new leader applies its old log only when a command of its own term has been committed.",
+            "So pass every request to `submit`. A server that refuses a request from its own state, before the log, \
+             never gets that command.",
+        ]),
     step(PART_4A, 6, "step_session_moves_4a", RELIABLE, |lab| play(lab, None, session_moves))
         .shows("the next group recognises the retry of a write")
         .situation("Group 1 executes an append. Its replies are lost until the shard has moved to group 2.")
@@ -116,7 +124,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              before the first Freeze.",
             "`recover` takes all steps of the change again. A repeated Freeze returns the same data.",
         ]),
-    step(PART_4B, 3, "step_recover_installed_4b", RELIABLE, |lab| play(lab, None, |store| crash_after(store, Install)))
+    step(PART_4B, 2, "step_recover_installed_4b", RELIABLE, |lab| play(lab, None, |store| crash_after(store, Install)))
         .shows("a successor completes a change whose controller has crashed after an Install")
         .hints(&[
             "The successor sends the Install a second time.",
@@ -134,6 +142,12 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "Read the key of the next configuration, and put yours at that version. Of two such puts only one succeeds.",
             "Return without a step if the key has your number already, or if the put is refused.",
+        ]),
+    step(PART_4C, 1, "step_wrong_number_4c", RELIABLE, |lab| play(lab, None, wrong_number))
+        .shows("a configuration whose number is too high changes nothing")
+        .hints(&[
+            "The moves of a change are the difference between two configurations that follow each other.",
+            "Read the current configuration before the claim, and return unless yours has the next number.",
         ]),
     step(PART_4C, 2, "step_doubtful_loss_4c", RELIABLE, |lab| play(lab, None, |store| rivals(store, true)))
         .shows("a controller whose claim ends in doubt notices that it has lost")
@@ -192,7 +206,10 @@ fn begin_until(store: &Driver, next: &ShardConfig, trap: &Trap) -> (Actor<Contro
     let (actor, next) = (store.add_controller(), next.clone());
     store.set_trap(actor.node, trap);
     let change = actor.start(move |controller| controller.change_to(&next));
-    store.wait_for_trap(trap, &change);
+    let has_sprung = store.wait_for_trap(trap, &change);
+    store
+        .lab
+        .check(has_sprung, || format!("the test means to stop `change_to` {}, and it never came there", trap.point));
     (actor, change)
 }
 
@@ -263,6 +280,13 @@ fn removed(store: &mut Driver) {
     store.check();
 }
 
+fn restart(store: &mut Driver) {
+    let (_, next) = prepare_move(store);
+    store.change_to(next);
+    store.restart_groups();
+    store.check();
+}
+
 fn session_moves(store: &mut Driver) {
     let (_, next) = prepare_move(store);
     store.faults().lost_write_replies = 1.0;
@@ -315,6 +339,14 @@ fn rivals(store: &mut Driver, is_doubtful: bool) {
     store.finish(lost);
     store.finish(won);
     store.change_to(with_shard_at(&store.query(), SHARD + 2, group));
+    store.check();
+}
+
+fn wrong_number(store: &mut Driver) {
+    let (_, next) = prepare_move(store);
+    let too_far = next.next();
+    store.finish(store.controller.start(move |controller| controller.change_to(&too_far)));
+    store.change_to(next);
     store.check();
 }
 

@@ -33,8 +33,8 @@ impl Controller {
     /// Moves the shards whose owners differ in `next`, and then makes `next` current. The call waits for as long as a
     /// group that takes part has no leader.
     ///
-    /// From part 4C on, it does nothing unless `next` has the number after the current configuration, or if another
-    /// configuration has that number already.
+    /// From part 4C on, it makes the change only if `next` has the number after the current configuration, and no
+    /// other configuration has that number.
     pub fn change_to(&mut self, next: &ShardConfig) {
         let _ = next;
         panic!("4A: not implemented yet: kvraft/shards/docs/4a.md")

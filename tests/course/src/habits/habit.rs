@@ -34,7 +34,7 @@ use crate::bank::{Edit, header_parser};
 pub struct Habit {
     /// The name of this habit or mistake, which is its file's name without the `.habit` or `.mistake` extension.
     pub name: String,
-    /// The sample student program (a Raft or a key-value service) whose source code this habit or mistake edits.
+    /// The sample student program (a Raft, a key-value service or a sharded store) whose source code this habit or mistake edits.
     pub program: Program,
     /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or mistake switched on.
     pub parts: Vec<String>,

@@ -19,10 +19,16 @@ pub struct Program {
     pub parts: &'static [&'static str],
 }
 
-/// The two student-like programs: a Raft, and a key-value service that runs on the solution's Raft.
-pub const PROGRAMS: [Program; 2] = [
+/// The student-like programs: a Raft, and a key-value service and a sharded store that run on the solution's Raft.
+pub const PROGRAMS: [Program; 3] = [
     Program { name: "raft", folder: "tests/rafts/handout", replaces: "raft/src", parts: &["2a", "2b", "2c", "2d"] },
     Program { name: "service", folder: "tests/services/handout", replaces: "kvraft/src", parts: &["3a", "3b"] },
+    Program {
+        name: "shards",
+        folder: "tests/services/shards",
+        replaces: "kvraft/shards/src",
+        parts: &["4a", "4b", "4c"],
+    },
 ];
 
 /// The name of the environment variable that tells the graded program which habits to switch on. Its value is a

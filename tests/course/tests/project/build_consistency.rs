@@ -33,6 +33,7 @@ fn every_crate_wants_what_all_of_them_want() {
             "tests/std-uses",
             "tests/grader",
             "kvraft/cluster",
+            "kvraft/shards/config",
         ]
         .contains(name)
     }) {

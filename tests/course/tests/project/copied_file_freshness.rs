@@ -13,10 +13,11 @@ use starter::{rust_files, write_over};
 use super::root;
 
 /// The duplicated source files: the folder of the originals, the folder of the copies, and the file names.
-const COPIES: [(&str, &str, &[&str]); 6] = [
+const COPIES: [(&str, &str, &[&str]); 7] = [
     ("raft", "raft/skeleton", &["clippy.toml", "src/interface.rs", "src/message.rs", "src/publish.rs", "src/view.rs"]),
     ("kvraft", "kvraft/skeleton", &["clippy.toml", "src/interface.rs"]),
     ("kvraft/shards", "kvraft/shards/skeleton", &["src/interface.rs"]),
+    ("kvraft/shards/src", "tests/services/shards", &["interface.rs"]),
     ("kvraft/versioned", "kvraft/single/skeleton", &["src/interface.rs"]),
     ("kvraft/versioned/src", "tests/services/single", &["interface.rs"]),
     ("raft", "tests/raft-interface", &["src/interface.rs", "src/message.rs", "src/view.rs"]),

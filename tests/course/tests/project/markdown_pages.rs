@@ -238,9 +238,10 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
         }
         ["cargo", "run" | "test" | "bench" | "build" | "clippy" | "doc", ..] => {
             let package = after("-p").or(after("--package"))?;
+            let names = [package.to_owned(), package.replace("-tests", "/tests")];
             let folders =
-                ["", "tests", "kvraft"].map(|folder| root().join(folder).join(package.replace("-tests", "/tests")));
-            let folder = folders.iter().find(|folder| folder.join("Cargo.toml").is_file());
+                ["", "tests", "kvraft"].map(|folder| names.each_ref().map(|name| root().join(folder).join(name)));
+            let folder = folders.iter().flatten().find(|folder| folder.join("Cargo.toml").is_file());
             let Some(folder) = folder else {
                 return (!package.contains('{')).then(|| format!("there is no package {package}"));
             };

@@ -436,7 +436,7 @@ codes! {
     ConfigurationGoesBack = "configuration-goes-back", Some(Rule::OneConfiguration), Safety, Safety,
         "an older configuration becomes current again";
     WrongConfiguration = "wrong-configuration", Some(Rule::OneConfiguration), Failure, Safety,
-        "the current configuration is not one that a controller was given";
+        "a configuration is current that does not follow from the calls of the controllers";
     PublishedEarly = "published-early", Some(Rule::CompleteChange), Failure, Safety,
         "a configuration is current before its shards have arrived";
     ChangeNotMade = "change-not-made", Some(Rule::CompleteChange), Failure, Liveness,
@@ -449,6 +449,8 @@ codes! {
         "a group that is gone is called for ever";
     CallsFormerOwner = "calls-former-owner", Some(Rule::Routing), Failure, Liveness,
         "a clerk keeps calling a group that does not own the shard";
+    GivenMessageMissing = "given-message-missing", None, Failure, Safety,
+        "a call or a change takes place without its given messages";
     UnknownMethod = "unknown-method", None, Failure, Panic,
         "a clerk calls a method that the server lacks";
     Panic = "panic", None, Failure, Panic,

@@ -2,7 +2,7 @@
 //!
 //! The watcher learns of a current configuration from a put into the store, and from the answer to a `query`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::{Code, Finding};
@@ -18,6 +18,8 @@ pub(super) struct Configurations {
     proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
     /// The times at which controllers have stored a configuration under another key than `current`.
     claims: Vec<(ConfigNumber, Duration)>,
+    /// The numbers of the configurations that controllers have tried to put under `current`.
+    pub(super) sent: BTreeSet<ConfigNumber>,
     /// The configurations that have been current, with the time at which the watcher learned that.
     pub(super) published: BTreeMap<ConfigNumber, (ShardConfig, Duration)>,
 }
@@ -86,7 +88,7 @@ impl Watcher {
     /// Judges a configuration that is current, or has just been. `floor` is the highest number that had been current
     /// before, and `text` says how the watcher knows.
     pub(crate) fn is_current(&mut self, config: &ShardConfig, floor: ConfigNumber, text: &str) {
-        let (number, Configurations { proposed, published, .. }) = (config.number, &self.configurations);
+        let (number, Configurations { proposed, sent, published, .. }) = (config.number, &self.configurations);
         let is_proposed = proposed.get(&number).is_some_and(|rivals| rivals.iter().any(|(known, _)| known == config));
         let finding = match published.get(&number) {
             _ if !is_proposed => {
@@ -104,11 +106,20 @@ impl Watcher {
                 found(Code::ConfigurationGoesBack, format!("{text}, after configuration {floor}"), moments)
             }
             Some(_) => return,
+            None if !sent.contains(&number) => {
+                let text =
+                    format!("{text}, which no controller has put under `CURRENT` as `ShardConfig::encode` writes it");
+                found(Code::GivenMessageMissing, text, self.configurations.moments_of(number))
+            }
+            None if number > 1 && !sent.contains(&(number - 1)) => {
+                let text = format!("{text}, and there was no configuration {}", number - 1);
+                found(Code::WrongConfiguration, text, self.configurations.moments_of(number))
+            }
             None => {
                 let at = narrated_configuration(config, text);
                 self.configurations.published.insert(number, (config.clone(), at));
                 let finding = self.check_arrivals(config, at);
-                return self.suspect(finding);
+                return self.add(finding);
             }
         };
         self.findings.push(finding);

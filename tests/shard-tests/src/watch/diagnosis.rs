@@ -92,7 +92,7 @@ impl Watcher {
                 let history = &self.shards[step.shard];
                 let late = self.late_step(step.shard, group).filter(|_| reply == Reply::WrongGroup);
                 let moments = history.moments_of(late.map_or(step.number, |_| history.installed));
-                let moments = moments.take(2).chain(late.map(|late| late.at)).collect();
+                let moments = moments.chain(late.map(|late| late.at)).collect();
                 conclude(late.map_or(stuck, |_| Code::OutdatedStepExecuted), text, moments)
             }
             _ => conclude(stuck, text, Vec::new()),
@@ -114,7 +114,10 @@ impl Watcher {
                 let fact = format!("g{owner} has answered Ok to the outdated {}", late.step);
                 (Code::OutdatedStepExecuted, fact, moments.chain([late.at]).collect())
             }
-            None => (Code::OwnShardRefused, format!("g{owner} owns shard {shard}"), moments.collect()),
+            None => {
+                let fact = format!("g{owner} owns shard {shard}, but has lost its Install or refuses before `submit`");
+                (Code::OwnShardRefused, fact, moments.collect())
+            }
         }
     }
 

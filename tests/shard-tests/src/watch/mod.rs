@@ -2,12 +2,13 @@
 //!
 //! The watcher never looks into a server, and reads only messages of the given types. A reply proves that its request
 //! took effect at some moment after the request was sent, and no more. So a finding needs two requests of which the
-//! first was answered before the second began. A program with message types of its own is judged by its answers alone.
+//! first was answered before the second began.
 //!
 //! | file | reports when | rules |
 //! |---|---|---|
 //! | `shard_history.rs` | a group serves a shard that it does not hold, or a step comes out of turn | ShardOwner, ShardMove, Fencing |
 //! | `configurations.rs` | a configuration is current too early, again, or beside another one | OneConfiguration, CompleteChange |
+//! | `given_types.rs` | a call or a move travels in other messages than the given ones | |
 //! | `diagnosis.rs` | (asked when a call does not return, or a history is not linearizable) | Routing, and the rules above |
 //!
 //! In a recorded run the watcher writes these events. Each has a `narration`, and findings cite them by their times.
@@ -22,6 +23,7 @@
 
 mod configurations;
 mod diagnosis;
+mod given_types;
 mod shard_history;
 #[cfg(test)]
 mod tests;
@@ -52,11 +54,6 @@ pub(crate) struct Watcher {
     tick: u64,
     /// The time at which a group has last executed a new step.
     last_step_at: Duration,
-    sees_freezes: bool,
-    /// False until an Install of the given type is sent. Shards may move in messages that the watcher cannot read, so
-    /// the findings about them wait in `suspicions` until then.
-    sees_installs: bool,
-    suspicions: Vec<Finding>,
     findings: Vec<Finding>,
 }
 
@@ -80,6 +77,9 @@ pub(crate) enum Purpose {
     Publish(Option<ShardConfig>),
     /// Any other put into the store of configurations.
     Claim(Option<ShardConfig>),
+    /// A get from the store of configurations.
+    Lookup,
+    /// A request of the student's own to a group.
     Other,
 }
 
@@ -95,6 +95,8 @@ struct Rpc {
     open: (u32, u64),
     /// The last reply, without its data.
     reply: Option<Reply<'static>>,
+    /// True if any copy of the request was answered with `Ok`.
+    was_done: bool,
 }
 
 impl Watcher {
@@ -106,9 +108,6 @@ impl Watcher {
             configurations: Configurations::default(),
             tick: 0,
             last_step_at: Duration::ZERO,
-            sees_freezes: false,
-            sees_installs: false,
-            suspicions: Vec::new(),
             findings: Vec::new(),
         }
     }
@@ -146,24 +145,28 @@ impl Watcher {
                 self.step_leaves(&route.caller, group, step, data);
                 Purpose::Step(step)
             }
-            (Some(Request::Store { key: CURRENT, value }), None) => Purpose::Publish(ShardConfig::decode(value)),
+            (Some(Request::Store { key: CURRENT, value }), None) => {
+                let config = ShardConfig::decode(value);
+                self.configurations.sent.extend(config.as_ref().map(|config| config.number));
+                Purpose::Publish(config)
+            }
             (Some(Request::Store { value, .. }), None) => Purpose::Claim(ShardConfig::decode(value)),
+            (_, None) => Purpose::Lookup,
             _ => Purpose::Other,
         };
         let (sent_at, current_before) = (labsim::elapsed(), self.current_number());
-        self.rpcs.insert(number, Rpc { route, purpose, sent_at, begun, current_before, open: (0, 0), reply: None });
+        let rpc = Rpc { route, purpose, sent_at, begun, current_before, open: (0, 0), reply: None, was_done: false };
+        self.rpcs.insert(number, rpc);
     }
 
     fn step_leaves(&mut self, caller: &str, group: GroupId, step: Step, data: &[u8]) {
-        self.sees_freezes |= step.kind == StepKind::Freeze;
-        self.sees_installs |= step.kind == StepKind::Install;
         let history = &self.shards[step.shard];
         let finding = self.configurations.check_number(caller, step).or_else(|| match step.kind {
-            StepKind::Install if self.sees_freezes => history.check_install(caller, step, digest(data)),
+            StepKind::Install => history.check_install(caller, step, digest(data)),
             StepKind::Delete => history.check_delete(caller, group, step),
-            _ => None,
+            StepKind::Freeze => None,
         });
-        self.suspect(finding);
+        self.add(finding);
     }
 
     pub(crate) fn request_arrives(&mut self, number: u64) {
@@ -180,6 +183,7 @@ impl Watcher {
         let tick = self.next_tick();
         let Some(rpc) = self.rpcs.get_mut(&number) else { return };
         rpc.open.0 = rpc.open.0.saturating_sub(1);
+        rpc.was_done |= matches!(reply, Reply::Done(_));
         rpc.reply = Some(match reply {
             Reply::Done(_) => Reply::Done(&[]),
             Reply::NotLeader => Reply::NotLeader,
@@ -191,22 +195,22 @@ impl Watcher {
         match (rpc.purpose.clone(), route.group, reply) {
             (Purpose::Read(shard) | Purpose::Write(shard), Some(group), Reply::Done(_)) => {
                 let finding = self.shards[shard].check_service(&route, group, begun);
-                self.suspect(finding);
+                self.add(finding);
             }
             (Purpose::Step(step), Some(group), Reply::Done(data)) => {
                 let history = &mut self.shards[step.shard];
                 let warning = history.step_is_done(&route, group, step, digest(data), (arrived, tick));
                 let is_first = history.was_last_step_new();
-                self.suspect(warning);
+                self.add(warning);
                 if is_first {
                     self.last_step_at = labsim::elapsed();
                     let finding = self.configurations.check_installs(step.number, &self.shards);
-                    self.suspect(finding);
+                    self.add(finding);
                 }
             }
             (Purpose::Step(step), Some(group), refusal) => {
                 let finding = self.shards[step.shard].step_is_refused(&route, group, step, refusal);
-                self.suspect(finding);
+                self.add(finding);
             }
             (Purpose::Publish(Some(config)), _, Reply::Done(_)) => {
                 let text = format!("{} makes configuration {} current", route.caller, config.number);
@@ -214,16 +218,6 @@ impl Watcher {
             }
             (Purpose::Claim(Some(config)), _, Reply::Done(_)) => self.configurations.claimed(&route.caller, &config),
             _ => {}
-        }
-    }
-
-    /// Adds a finding that holds only if the watcher can read the messages in which shards arrive.
-    fn suspect(&mut self, finding: Option<Finding>) {
-        if let Some(finding) = finding.filter(|new| self.suspicions.iter().all(|old| old.code != new.code)) {
-            self.suspicions.push(finding);
-        }
-        if self.sees_installs {
-            self.findings.append(&mut self.suspicions);
         }
     }
 

@@ -47,7 +47,7 @@ impl Run {
     /// Lets a request leave and arrive, and returns the number of its RPC.
     fn send(&mut self, group: Option<GroupId>, request: Option<Request<'_>>) -> u64 {
         self.rpcs += 1;
-        let route = Route { caller: "caller".into(), server: "server".into(), group, method: "Method" };
+        let route = Route { caller: "controller0".into(), server: "server".into(), group, method: "Method" };
         self.watcher.request_leaves(self.rpcs, route, request);
         self.watcher.request_arrives(self.rpcs);
         self.rpcs
@@ -141,20 +141,32 @@ fn the_holders_data_is_installed_before_it_is_deleted() {
 }
 
 #[test]
-fn moves_in_messages_of_other_types_are_not_judged() {
-    let own_install = |run: &mut Run| {
-        run.step(Freeze, 2);
-        run.send(Some(2), None);
-        run.step(Delete, 2);
-        run.publish(&config(2, 2));
-        run.get(2, OK);
+fn a_move_in_messages_of_other_types_is_named_as_such() {
+    let change = |own: Option<StepKind>| {
+        findings(move |run| {
+            for kind in [Freeze, Install, Delete] {
+                if own == Some(kind) { _ = run.send(Some(1), None) } else { run.step(kind, 2) }
+            }
+            run.publish(&config(2, 2));
+            run.watcher.test_ends();
+        })
     };
-    assert_eq!(findings(own_install), []);
-    let then_a_given_install = findings(move |run| {
-        own_install(run);
-        run.step(Install, 2);
-    });
-    assert_eq!(then_a_given_install, [DeletedBeforeInstalled, PublishedEarly, ForeignShardServed]);
+    assert_eq!(change(None), []);
+    assert_eq!([Freeze, Install, Delete].map(|kind| change(Some(kind))[0]), [GivenMessageMissing; 3]);
+    assert_eq!(findings(|run| run.publish(&config(2, 2))), [PublishedEarly], "nothing has moved at all");
+}
+
+#[test]
+fn a_clerk_returns_only_what_a_group_has_answered() {
+    let get = |reply: Reply<'static>| {
+        findings(move |run| {
+            let call = OpenCall { since: labsim::elapsed(), method: "get", shard: Some(shard_of(KEY)) };
+            run.get(1, reply);
+            run.watcher.clerk_returns("controller0", &call);
+        })
+    };
+    assert_eq!(get(OK), []);
+    assert_eq!([Reply::NotLeader, Reply::Unknown].map(get), [[GivenMessageMissing]; 2]);
 }
 
 #[test]
@@ -198,6 +210,7 @@ fn each_number_has_one_configuration_which_is_current_after_its_moves() {
     assert_eq!(after_change(config(1, 1)), [ConfigurationGoesBack]);
     assert_eq!(after_change(config(3, 1)), [PublishedEarly]);
     assert_eq!(after_change(config(3, 3)), [WrongConfiguration]);
+    assert_eq!(after_change(config(4, 2)), [WrongConfiguration], "it skips a number");
 
     let two_takers = findings(|run| {
         run.watcher.propose(&config(2, 3), Duration::ZERO);
@@ -218,7 +231,7 @@ fn a_call_that_does_not_return_is_explained_by_its_last_requests() {
             labsim::thread::sleep(Duration::from_millis(1));
             let call = OpenCall { since: labsim::elapsed(), method: "get", shard: Some(shard_of(KEY)) };
             run.get(group, reply);
-            if let Diagnosis::Found(finding) = run.watcher.diagnose("caller", &call, &BTreeSet::from([3])) {
+            if let Diagnosis::Found(finding) = run.watcher.diagnose("controller0", &call, &BTreeSet::from([3])) {
                 code_tx.send(finding.code).unwrap();
             }
         });

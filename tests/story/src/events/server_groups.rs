@@ -33,7 +33,7 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
 }
 
 /// Returns the node number of the server with a name such as `0`, `S0` or `g1/S0`. `servers` is the number of servers in
-/// the test's setup.
+/// the test's setup. If the setup has none, a name without a group means the first Raft group.
 ///
 /// # Errors
 ///
@@ -42,7 +42,8 @@ pub fn find_server(record: &Record, servers: usize, name: &str) -> Result<usize,
     let topology = topology(record, servers);
     let (group, server) = name.rsplit_once('/').unwrap_or(("", name));
     let server = server.trim_start_matches(['S', 's']).parse::<u32>().ok();
-    let found = topology.find(group).zip(server).filter(|(group, server)| *server < group.servers);
+    let first_raft = || topology.groups.iter().find(|known| known.is_raft && group.is_empty());
+    let found = topology.find(group).or_else(first_raft).zip(server).filter(|(group, server)| *server < group.servers);
     found.map(|(group, server)| (group.first + server) as usize).ok_or_else(|| {
         let range = |group: &GroupLayout| match (&group.name, group.servers.saturating_sub(1)) {
             (None, last) => format!("0 to {last}"),

@@ -1,0 +1,90 @@
+//! The settings of a server, its refusals, and the three steps of a move. This file is given; the tests rely on it.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use shard_config::{ConfigNumber, ShardId};
+
+/// The settings with which a server is started.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The approximate log size, in bytes, at which the server takes a snapshot. `None` turns snapshots off.
+    pub max_raft_state: Option<usize>,
+    /// The settings of the server's Raft peer.
+    pub raft: raft::Settings,
+}
+
+/// A change to the value of a key.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Write {
+    /// Replaces the key's value by this text.
+    Put(String),
+    /// Adds this text to the end of the key's value.
+    Append(String),
+}
+
+/// The first step of a move: the group stops serving the shard, and hands its data out. The reply is a [`FreezeReply`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FreezeArgs {
+    /// The shard that moves.
+    pub shard: ShardId,
+    /// The number of the configuration that gives the shard to another group.
+    pub number: ConfigNumber,
+}
+
+/// The data of a frozen shard, in an encoding that only the groups have to know.
+pub type FreezeReply = Result<Vec<u8>, Refusal>;
+
+/// The second step of a move: the group takes the shard, and serves it from then on. The reply is a [`StepReply`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct InstallArgs {
+    /// The shard that moves.
+    pub shard: ShardId,
+    /// The number of the configuration that gives the shard to this group.
+    pub number: ConfigNumber,
+    /// The bytes of the [`FreezeReply`], unchanged.
+    pub data: Vec<u8>,
+}
+
+/// The third step of a move: the group forgets the data of the shard that it has frozen. The reply is a [`StepReply`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct DeleteArgs {
+    /// The shard that has moved.
+    pub shard: ShardId,
+    /// The number of the configuration that gives the shard to another group.
+    pub number: ConfigNumber,
+}
+
+/// `Ok` means that the group has executed the step, for this request or for an earlier copy of it.
+pub type StepReply = Result<(), Refusal>;
+
+/// The reason why a server has no result for a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// The server does not lead, or has not learned the result in time. The request may still take effect. Send it to
+    /// another server of the group.
+    NotLeader,
+    /// The group does not serve the shard now. The shard is frozen, or is at another group.
+    WrongGroup,
+    /// The group has executed a later step for this shard: a step with a higher number, or the Delete that follows this
+    /// Freeze. The refused step had no effect.
+    Outdated,
+    /// The shard has evicted the clerk's session. A store that remembers all clerks never says this.
+    SessionExpired,
+}
+
+/// The error of a write whose shard has evicted the clerk's session. The write has taken effect once or not at all.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SessionExpired;
+
+impl fmt::Display for SessionExpired {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(
+            "the shard has forgotten this session; the write may have been executed, so read before you write again",
+        )
+    }
+}
+
+impl std::error::Error for SessionExpired {}

@@ -1,0 +1,63 @@
+//! Checks that calls and moves travel in messages of the given types.
+//!
+//! The other checks read these messages, and the traps wait for them. A program that wraps them in a type of its own
+//! would pass without meeting a fault, and so would a program that serves no shard from a group at all.
+
+use grading::check::{Code, Finding};
+
+use super::shard_history::{ShardHistory, found};
+use super::{OpenCall, Purpose, Watcher};
+use crate::student::StepKind;
+
+const ADVICE: &str = "give each request a method of its own, whose argument and reply have the given types themselves";
+
+impl Watcher {
+    /// Checks that a group has answered the call of a clerk which returns now.
+    pub(crate) fn clerk_returns(&mut self, caller: &str, call: &OpenCall) {
+        let (shard, is_get) = (call.shard.unwrap_or_default(), call.method == "get");
+        let purpose = if is_get { Purpose::Read(shard) } else { Purpose::Write(shard) };
+        let mut during = self.rpcs.values().rev().take_while(|rpc| rpc.sent_at >= call.since);
+        if !during.any(|rpc| rpc.was_done && rpc.purpose == purpose && &*rpc.route.caller == caller) {
+            let [args, reply] = if is_get { ["GetArgs", "GetReply"] } else { ["WriteArgs", "WriteReply"] };
+            let text = format!(
+                "{caller}'s {} returns, and no group has answered its `{args}` with an Ok `{reply}`",
+                call.method
+            );
+            self.findings.push(with_advice(found(Code::GivenMessageMissing, text, [call.since])));
+        }
+    }
+
+    /// Checks at the end of a test that groups have answered each kind of step, if any shard has moved.
+    pub(crate) fn test_ends(&mut self) {
+        let has_moved = self.shards.iter().any(|history| history.installed > 0);
+        self.findings.extend(self.missing_step().filter(|_| has_moved));
+    }
+
+    /// Adds a finding about a move. If the controller has sent requests that the watcher cannot read, the finding may
+    /// rest on a step that is among them, and is replaced.
+    pub(super) fn add(&mut self, finding: Option<Finding>) {
+        let Some(finding) = finding else { return };
+        let lacks_a_step = matches!(
+            finding.code,
+            Code::InstalledDataDiffers | Code::DeletedBeforeInstalled | Code::PublishedEarly | Code::ForeignShardServed
+        );
+        let is_unread = |rpc: &super::Rpc| rpc.purpose == Purpose::Other && rpc.route.caller.starts_with("controller");
+        let missing = (lacks_a_step && self.rpcs.values().any(is_unread)).then(|| self.missing_step());
+        self.findings.push(missing.flatten().unwrap_or(finding));
+    }
+
+    fn missing_step(&self) -> Option<Finding> {
+        let answers = || self.shards.iter().flat_map(ShardHistory::first_answers);
+        let kinds = [StepKind::Freeze, StepKind::Install, StepKind::Delete];
+        let kind = kinds.into_iter().find(|kind| answers().all(|answered| answered.step.kind != *kind))?;
+        let reply = if kind == StepKind::Freeze { "FreezeReply" } else { "StepReply" };
+        let text =
+            format!("shards change their owner, and no group has answered a `{kind:?}Args` with an Ok `{reply}`");
+        Some(with_advice(found(Code::GivenMessageMissing, text, self.moments_of_change(2))))
+    }
+}
+
+fn with_advice(mut finding: Finding) -> Finding {
+    finding.notes.push(ADVICE.to_owned());
+    finding
+}
