@@ -20,7 +20,8 @@ use serde::Deserialize;
 
 /// The lab parts to benchmark, each with the number of seeds that one measurement runs. That number is chosen to take
 /// about a second, but is at least one.
-const PARTS: [(&str, u64); 6] = [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1)];
+const PARTS: [(&str, u64); 9] =
+    [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1), ("4a", 1), ("4b", 3), ("4c", 1)];
 const ROUNDS: usize = 5;
 
 /// The CPU time and step count of one test run, from a line of `lab run --json`. The final summary line has no steps.

@@ -56,7 +56,7 @@ impl Candidacies {
         let MessageEvent { at, from, to, leaves, .. } = *event;
         match event.said {
             RaftMessage::RequestVote(args) if leaves && self.recent(model, from, args.term).is_none() => {
-                let silence = self.heard.get(from).map(|heard| at - *heard);
+                let silence = self.heard.get(from).map(|heard| at.saturating_sub(*heard));
                 self.all.push(Candidacy { at, server: from, term: args.term, silence, ballots: BTreeMap::new() });
             }
             RaftMessage::Vote(reply) if reply.granted != leaves => {
@@ -131,7 +131,7 @@ impl Candidacies {
 /// spaced.
 fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
     let times: Vec<Duration> = all.iter().filter(|one| one.server == server).map(|one| one.at).collect();
-    let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
+    let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect();
     let [first, _, ..] = gaps[..] else { return None };
     gaps.iter()
         .all(|gap| gap.abs_diff(first) < ALIKE)

@@ -272,7 +272,7 @@ impl ServerState {
         let may_be_early = std::mem::take(&mut self.is_told_to_campaign);
         let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
         let until = until.max(self.other_call);
-        let (longest, shortest) = (moment - since, moment.saturating_sub(until));
+        let (longest, shortest) = (moment.saturating_sub(since), moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
         let (code, waited, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
             (Code::ElectionTooEarly, longest, timeout.start)

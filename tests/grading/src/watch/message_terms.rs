@@ -139,7 +139,7 @@ impl Watcher for Terms {
         let asked = model.asked(event.call).map(|asked| asked.term());
         if !event.leaves {
             let has_a_leader =
-                || terms.leader.is_some_and(|since| moment - since < student().election_timeout().end + late);
+                || terms.leader.is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late);
             // It is still the candidate that has sent this request.
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);

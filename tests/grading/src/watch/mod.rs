@@ -48,6 +48,9 @@
 //! After a warning the run goes on (`finding_log.rs`). If several promises are broken, the report has the one that broke first; if they broke at the
 //! same moment, the one that explains the others.
 //!
+//! On OS threads two events may reach the watchers in another order than that of their times. So subtract times with
+//! `saturating_sub`.
+//!
 //! Some watchers need views, but most need only messages and disks. A server that publishes
 //! nothing, or uses message types of its own, is judged by the rest.
 //!

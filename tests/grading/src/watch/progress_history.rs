@@ -101,7 +101,7 @@ impl Liveness {
                 self.led.entry(event.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
                 if let Some(catch_up) = self.catch_ups.get_mut((from, to)) {
-                    catch_up.pause = catch_up.pause.max(at - catch_up.until);
+                    catch_up.pause = catch_up.pause.max(at.saturating_sub(catch_up.until));
                 }
                 if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
                     && last.index > prev.index

@@ -615,4 +615,14 @@ mod tests {
             reason.text
         );
     }
+
+    #[test]
+    fn a_request_may_have_an_earlier_time_than_the_reply_before_it() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1; 9]).leads());
+        run.replicates(10, id(1, 8), &[1], false);
+        run.cluster.moment -= Duration::from_millis(51); // As on OS threads.
+        run.replicates(11, id(1, 7), &[1], false);
+        assert!(run.why().1.contains("follows up to 0 ms after an answer"), "{}", run.why().1);
+    }
 }
