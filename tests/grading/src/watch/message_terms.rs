@@ -138,8 +138,9 @@ impl Watcher for Terms {
         terms.heed(moment, late);
         let asked = model.asked(event.call).map(|asked| asked.term());
         if !event.leaves {
-            let has_a_leader =
-                || terms.leader.is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late);
+            let has_a_leader = || {
+                terms.leader.is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late)
+            };
             // It is still the candidate that has sent this request.
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);

@@ -85,7 +85,8 @@ fn overdue(
     let code = if last_view.role == RoleName::Candidate { Code::NoNewElection } else { Code::NoElection };
     let Range { start, end } = student().election_timeout();
     let range = format!(", and raft::ELECTION_TIMEOUT is {} to {} ms", start.as_millis(), end.as_millis());
-    let finding = finding(code).subject(why).actual(millis(now.saturating_sub(since))).expected(millis(end)).detail(range);
+    let finding =
+        finding(code).subject(why).actual(millis(now.saturating_sub(since))).expected(millis(end)).detail(range);
     let Sections { role, timer, timer_set_at, .. } = server.sections;
     let with_threads = |finding| Finding { notes: threads::notes(model.group.node(me)), ..finding };
     match server.timer.map(|due| due.and_then(Instant::since_start)) {

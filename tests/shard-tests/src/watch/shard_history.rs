@@ -180,11 +180,17 @@ impl ShardHistory {
         let arrivals = self.groups.get(&group).into_iter().flat_map(|known| known.arrivals.range(step..));
         if reply == Reply::Outdated && arrivals.map(|(_, count)| count).sum::<u32>() == 1 {
             let text = format!("{} refuses {step} as outdated, and it is the latest step for that shard", route.server);
-            return Some(found(
-                Code::NewStepRefused,
-                text,
-                self.moments_of(self.installed).chain(self.moments_of(step.number)),
-            ));
+            let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
+            let mut finding = found(Code::NewStepRefused, text, moments);
+            finding.notes.extend((step.kind == StepKind::Freeze).then(|| match group == self.holder {
+                true => {
+                    format!("g{group} may lack the shard, if it has answered Ok to an Install that was not committed")
+                }
+                false => {
+                    format!("the shard is at g{}, so the controller has started from an old configuration", self.holder)
+                }
+            }));
+            return Some(finding);
         }
         if reply == Reply::Outdated {
             let text = || format!("{} refuses the outdated {step} of {}", route.server, route.caller);
