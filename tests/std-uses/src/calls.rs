@@ -1,11 +1,11 @@
-//! Finds the calls that reach the machine's clock, threads or random numbers.
+//! Finds the calls that reach the machine's clock, threads or random numbers, and the locks that block its threads.
 
 use crate::Kind;
 use crate::names::Names;
 use crate::tokens::{Place, Token, before, next, path, text};
 
-/// The items that the search looks for. A type alone does no harm, so only the functions that make a value are here.
-pub(crate) const CALLS: [(&str, Kind); 30] = [
+/// The functions that the search looks for. Their types alone do no harm.
+pub(crate) const CALLS: [(&str, Kind); 42] = [
     ("std::thread::sleep", Kind::Sleep),
     ("std::thread::sleep_ms", Kind::Sleep),
     ("std::thread::spawn", Kind::Thread),
@@ -36,6 +36,31 @@ pub(crate) const CALLS: [(&str, Kind); 30] = [
     ("fastrand::u32", Kind::Random),
     ("fastrand::u64", Kind::Random),
     ("fastrand::usize", Kind::Random),
+    ("std::thread::park", Kind::Lock),
+    ("std::thread::park_timeout", Kind::Lock),
+    ("std::sync::mpsc::channel", Kind::Channel),
+    ("std::sync::mpsc::sync_channel", Kind::Channel),
+    ("crossbeam_channel::bounded", Kind::Channel),
+    ("crossbeam_channel::unbounded", Kind::Channel),
+    ("crossbeam_channel::after", Kind::Channel),
+    ("crossbeam_channel::tick", Kind::Channel),
+    ("crossbeam::channel::bounded", Kind::Channel),
+    ("crossbeam::channel::unbounded", Kind::Channel),
+    ("crossbeam::channel::after", Kind::Channel),
+    ("crossbeam::channel::tick", Kind::Channel),
+];
+
+/// The types of which each mention counts, since `Default` makes a lock without a call that names it.
+pub(crate) const LOCKS: [&str; 9] = [
+    "std::sync::Mutex",
+    "std::sync::RwLock",
+    "std::sync::Condvar",
+    "std::sync::Barrier",
+    "parking_lot::Mutex",
+    "parking_lot::FairMutex",
+    "parking_lot::ReentrantMutex",
+    "parking_lot::RwLock",
+    "parking_lot::Condvar",
 ];
 
 pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
@@ -54,15 +79,22 @@ pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
             _ => {}
         }
         // A single name that is not called may be a variable.
-        let is_item = path.len() > 1 || text(tokens, end) == "(";
+        let is_call = path.len() > 1 || text(tokens, end) == "(";
+        let is_item = is_call || token.text.starts_with(char::is_uppercase);
         if token.is_word() && is_item && ![".", "fn"].contains(&before(tokens, at)) {
             let item = names.resolve(&path, token.scope);
-            found.extend(CALLS.iter().find(|(call, _)| *call == item).map(|(_, kind)| (*kind, token.place)));
+            let call = CALLS.iter().find(|(call, _)| is_call && *call == item).map(|(_, kind)| *kind);
+            found.extend(call.or(is_of_lock(&item).then_some(Kind::Lock)).map(|kind| (kind, token.place)));
         }
         // A keyword is no part of the path after it, as in `return ::std::time::Instant::now()`.
         at = if token.is_word() && !is_keyword(&token.text) { end } else { at + 1 };
     }
     found
+}
+
+/// True if the path is a lock's type, or one of its functions.
+fn is_of_lock(item: &str) -> bool {
+    LOCKS.iter().any(|lock| item.strip_prefix(lock).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
 }
 
 /// True for the keywords that an expression may follow.

@@ -58,6 +58,35 @@ fn calls_are_found_under_any_name() {
 }
 
 #[test]
+fn locks_and_channels_are_found_unless_they_are_labsims() {
+    check(
+        "use std::sync::{Arc, Condvar, Mutex as Lock, MutexGuard, atomic::AtomicU64, mpsc};
+        use labsim::sync::Mutex;
+        #[derive(Default)]
+        struct Votes {
+            count: Arc<Lock<u8>>, //~ Lock
+            changed: Condvar, //~ Lock
+            state: Mutex<Arc<AtomicU64>>,
+        }
+        fn f(guard: MutexGuard<u8>) {
+            let votes = Arc::new(std::sync::Mutex::new(0)); //~ Lock
+            let log = parking_lot::RwLock::<Log>::default(); //~ Lock
+            let (sender, receiver) = mpsc::channel::<u8>(); //~ Channel
+            let (sender, receiver) = crossbeam_channel::bounded(1); //~ Channel
+            let (sender, receiver) = labsim::channel::bounded(1);
+            std::thread::park(); //~ Lock
+            std::sync::Mutex::new(()); // lab: allow
+        }
+        mod globs {
+            use std::sync::*;
+            use labsim::sync::Condvar;
+            fn f(all: Barrier) {} //~ Lock
+            fn g(changed: Condvar, shared: Arc<u8>) {}
+        }",
+    );
+}
+
+#[test]
 fn other_things_with_the_same_names_are_not_found() {
     check(
         r##"use labsim::{rand, thread, time::Instant};

@@ -142,6 +142,14 @@ fn uses_of_std_are_reported_and_cost_nothing() {
         quiet.json()[1]["points"].is_number() && quiet.json()[1]["points"] == warned.json()[1]["points"],
         "{quiet}"
     );
+
+    // A lock is reported on every system.
+    lab.write("mine/src/timer.rs", "struct Votes(std::sync::Mutex<u8>);");
+    run(&lab.with("LAB_STD_USES", "")).warns(&[
+        "warning[std-lock]",
+        "--> mine/src/timer.rs:1:14",
+        "write labsim::sync::",
+    ]);
 }
 
 /// The other correct programs of the repository look unlike the solution.

@@ -1,6 +1,7 @@
-//! Warns of the uses of std in the student's crates that Linux intercepts, on the systems that do not.
+//! Warns of the uses of std in the student's crates that a run may not notice.
 //!
-//! Such a use may pass here and fail for a grader on Linux, or the other way round. A warning costs no points and
+//! A lock or a channel goes unnoticed on every system, until a thread has to wait for it. Linux intercepts the other uses,
+//! so elsewhere they may pass and then fail for a grader on Linux, or the other way round. A warning costs no points and
 //! changes no exit code, since the code that it names may never run.
 
 use std::collections::BTreeSet;
@@ -18,23 +19,29 @@ const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 /// How many further places a warning lists.
 const PLACES_MAX: usize = 20;
 
-/// The uses in the crates of the course's parts. `LAB_STD_USES=1` asks for them on any system, and `0` on none.
+/// The uses in the crates of the course's parts. `LAB_STD_USES=1` asks for all kinds on any system, and `0` for none.
 static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
-    let is_wanted = variable("LAB_STD_USES").map_or(!IS_INTERCEPTED, |value| value != "0");
-    let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
+    let asked = variable("LAB_STD_USES").map(|value| value != "0");
+    let Some(root) = sources::root().filter(|_| asked != Some(false)) else { return BTreeSet::new() };
     let crates =
         BTreeSet::from_iter(Course::read(&root).unwrap_or_default().parts.into_iter().map(|part| part.package));
     let read = |path: &str| fs::read_to_string(root.join(path)).ok();
-    crates.iter().flat_map(|folder| std_uses::find(&format!("{folder}/src/lib.rs"), &read)).collect()
+    let find = if IS_INTERCEPTED && asked.is_none() { std_uses::find_blocking } else { std_uses::find };
+    crates.iter().flat_map(|folder| find(&format!("{folder}/src/lib.rs"), &read)).collect()
 });
 
 /// The words of the warning for one kind of use.
 struct Wording {
     code: &'static str,
     title: &'static str,
-    on_linux: &'static str,
-    elsewhere: &'static str,
+    effect: Effect,
     instead: &'static str,
+}
+
+/// What a use does to a run.
+enum Effect {
+    Everywhere(&'static str),
+    BySystem { on_linux: &'static str, elsewhere: &'static str },
 }
 
 fn wording(kind: Kind) -> Wording {
@@ -42,37 +49,59 @@ fn wording(kind: Kind) -> Wording {
         Kind::Sleep => Wording {
             code: "std-sleep",
             title: "std's sleep stops the whole simulation",
-            on_linux: "each run that gets here fails",
-            elsewhere: "the run may pass, but no virtual time passes in the sleep",
+            effect: Effect::BySystem {
+                on_linux: "each run that gets here fails",
+                elsewhere: "the run may pass, but no virtual time passes in the sleep",
+            },
             instead: "labsim::thread::sleep",
         },
         Kind::Thread => Wording {
             code: "std-thread",
             title: "a thread of std runs outside of the simulation",
-            on_linux: "each run that gets here fails",
-            elsewhere: "the run may pass, or fail by chance",
+            effect: Effect::BySystem {
+                on_linux: "each run that gets here fails",
+                elsewhere: "the run may pass, or fail by chance",
+            },
             instead: "labsim::thread::spawn, or labsim::std_like::thread for std::thread",
         },
         Kind::Clock => Wording {
             code: "std-clock",
             title: "std's clock shows the machine's time",
-            on_linux: "it shows virtual time",
-            elsewhere: "it hardly moves during a run, so timeouts come late, and a correct program may fail",
+            effect: Effect::BySystem {
+                on_linux: "it shows virtual time",
+                elsewhere: "it hardly moves during a run, so timeouts come late, and a correct program may fail",
+            },
             instead: "labsim::time::Instant",
         },
         Kind::HashOrder => Wording {
             code: "hash-order",
             title: "this may depend on the order of a HashMap or a HashSet",
-            on_linux: "the seed decides the order",
-            elsewhere: "the order changes with each run, so a seed does not repeat its run",
+            effect: Effect::BySystem {
+                on_linux: "the seed decides the order",
+                elsewhere: "the order changes with each run, so a seed does not repeat its run",
+            },
             instead: "BTreeMap or BTreeSet",
         },
         Kind::Random => Wording {
             code: "os-random",
             title: "these random numbers come from the machine",
-            on_linux: "the seed decides them",
-            elsewhere: "they change with each run, so a seed does not repeat its run",
+            effect: Effect::BySystem {
+                on_linux: "the seed decides them",
+                elsewhere: "they change with each run, so a seed does not repeat its run",
+            },
             instead: "labsim::rand::between or labsim::rand::below",
+        },
+        Kind::Lock => Wording {
+            code: "std-lock",
+            title: "a wait for this lock or signal stops the whole simulation",
+            effect: Effect::Everywhere("a run fails once a thread has to wait here, which may take many seeds"),
+            instead: "labsim::sync::{Mutex, RwLock, Condvar, Barrier}, or labsim::thread::park",
+        },
+        Kind::Channel => Wording {
+            code: "std-channel",
+            title: "a wait for this channel stops the whole simulation",
+            effect: Effect::Everywhere("a run fails once a thread has to wait here, which may take many seeds"),
+            instead: "labsim::channel::unbounded or labsim::channel::bounded",
         },
     }
 }
@@ -89,14 +118,17 @@ fn by_kind() -> Vec<Vec<&'static StdUse>> {
 /// Returns a warning for each kind of use, with all its places. The text is empty if there is nothing to warn of.
 pub(crate) fn std_use_warnings(style: Style) -> String {
     let warning = |uses: Vec<&StdUse>| {
-        let Wording { code, title, on_linux, elsewhere, instead } = wording(uses[0].kind);
-        let notes = vec![
-            Note::verbatim("also at", uses[1..].iter().copied().map(place)).at_most(PLACES_MAX),
-            Note::of("on Linux", [on_linux], 0),
-            Note::of("on macOS and Windows", [elsewhere], 0),
-            Note::of("help", [format!("write {instead}")], 0),
-            Note::of("note", [format!("if the line does no harm, end it with `// {ALLOW}`")], 0),
-        ];
+        let Wording { code, title, effect, instead } = wording(uses[0].kind);
+        let mut notes = vec![Note::verbatim("also at", uses[1..].iter().copied().map(place)).at_most(PLACES_MAX)];
+        match effect {
+            Effect::Everywhere(effect) => notes.push(Note::of("why", [effect], 0)),
+            Effect::BySystem { on_linux, elsewhere } => {
+                notes.push(Note::of("on Linux", [on_linux], 0));
+                notes.push(Note::of("on macOS and Windows", [elsewhere], 0));
+            }
+        }
+        notes.push(Note::of("help", [format!("write {instead}")], 0));
+        notes.push(Note::of("note", [format!("if the line does no harm, end it with `// {ALLOW}`")], 0));
         let (first, source_lines) = (place(uses[0]), SourceLines::Marked);
         let diagnostic =
             Diagnostic { is_warning: true, code, title, place: Some(&first), label: None, source_lines, notes };
