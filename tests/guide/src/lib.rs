@@ -11,7 +11,7 @@
 //! | `child`, `round` | run cargo and the new `lab` |
 //! | `saves` | notices that a source file has changed |
 //! | `text`, `screen`, `terminal` | turn a result into lines, and show them |
-//! | `watch`, `next` | are the two commands |
+//! | `watch`, `next` | are the commands; `lab hint` is a form of `lab next` |
 //!
 //! Boundary: depends on no student's crate and on no test, so it builds even if they do not.
 
@@ -27,7 +27,7 @@ mod terminal;
 mod text;
 mod watch;
 
-pub use self::next::Next;
+pub use self::next::{Hint, Next};
 pub use self::watch::Watch;
 
 /// The hidden subcommand of `lab` that runs the tests of one round.

@@ -1,4 +1,4 @@
-//! Implements `lab next`, which makes one round and prints its result. It needs no terminal.
+//! Implements `lab next` and `lab hint`, which make one round and print its result. They need no terminal.
 
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
@@ -26,6 +26,27 @@ pub struct Next {
     /// Print the first hint too, or the first N hints
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
     hint: Option<usize>,
+}
+
+/// Print the first step or test that fails, with its first hint: the same as `next --hint`.
+#[derive(Args)]
+pub struct Hint {
+    /// The part to begin with, such as 2a [default: the first part that is not done]
+    part: Option<String>,
+    /// Print the first N hints
+    #[arg(long, value_name = "N", default_value = "1")]
+    hint: usize,
+}
+
+impl Hint {
+    /// Makes one round, with the exit code of [`Next::execute`].
+    ///
+    /// # Errors
+    ///
+    /// If there is no workspace or no such part, or the tests cannot be run.
+    pub fn execute(self) -> Result<ExitCode, String> {
+        Next { part: self.part, hint: Some(self.hint) }.execute()
+    }
 }
 
 impl Next {

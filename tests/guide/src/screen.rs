@@ -98,11 +98,12 @@ impl Screen {
         let width = columns.max(2); // A wide character takes two columns.
         let keys = styled(&Style::new().dim(), prose(&self.keys(), width));
         let mut lines = self.standing.as_ref().map_or(Vec::new(), |standing| text::header(standing, width));
-        lines.truncate(rows / 2);
-        lines.extend((!lines.is_empty()).then(String::new));
+        // The rest of a long header scrolls.
+        let overflow = lines.split_off(lines.len().min(rows / 2));
+        lines.extend((!lines.is_empty() && overflow.is_empty()).then(String::new));
         self.room = rows.saturating_sub(lines.len() + 1 + keys.len());
 
-        let body = self.body(width);
+        let body = joined([overflow, self.body(width)]);
         self.scrolled = self.scrolled.min(body.len().saturating_sub(self.room));
         let below = body.len().saturating_sub(self.scrolled + self.room);
         lines.extend(body.into_iter().skip(self.scrolled).chain(std::iter::repeat(String::new())).take(self.room));
@@ -225,6 +226,14 @@ mod tests {
         assert!(shown(&mut screen).contains("1 more line below"));
         screen.toggle_task();
         assert!(shown(&mut screen).contains("task 5."));
+    }
+
+    #[test]
+    fn no_line_of_a_long_header_is_lost() {
+        let mut screen = Screen::default();
+        let notes = Vec::from_iter((1..=14).map(|number| format!("note {number}")));
+        screen.show(Standing { notes: notes.clone(), ..standing("one", str::to_owned) });
+        assert!(shown(&mut screen).contains(&format!("{}\n\nplace", notes.join("\n"))));
     }
 
     #[test]

@@ -109,7 +109,7 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     let has = |package: &str| workspace.join("tests").join(package).join("Cargo.toml").is_file();
     // Some commands have a program of their own, which starts even if the student's code does not compile.
     let (package, program) = match verb {
-        Some("watch" | "next") if has("guide") => ("guide", "lab-guide"),
+        Some("watch" | "next" | "hint") if has("guide") => ("guide", "lab-guide"),
         Some("submit") if has("submit") => ("submit", "lab-submit"),
         Some("submit") => {
             return Err("this workspace is older than `lab submit`; in its folder, run: lab starter . --update".into());

@@ -1,4 +1,4 @@
-//! `lab watch` and `lab next` as a program of their own, which starts even while a student's crate does not compile.
+//! `lab watch`, `lab next` and `lab hint` as a program of their own, which starts even while a student's crate does not compile.
 
 use std::process::ExitCode;
 
@@ -10,12 +10,14 @@ use clap::Parser;
 enum Verb {
     Watch(guide::Watch),
     Next(guide::Next),
+    Hint(guide::Hint),
 }
 
 fn main() -> ExitCode {
     let done = match Verb::parse() {
         Verb::Watch(watch) => watch.execute(),
         Verb::Next(next) => next.execute(),
+        Verb::Hint(hint) => hint.execute(),
     };
     done.unwrap_or_else(|message| {
         eprintln!("error: {message}");

@@ -1,5 +1,5 @@
-//! Parses and dispatches the `cargo lab` commands: `watch`, `next`, `list`, `run`, `report`, `replay`, `why`, `shrink`,
-//! `diff`, `scenario`, `explain`, `history`.
+//! Parses and dispatches the `cargo lab` commands: `watch`, `next`, `hint`, `list`, `run`, `report`, `replay`, `why`,
+//! `shrink`, `diff`, `scenario`, `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
@@ -54,6 +54,7 @@ struct Arguments {
 enum Verb {
     Watch(guide::Watch),
     Next(guide::Next),
+    Hint(guide::Hint),
     List(list::List),
     Run(run::RunCommand),
     Report(merge_results::ReportCommand),
@@ -100,6 +101,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     let done = match arguments.verb {
         Verb::Watch(watch) => watch.execute(),
         Verb::Next(next) => next.execute(),
+        Verb::Hint(hint) => hint.execute(),
         Verb::Round(round) => round.execute(registry),
         Verb::List(list) => with_own_code().and_then(|()| list.execute(registry)),
         Verb::Run(run) => with_own_code().and_then(|()| run.execute(registry)),

@@ -153,9 +153,10 @@ fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
     }
 }
 
+/// Says what was seen and where, and why that matters. The whole sentence is needed, since its end often names the fix.
 fn warning_line(warning: &Finding) -> String {
     let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
-    format!("warning[{}]{place}: {}", warning.code, warning.headline())
+    format!("warning[{}]{place}: {}. {}", warning.code, warning.sentence(), warning.code.reason())
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {
@@ -240,7 +241,20 @@ impl Examiner for Tests<'_> {
 
 #[cfg(test)]
 mod tests {
+    use grading::check::Code;
+
     use super::*;
+
+    #[test]
+    fn the_line_of_a_warning_has_its_fix_and_its_reason() {
+        let mut warning = Finding::quoting(Code::CommandSentLate, "S2 has sent S0 nothing");
+        warning.detail = ": send at once".to_owned();
+        let line = warning_line(&warning);
+        assert!(
+            line.contains("S0 nothing: send at once. ") && line.ends_with(Code::CommandSentLate.reason()),
+            "{line}"
+        );
+    }
 
     #[test]
     fn a_stage_needs_what_its_needs_need() {
