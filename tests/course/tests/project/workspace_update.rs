@@ -122,7 +122,13 @@ fn a_students_work_stays_and_the_rest_is_todays() {
 fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     let workspace = Workspace::new();
     workspace.replace("Cargo.toml", "handout = 3", "handout = 2");
-    let added = ["tests/labs/tests/bridge.rs", "tests/labs/bridge/src/lib.rs"];
+    workspace.replace("Cargo.toml", r#"["tests/labs", "tests/labs/start"]"#, r#"["tests/labs"]"#);
+    let added = [
+        "tests/labs/tests/bridge.rs",
+        "tests/labs/bridge/src/lib.rs",
+        "tests/labs/build.rs",
+        "tests/labs/start/Cargo.toml",
+    ];
     added.iter().for_each(|file| workspace.remove(file));
     for package in ["raft", "kvraft"] {
         let manifest = format!("[package]\nname = \"{package}\"\n\n[[test]]\nname = \"mine\"\n");
@@ -134,6 +140,7 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     succeeds(&mut workspace.update());
     assert!(workspace.read("Cargo.toml").contains("handout = 2\n"), "{}", workspace.read("Cargo.toml"));
     assert!(added.iter().all(|file| workspace.has(file)));
+    assert!(workspace.read("Cargo.toml").contains(r#"default-members = ["tests/labs", "tests/labs/start"]"#));
     for manifest in ["raft/Cargo.toml", "kvraft/Cargo.toml"].map(|file| workspace.read(file)) {
         let needed = ["path = \"../tests/labs/tests/bridge.rs\"", "\nlabs-bridge = {", "name = \"mine\""];
         assert!(needed.iter().all(|line| manifest.contains(line)), "{manifest}");

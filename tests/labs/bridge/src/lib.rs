@@ -5,16 +5,21 @@
 //! test and print `ok`. Therefore `labs` and each crate that students write have the test program `bridge`, which calls this
 //! library. It reads the filters, and has cargo run the lab tests that are asked for and that no other program runs.
 //!
+//! The tests of an optional part or a bonus are `#[ignore]`d until the part is written. If a filter finds only such tests,
+//! this library runs them, so that `cargo test 1a` is red and not empty.
+//!
 //! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
 
+mod left_out;
 mod test_selection;
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use course_config::{Course, workspace_around};
+use course_config::{Course, Metadata, workspace_around};
 
-use self::test_selection::{LABS, Request};
+use self::left_out::LeftOut;
+use self::test_selection::{LABS, LabTest, Request, Wanted};
 
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;
@@ -33,17 +38,48 @@ pub fn forward(package: &str) -> ExitCode {
     let selected: Vec<&str> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
-    let outcome = Course::read(&root).and_then(|course| request.forwarded(package, &selected, &course, &test_names()));
-    outcome.and_then(|arguments| arguments.map_or(Ok(ExitCode::SUCCESS), run_labs)).unwrap_or_else(|message| {
-        eprintln!("error: {message}");
-        ExitCode::from(FAILED)
-    })
+    let tests = lab_tests(&LeftOut::read(&root));
+    let outcome = checked_course(&root).and_then(|course| request.forwarded(package, &selected, &course, &tests));
+    let code =
+        outcome.and_then(|arguments| arguments.map_or(Ok(ExitCode::SUCCESS), run_labs)).unwrap_or_else(|message| {
+            eprintln!("error: {message}");
+            ExitCode::from(FAILED)
+        });
+    if code == ExitCode::SUCCESS && package == LABS && request.is_listed_as_ignored(&tests) {
+        eprintln!(
+            "note: the results above count. Their part is not finished, so cargo now lists these tests as ignored\n"
+        );
+    }
+    code
 }
 
-/// The names of the lab tests of this workspace.
-fn test_names() -> Vec<&'static str> {
-    let functions = include_str!("../../tests/labs.rs").lines().filter_map(|line| line.strip_prefix("fn "));
-    functions.filter_map(|function| function.split('(').next()).collect()
+/// Reads the course, and refuses a mistake in the manifest's `parts`, which could leave no lab test to report it.
+fn checked_course(root: &Path) -> Result<Course, String> {
+    let course = Course::read(root)?;
+    if let Some(parts) = Metadata::read(root)?.parts {
+        let manifest = root.join("Cargo.toml");
+        course.select(&parts).map_err(|mistake| format!("{}: correct `parts`: {mistake}", manifest.display()))?;
+    }
+    Ok(course)
+}
+
+/// The lab tests of this workspace, by the conditions that `labs.rs` has for each of them.
+fn lab_tests(left_out: &LeftOut) -> Vec<LabTest<'static>> {
+    let lab_test = |function: &'static str| {
+        let (attributes, rest) = function.split_once("\nfn ")?;
+        let has =
+            |key: &str, parts: &[String]| parts.iter().any(|part| attributes.contains(&format!("{key} = {part:?}")));
+        let wanted = if attributes.contains("not(has_service)") && !left_out.has_service {
+            Wanted::ByItself
+        } else if has("unwritten", &left_out.unwritten) {
+            Wanted::WithItsPart
+        } else {
+            Wanted::Always
+        };
+        let is_there = !attributes.contains("has_part") || has("has_part", &left_out.parts);
+        is_there.then_some(LabTest { name: rest.split('(').next()?, wanted })
+    };
+    include_str!("../../tests/labs.rs").split("\n#[test]").skip(1).filter_map(lab_test).collect()
 }
 
 fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {

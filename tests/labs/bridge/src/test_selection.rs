@@ -7,6 +7,24 @@ pub(crate) const LABS: &str = "labs";
 /// The options of Rust's test programs that take the next word as their value.
 const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];
 
+/// A `#[test]` of `labs.rs`.
+#[derive(Clone, Copy)]
+pub(crate) struct LabTest<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) wanted: Wanted,
+}
+
+/// When a lab test runs. Among the tests that a filter finds, it asks for those with the lowest value.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Wanted {
+    /// The test is not ignored.
+    Always,
+    /// The test is ignored, because its part is optional or a bonus, and is not written.
+    WithItsPart,
+    /// The test is ignored, because it needs another part that is not written.
+    ByItself,
+}
+
 /// The command line of a test program, split into test name filters and options.
 #[derive(Default)]
 pub(crate) struct Request {
@@ -42,14 +60,13 @@ impl Request {
         package: &str,
         selected: &[&str],
         course: &Course,
-        tests: &[&str],
+        lab_tests: &[LabTest<'_>],
     ) -> Result<Option<Vec<String>>, String> {
         if package != LABS && selected.contains(&LABS) {
             return Ok(None);
         }
-        let is_exact = self.options.iter().any(|option| option == "--exact");
-        let matches = |filter: &str, test: &str| if is_exact { test == filter } else { test.contains(filter) };
-        let finds = |filter: &str, tests: &[&str]| tests.iter().any(|test| matches(filter, test));
+        let tests = &Vec::from_iter(lab_tests.iter().map(|test| test.name));
+        let finds = |filter: &str, tests: &[&str]| tests.iter().any(|test| self.matches(filter, test));
         let mut filters: Vec<String> = self.filters.iter().map(|filter| filter.to_lowercase()).collect();
 
         // In another package, a longer filter may be meant for a unit test.
@@ -65,9 +82,11 @@ impl Request {
         }
 
         if package == LABS {
-            // Cargo itself runs the tests of filters in lower case.
-            filters.retain(|filter| !self.filters.contains(filter) && finds(filter, tests));
-            return Ok((!filters.is_empty()).then(|| [self.options.clone(), filters].concat()));
+            // Cargo itself runs the tests of filters in lower case, unless they are ignored.
+            let is_missed =
+                |filter: &String| !self.filters.contains(filter) || self.asks_for_ignored(filter, lab_tests);
+            filters.retain(|filter| is_missed(filter) && finds(filter, tests));
+            return Ok((!filters.is_empty()).then(|| self.with_filters(self.options.clone(), filters, lab_tests)));
         }
         // A crate runs the tests of its own parts. It runs those of a crate that cargo is not testing only if a filter
         // finds nothing else.
@@ -84,7 +103,46 @@ impl Request {
             arguments.extend(foreign.flat_map(|part| ["--skip".to_owned(), format!("_{}", part.name)]));
         }
         let has_tests = if self.filters.is_empty() { !own.is_empty() } else { !filters.is_empty() };
-        Ok(has_tests.then(|| [arguments, filters].concat()))
+        Ok(has_tests.then(|| self.with_filters(arguments, filters, lab_tests)))
+    }
+
+    /// True if the bridge of `labs` runs ignored tests, which cargo itself then finds too, and lists as ignored.
+    pub(crate) fn is_listed_as_ignored(&self, tests: &[LabTest<'_>]) -> bool {
+        self.filters.iter().any(|filter| self.asks_for_ignored(filter, tests))
+    }
+
+    fn has_option(&self, name: &str) -> bool {
+        self.options.iter().any(|option| option == name)
+    }
+
+    fn matches(&self, filter: &str, test: &str) -> bool {
+        if self.has_option("--exact") { test == filter } else { test.contains(filter) }
+    }
+
+    /// Returns the lowest value among the tests that a filter finds.
+    fn wanted_by(&self, filter: &str, tests: &[LabTest<'_>]) -> Option<Wanted> {
+        tests.iter().filter(|test| self.matches(filter, test.name)).map(|test| test.wanted).min()
+    }
+
+    /// True if the filter finds only ignored tests, and no option says what to do with ignored tests.
+    fn asks_for_ignored(&self, filter: &str, tests: &[LabTest<'_>]) -> bool {
+        let is_decided = ["--ignored", "--include-ignored", "--list"].iter().any(|option| self.has_option(option));
+        !is_decided && self.wanted_by(filter, tests) > Some(Wanted::Always)
+    }
+
+    /// Adds the filters to the `arguments`, with the options that run exactly the ignored tests that they ask for.
+    fn with_filters(&self, mut arguments: Vec<String>, filters: Vec<String>, tests: &[LabTest<'_>]) -> Vec<String> {
+        if filters.iter().any(|filter| self.asks_for_ignored(filter, tests)) {
+            arguments.push("--include-ignored".to_owned());
+            for test in tests {
+                let finders = filters.iter().filter(|filter| self.matches(filter, test.name));
+                let most = finders.filter_map(|filter| self.wanted_by(filter, tests)).max();
+                if most.is_some_and(|most| most < test.wanted) {
+                    arguments.extend(["--skip".to_owned(), test.name.to_owned()]);
+                }
+            }
+        }
+        [arguments, filters].concat()
     }
 }
 
@@ -103,11 +161,15 @@ mod tests {
     /// Simulates `cargo test` with the arguments `words` on the packages `selected`. Returns the arguments with which
     /// each of these packages would run the lab tests.
     fn forwarded(selected: &[&str], words: &str) -> Result<Vec<String>, String> {
+        forwarded_among(&TESTS.map(|name| LabTest { name, wanted: Wanted::Always }), selected, words)
+    }
+
+    fn forwarded_among(tests: &[LabTest<'_>], selected: &[&str], words: &str) -> Result<Vec<String>, String> {
         let request = Request::parse(words.split_whitespace().map(str::to_owned));
         let mut course = Course::default();
-        course.parts.retain(|part| TESTS.iter().any(|test| test.ends_with(&part.name)));
+        course.parts.retain(|part| tests.iter().any(|test| test.name.ends_with(&part.name)));
         let each =
-            selected.iter().filter_map(|package| request.forwarded(package, selected, &course, &TESTS).transpose());
+            selected.iter().filter_map(|package| request.forwarded(package, selected, &course, tests).transpose());
         each.map(|arguments| Ok(arguments?.join(" "))).collect()
     }
 
@@ -134,6 +196,33 @@ mod tests {
         ];
         for (selected, words, expected) in rows {
             assert_eq!(forwarded(selected, words).expect("it finds tests"), expected, "{selected:?}: {words}");
+        }
+    }
+
+    #[test]
+    fn an_ignored_test_runs_if_a_filter_finds_no_test_that_is_more_wanted() {
+        let tests = [
+            ("swarm_2a", Wanted::Always),
+            ("swarm_2e", Wanted::WithItsPart),
+            ("catch_up_2e", Wanted::WithItsPart),
+            ("swarm_service_2e", Wanted::ByItself),
+        ];
+        let tests = tests.map(|(name, wanted)| LabTest { name, wanted });
+        let rows: [(&str, &str, &[&str]); 11] = [
+            (LABS, "", &[]),
+            (LABS, "swarm", &[]),
+            (LABS, "2e", &["--include-ignored --skip swarm_service_2e 2e"]),
+            (LABS, "2a catch", &["--include-ignored catch"]),
+            (LABS, "SWARM catch", &["--include-ignored --skip swarm_2e --skip swarm_service_2e swarm catch"]),
+            (LABS, "service", &["--include-ignored service"]),
+            (LABS, "swarm_2e --exact", &["--exact --include-ignored swarm_2e"]),
+            (LABS, "2e --include-ignored", &[]),
+            (LABS, "2e --list", &[]),
+            ("raft", "", &[""]),
+            ("raft", "catch", &["--include-ignored catch"]),
+        ];
+        for (package, words, expected) in rows {
+            assert_eq!(forwarded_among(&tests, &[package], words).unwrap(), expected, "{package}: {words}");
         }
     }
 

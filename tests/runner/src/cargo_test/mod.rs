@@ -2,6 +2,7 @@
 //!
 //! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
 
+mod closing_note;
 mod crash_reporter;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +44,10 @@ const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 pub fn cargo_test(name: &str) {
     match (suites::find(name), suites::part_of_compiled(name)) {
         (Some(test), _) => cargo_test_of(test),
-        (None, Some(part)) => report::to_stderr(&format!("{name} is not run: this course has no part {part}\n")),
+        (None, Some(part)) => {
+            suites::check_course().unwrap_or_else(|error| panic!("{error}"));
+            panic!("{name} cannot run, since this workspace has no part {part}; remove its #[test]")
+        }
         (None, None) => panic!("{name} is not in the registry of tests/grading/src/suites"),
     }
 }
@@ -62,21 +66,14 @@ pub fn cargo_test_of(test: &'static LabTest) {
     if let Some(missed) = &*MISSED {
         panic!("{}", missed.refusal_of_tests());
     }
-    // A filter that finds only tests of a bonus or of an optional part asks for them.
-    let finds_others =
-        |word: &str| Registry::labs().with_steps().any(|other| other.is_expected() && other.name.contains(word));
-    let is_named = |word: String| test.name.contains(&word) && !finds_others(&word);
-    if let Some(part) = test.unbegun_other_part().filter(|_| !std::env::args().any(|word| word == test.name)) {
-        return report::to_stderr(&format!("{} is not run: it needs part {part} too\n", test.name));
-    }
-    if let Some(reason) = test.why_only_named().filter(|_| !std::env::args().any(is_named)) {
-        return report::to_stderr(&format!("{} is not run: {reason}\n", test.name));
-    }
     static WARNED: Once = Once::new();
     WARNED.call_once(|| report::to_stderr(&report::std_use_warnings(Style::for_stderr(false))));
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
     if let Some(report) = failed {
+        if suites::find(test.name).is_some() {
+            closing_note::arrange(test.name);
+        }
         fail(report, crash_reporter);
     }
 }
@@ -113,6 +110,7 @@ fn first_failure(
     }
     for job in seeds.iter().map(|seed| Job { case, seed, strictness }) {
         crash_reporter.begins(&job.to_string());
+        announce_if_uncaptured(job);
         let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
             // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
@@ -130,6 +128,19 @@ fn first_failure(
         }
     }
     Ok(None)
+}
+
+/// With `--nocapture`, says which run prints the lines that follow, and once how to get their servers and times.
+fn announce_if_uncaptured(job: Job) {
+    let has_flag = std::env::args().any(|word| word == "--nocapture" || word == "--no-capture");
+    if !has_flag && variable("RUST_TEST_NOCAPTURE").is_none_or(|value| value == "0") {
+        return;
+    }
+    static NOTED: Once = Once::new();
+    if suites::find(job.case.test.name).is_some() {
+        NOTED.call_once(|| println!("note: `cargo lab replay {job}` shows each printed line with its server and time"));
+    }
+    println!("-- run {job}");
 }
 
 /// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.

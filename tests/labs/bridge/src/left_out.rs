@@ -1,0 +1,263 @@
+//! Finds the parts that a workspace has, and those among them whose tests run only when they are named.
+//!
+//! `tests/grading/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
+//! build script of `labs`. Cargo would compile each dependency of that script a second time, so the file uses only std,
+//! and picks its few keys out of the TOML files itself. The tests report a mistake in those files when they run.
+
+#[path = "../../../grading/src/suites/bonus_detection.rs"]
+mod bonus_detection;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The course that holds if `tests/course.toml` lists no parts.
+const DEFAULT_COURSE: &str = include_str!("../../../course-config/src/defaults.toml");
+/// The part with the key-value service, which one test of part 2E needs too.
+const SERVICE_PART: &str = "3a";
+
+/// What decides whether a plain `cargo test` runs a lab test.
+#[derive(Debug, Default)]
+pub(crate) struct LeftOut {
+    /// The names of the workspace's parts.
+    pub(crate) parts: Vec<String>,
+    /// The optional parts that still have a stub, and the bonuses that are not begun.
+    pub(crate) unwritten: Vec<String>,
+    /// True if the workspace has the key-value service, and no stub of that service is left.
+    pub(crate) has_service: bool,
+    /// The files on which the other fields depend.
+    pub(crate) inputs: Vec<PathBuf>,
+}
+
+impl LeftOut {
+    /// Reads the course and the student's sources in the workspace at `root`.
+    pub(crate) fn read(root: &Path) -> Self {
+        let inputs = [root.join("Cargo.toml"), root.join("tests/course.toml")];
+        let [manifest, course] = inputs.each_ref().map(|file| fs::read_to_string(file).unwrap_or_default());
+        let mut course = listed_parts(&course);
+        if course.is_empty() {
+            course = listed_parts(DEFAULT_COURSE);
+        }
+        let chosen = chosen_parts(&manifest);
+        let sources = |part: &Part| root.join(&part.package).join("src");
+        let has_stub = |part: &Part| bonus_detection::has_stub(&sources(part), &part.name.to_uppercase());
+
+        let mut found = Self { inputs: inputs.into_iter().filter(|file| file.is_file()).collect(), ..Self::default() };
+        for part in &course {
+            add_rust_files(&sources(part), &mut found.inputs);
+            let is_chosen = match &chosen {
+                Some(chosen) => chosen.iter().any(|name| name.eq_ignore_ascii_case(&part.name)),
+                None => sources(part).is_dir(),
+            };
+            if !is_chosen {
+                continue;
+            }
+            found.parts.push(part.name.clone());
+            let mut needed = course.iter().filter(|other| other.name == part.name || part.needs.contains(&other.name));
+            if part.bonus && !bonus_detection::uses(&sources(part), &part.begun_with)
+                || part.optional && needed.any(has_stub)
+            {
+                found.unwritten.push(part.name.clone());
+            }
+            found.has_service |= part.name == SERVICE_PART && !has_stub(part);
+        }
+        found.inputs.sort();
+        found.inputs.dedup();
+        found
+    }
+}
+
+/// Adds the Rust files at or below `path`. A folder would change with each temporary file of an editor.
+fn add_rust_files(path: &Path, files: &mut Vec<PathBuf>) {
+    if let Ok(entries) = fs::read_dir(path) {
+        entries.flatten().for_each(|entry| add_rust_files(&entry.path(), files));
+    } else if path.extension().is_some_and(|extension| extension == "rs") && path.is_file() {
+        files.push(path.to_owned());
+    }
+}
+
+/// The keys of a `[[part]]` that matter here.
+#[derive(PartialEq, Eq, Debug)]
+struct Part {
+    name: String,
+    package: String,
+    needs: Vec<String>,
+    optional: bool,
+    bonus: bool,
+    begun_with: Vec<String>,
+}
+
+/// Returns the parts that the text of a `course.toml` lists.
+fn listed_parts(course: &str) -> Vec<Part> {
+    let tokens = tokens(course);
+    let part = |keys: &[&str]| {
+        let list = |key| value(keys, key).unwrap_or_default();
+        Part {
+            name: list("name").concat(),
+            package: list("crate").concat(),
+            needs: list("needs"),
+            optional: list("optional") == ["true"],
+            bonus: list("bonus") == ["true"],
+            begun_with: list("begun_with"),
+        }
+    };
+    // A part begins with `[[part]]`, or with the brace of an inline table in `part = [..]`.
+    let begins = |at: &usize| matches!(tokens[*at..], ["[", "[", "part", "]", "]", ..] | ["[" | ",", "{", ..]);
+    let bounds = Vec::from_iter((0..tokens.len()).filter(begins).chain([tokens.len()]));
+    bounds.windows(2).map(|bounds| part(&tokens[bounds[0]..bounds[1]])).collect()
+}
+
+/// Returns `parts` of `[workspace.metadata.raftlab]`, if the text of the manifest has that key.
+fn chosen_parts(manifest: &str) -> Option<Vec<String>> {
+    let tokens = tokens(manifest);
+    let table = tokens.iter().position(|token| *token == "raftlab")?;
+    value(&tokens[table..], "parts")
+}
+
+/// Returns the first value of `key`: the items of an array, or else one item.
+fn value(tokens: &[&str], key: &str) -> Option<Vec<String>> {
+    let unquoted = |token: &&str| token.trim_matches(['"', '\'']).to_owned();
+    let at = tokens.windows(2).position(|pair| unquoted(&pair[0]) == key && pair[1] == "=")?;
+    Some(match &tokens[at + 2..] {
+        ["[", items @ ..] => {
+            items.iter().take_while(|item| **item != "]").filter(|item| **item != ",").map(unquoted).collect()
+        }
+        rest => rest.iter().take(1).map(unquoted).collect(),
+    })
+}
+
+/// Splits TOML into words, strings with their quotes, and single signs. Comments are dropped.
+fn tokens(text: &str) -> Vec<&str> {
+    let is_in_word = |char: char| char.is_ascii_alphanumeric() || "_-".contains(char);
+    let mut tokens = Vec::new();
+    let mut rest = text.trim_start();
+    while let Some(first) = rest.chars().next() {
+        let length = match first {
+            '#' => rest.find('\n').unwrap_or(rest.len()),
+            '"' | '\'' => string_length(rest),
+            _ if is_in_word(first) => rest.find(|char| !is_in_word(char)).unwrap_or(rest.len()),
+            _ => first.len_utf8(),
+        };
+        if first != '#' {
+            tokens.push(&rest[..length]);
+        }
+        rest = rest[length..].trim_start();
+    }
+    tokens
+}
+
+/// Returns the length in bytes of the string with which `text` begins, with its quotes.
+fn string_length(text: &str) -> usize {
+    let is_long = text.starts_with("\"\"\"") || text.starts_with("'''");
+    let quote = &text[..if is_long { 3 } else { 1 }];
+    let mut chars = text.char_indices().skip(quote.len());
+    while let Some((at, char)) = chars.next() {
+        if text[at..].starts_with(quote) {
+            return at + quote.len();
+        }
+        if char == '\\' && quote.starts_with('"') {
+            chars.next();
+        }
+    }
+    text.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use course_config::Course;
+
+    use super::*;
+
+    /// A course in the forms that TOML allows, with keys in comments and strings.
+    const COURSE: &str = r#"version = 1
+        [[part]] # optional = false
+        title = "a \" # name = 'x'"
+        "name" = '1a'
+        crate = "one"
+        page = """a "b" [[part]] c"""
+        optional = true
+        tests = { a_1a = 1 }
+        [[ part ]]
+        name = "1b"
+        title = 'b\'
+        crate = "one"
+        page = "b"
+        needs = [
+            "1a", # ]
+        ]
+        optional = true
+        [part.tests]
+        [[part]]
+        name = "2e"
+        title = "é"
+        crate = "two"
+        page = "c"
+        bonus = true
+        begun_with = ["Joint", "voters"]
+        tests = {}
+        [[part]]
+        name = "3a"
+        title = "d"
+        crate = "three"
+        page = "d"
+        tests = {}
+    "#;
+
+    /// A folder that is removed at the end of its test.
+    struct Workspace(PathBuf);
+
+    impl Workspace {
+        fn new(name: &str) -> Self {
+            Self(std::env::temp_dir().join(format!("raftlab-left-out-{name}-{}", std::process::id())))
+        }
+
+        fn write(&self, file: &str, text: &str) -> LeftOut {
+            let path = self.0.join(file);
+            fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(&path, text)).unwrap();
+            LeftOut::read(&self.0)
+        }
+    }
+
+    impl Drop for Workspace {
+        fn drop(&mut self) {
+            let _ = fs::remove_dir_all(&self.0);
+        }
+    }
+
+    #[test]
+    fn the_parts_are_those_that_a_full_parser_reads() {
+        let inline = "version = 1\npart = [{ name = '1a', title = 'a', crate = 'a', page = 'a', tests = { a_1a = 1 } },
+            { name = '1b', title = 'b', crate = 'b', page = 'b', optional = true, tests = {} }]";
+        let workspace = Workspace::new("parser");
+        for text in [include_str!("../../../course.toml"), DEFAULT_COURSE, COURSE, inline] {
+            workspace.write("tests/course.toml", text);
+            let parsed = Course::read(&workspace.0).unwrap().parts.into_iter().map(|part| Part {
+                name: part.name,
+                package: part.package,
+                needs: part.needs,
+                optional: part.optional,
+                bonus: part.bonus,
+                begun_with: part.begun_with,
+            });
+            assert_eq!(listed_parts(&text.replace('\n', "\r\n")), Vec::from_iter(parsed));
+        }
+    }
+
+    #[test]
+    fn a_part_is_left_out_until_it_is_written_or_if_the_manifest_lacks_it() {
+        let workspace = Workspace::new("stubs");
+        let stub = |part: &str| format!("panic!(\"{part}: not implemented yet\")");
+        workspace.write("tests/course.toml", COURSE);
+        workspace.write("one/src/deep/server.rs", &stub("1A"));
+        workspace.write("two/src/lib.rs", "// Joint voters");
+        let new = workspace.write("three/src/lib.rs", &stub("3A"));
+        assert_eq!(new.parts, ["1a", "1b", "2e", "3a"]);
+        assert_eq!(new.unwritten, ["1a", "1b", "2e"]);
+        assert!(!new.has_service && new.inputs.contains(&workspace.0.join("one/src/deep/server.rs")));
+
+        assert_eq!(workspace.write("one/src/deep/server.rs", &stub("1B")).unwritten, ["1b", "2e"]);
+        assert_eq!(workspace.write("two/src/lib.rs", "Joint { voters }").unwritten, ["1b"]);
+        assert!(workspace.write("three/src/lib.rs", "").has_service);
+        let chosen = workspace.write("Cargo.toml", "[workspace.metadata.raftlab]\n# parts = []\nparts = [\"2E\"]");
+        assert!(chosen.parts == ["2e"] && chosen.unwritten.is_empty() && !chosen.has_service, "{chosen:?}");
+    }
+}

@@ -1,0 +1,33 @@
+//! Tells `tests/labs.rs` which lab tests a plain `cargo test` leaves out.
+//!
+//! A running test cannot declare itself ignored, and would count as passed if it returned early. So the decision is made
+//! here, after each change of a file that it depends on.
+
+#[path = "bridge/src/left_out.rs"]
+mod left_out;
+
+use std::path::Path;
+
+use left_out::LeftOut;
+
+/// Cargo runs this script again when another workspace uses the same target folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
+fn main() {
+    println!("cargo::rustc-check-cfg=cfg(has_part, unwritten, values(any()))");
+    println!("cargo::rustc-check-cfg=cfg(has_service)");
+    // The path is relative, since a copy of the workspace may have a copy of what was built here.
+    let left_out = LeftOut::read(Path::new("../.."));
+    for part in &left_out.parts {
+        println!("cargo::rustc-cfg=has_part={part:?}");
+    }
+    for part in &left_out.unwritten {
+        println!("cargo::rustc-cfg=unwritten={part:?}");
+    }
+    if left_out.has_service {
+        println!("cargo::rustc-cfg=has_service");
+    }
+    for file in &left_out.inputs {
+        println!("cargo::rerun-if-changed={}", file.display());
+    }
+}
