@@ -33,7 +33,7 @@ mod large_files;
 mod permissions;
 mod retry;
 
-pub use self::durable_images::{image_of, version_of};
+pub use self::durable_images::{image_of, last_sync_of, version_of};
 pub use self::error::OpenError;
 pub use crate::world::disk_image::Image;
 pub use crate::world::watchers::{Change, Written};
@@ -314,9 +314,14 @@ impl Disk {
         if dispatch::is_dying() {
             return;
         }
-        let sync = |disk: &mut DiskEntry| (if record::is_on() { disk.unsynced() } else { Vec::new() }, disk.sync());
+        let sync = |disk: &mut DiskEntry| {
+            disk.last_sync = Some(place);
+            (if record::is_on() { disk.unsynced() } else { Vec::new() }, disk.sync())
+        };
         if let Some((files, version)) = self.with(sync) {
-            let event = record::emit("sync", || vec![("version", version.into()), ("files", files.into())]);
+            let place = record::place(place);
+            let fields = || vec![("version", version.into()), ("files", files.into()), ("place", place)];
+            let event = record::emit("sync", fields);
             self.show(event, Change::Synced);
         }
     }
@@ -353,7 +358,15 @@ impl Disk {
             return;
         }
         if let Some((before, after)) = self.with(|disk| disk.write(file, kept, change)) {
-            let fields = || vec![("file", file.to_owned().into()), ("before", before.into()), ("after", after.into())];
+            let place = record::place(place);
+            let fields = || {
+                vec![
+                    ("file", file.to_owned().into()),
+                    ("before", before.into()),
+                    ("after", after.into()),
+                    ("place", place),
+                ]
+            };
             let event = record::emit("write", fields);
             self.show(event, Change::File { name: file, before, after });
         }

@@ -19,8 +19,8 @@
 //! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
 //! | `preempt` | `place`; `time_slice`, if that was over | a thread lost the processor where it could have gone on |
 //! | `decision` | `name`, `text` | a run takes a [decision](crate::decision) that it keeps by name |
-//! | `write` | `file`, `before`, `after` | a file was written, lengths in bytes |
-//! | `sync` | `version`, `files` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |
+//! | `write` | `file`, `before`, `after`, `place` | a file was written, lengths in bytes |
+//! | `sync` | `version`, `files`, `place` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |
 //! | `crash`, `restart`, `pause`, `resume` | `target`, if it is not the thread's own node | |
 //! | `cut`, `heal` | `from`, `to` | a link was cut or healed, and not changed otherwise |
 //! | `link` | `from`, `to`, and all of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other change |

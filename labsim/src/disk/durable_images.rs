@@ -1,6 +1,8 @@
 //! Disk images: the synced files of a disk, as a crash would leave them. An image can be compared, kept, and restored
 //! to another disk.
 
+use std::panic::Location;
+
 use super::Disk;
 use crate::base::ids::NodeId;
 use crate::dispatch;
@@ -29,6 +31,12 @@ pub fn image_of(node: NodeId) -> Image {
 #[track_caller]
 pub fn version_of(node: NodeId) -> u64 {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
+}
+
+/// Returns the source line of the last [`Disk::sync`] that a node has completed, in this life or in an earlier life. The
+/// call never switches threads. Outside of `simulate` and `run_real` it returns `None`.
+pub fn last_sync_of(node: NodeId) -> Option<&'static Location<'static>> {
+    dispatch::with_world(|world| world.disks.lock().get(&node)?.last_sync).flatten()
 }
 
 impl Disk {

@@ -86,11 +86,10 @@ impl Core {
         // An iterator over a channel may be called by std.
         let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
         let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");
-        let mut message =
-            format!("busy loop: {steps} steps in a row, and no moment in which all threads were idle; seen");
+        let mut message = format!("busy loop: {steps} steps in a row, and no moment in which all threads were idle");
         for ((_, slot, ..), (count, place)) in lines.iter().take(PLACES) {
             let share = count * 100 / SAMPLES;
-            let _ = write!(message, "\n  {share:2} % {} at {place}", self.full_name(*slot));
+            let _ = write!(message, "\n  {share:2} % of the steps: {} at {place}", self.full_name(*slot));
         }
         message += "\n  wait with a Condvar, a channel or a sleep";
         self.world.remark("if this is honest work, raise Config::busy_limit".to_owned());

@@ -25,6 +25,8 @@ pub(crate) struct DiskEntry {
     /// and each time the disk is restored from an image.
     pub(crate) version: u64,
     pub(crate) sync_delay: Range<Duration>,
+    /// The source line of the last sync that has completed.
+    pub(crate) last_sync: Option<&'static std::panic::Location<'static>>,
     syncs: u64,
 }
 

@@ -183,6 +183,10 @@ fn holds_a_lock_of_the_process(stack: &Stack) -> bool {
     stack.is_in_allocator() || stack.mentions("std::io::")
 }
 
+/// Parts of the function names of the common async runtimes.
+const ASYNC_RUNTIMES: [&str; 6] =
+    ["tokio::", "async_std::", "async_io::", "futures_executor::", "futures_lite::", "pollster::"];
+
 /// Returns the failure kind and message for a stalled thread, by reading from its stack what it is doing.
 fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
     let at = stack.place().map_or(String::new(), |place| format!(", at {place}"));
@@ -195,6 +199,12 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         return (FailureKind::BusyLoop, message);
     }
     let what = match (known_wait(stack), stack.callee()) {
+        // An async runtime waits with std's means, which the program's author has not written.
+        _ if ASYNC_RUNTIMES.iter().any(|name| stack.mentions(name)) => {
+            "an async runtime, whose timers and threads are the machine's; use labsim::thread::spawn, \
+             labsim::thread::sleep and labsim::channel in place of async code"
+                .to_owned()
+        }
         (Some((what, instead)), _) => format!("{what}; use {instead}"),
         (None, Some(callee)) => format!("the machine, in {callee}; a simulation does no blocking I/O"),
         (None, None) => "the machine; a simulation does no blocking I/O".to_owned(),
