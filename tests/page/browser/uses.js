@@ -18,7 +18,7 @@ const twoOrdersOfLocksAreDrawn = async (page) => {
 };
 
 const theNeighbourIsMarked = async (page) => {
-  assert.match(await text(page, "#neighbour"), /^It passes without this: S1 crashes; the runs part at/);
+  assert.match(await text(page, "#neighbour"), /^It passes without this: S1 crashes; the runs first differ at/);
   await page.locator("#neighbour").click();
   assert.equal(await count(page, "#picture path.parting"), 1);
   assert.equal(await text(page, "#picture text.parting"), "it passes without this: S1 crashes");

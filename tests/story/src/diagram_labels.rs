@@ -195,7 +195,7 @@ impl Mark<'_> {
                 Some(vec![format!("{} {new}", if self.role == RoleName::Leader { "receives" } else { "stores" }), new])
             }
             Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snap.")]),
-            Members { text, .. } => Some(vec![format!("uses {text}")]),
+            Members { text, .. } => Some(vec![format!("has to use {text}"), (*text).to_owned()]),
             Values { changes, .. } => Some(vec![(*changes).to_owned()]),
             Commit { index, .. } => Some(vec![format!("commits {index}"), format!("c. {index}")]),
             _ => None,

@@ -44,12 +44,12 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     let is_last = failed.trace.record.dropped == 0 || matches!(last.what, Deadline(Some(_)));
     let unheeded =
         reason.and_then(|reason| reason.arrived()).filter(|_| is_last && last.number < since && due(last).is_some());
-    let is_postponed = |pair: &&[Event<'_>]| {
+    let postponed_by = |pair: &[Event<'_>]| {
         let is_later = due(pair[0]).is_some() && due(pair[1]) > due(pair[0]);
-        pair[1].at > reason.unwrap_or(started).at
-            && is_later
-            && failed.trace.origin(pair[1]).is_some_and(|by| is_refused_vote(failed, by))
+        let by = failed.trace.origin(pair[1]).filter(|_| is_later && pair[1].at > reason.unwrap_or(started).at)?;
+        by.arrived().filter(|_| is_no_reason_to_wait(failed, by))
     };
+    let postponed = settings.windows(2).rev().find_map(postponed_by).filter(|_| code != Code::ElectionTooEarly);
     let (mut facts, mut hint) = (None, None);
     if let Some(message) = unheeded.filter(|_| code == Code::ElectionTooEarly) {
         let does = if message.is_of_leader() {
@@ -60,7 +60,16 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
         reason_step.iter_mut().for_each(|step| step.text += "; its election timer stays as it is");
         hint = Some(format!("{server} {does}, and does not restart its election timer"));
         facts = Some([format!("{server} {does}"), "its election timer is not restarted".to_owned()]);
-    } else if code != Code::ElectionTooEarly && settings.windows(2).any(|pair| is_postponed(&pair)) {
+    } else if postponed.is_some_and(|request| request.is_of_leader()) {
+        hint = Some(format!(
+            "{server} restarts its election timer for a leader of an earlier term; only the leader of its own term is a \
+             reason to wait"
+        ));
+        facts = Some([
+            format!("{server} refuses a leader of an earlier term"),
+            "it restarts its election timer".to_owned(),
+        ]);
+    } else if postponed.is_some() {
         hint = Some(format!(
             "{server} restarts its election timer when it refuses a vote; only a vote that it grants is a reason to wait"
         ));
@@ -71,7 +80,7 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     } else if shown.is_empty() {
         // A server that shows no timer: what else has reached it is all that is known.
         let refused =
-            events.rev().take_while(|event| event.number > since).filter(|event| is_refused_vote(failed, event));
+            events.rev().take_while(|event| event.number > since).filter(|event| is_no_reason_to_wait(failed, event));
         steps.extend(refused.take(SETTINGS_SHOWN).map(|arrival| Some(step(arrival, arrived(failed, arrival)?))));
     }
     steps.push(reason_step);
@@ -92,9 +101,13 @@ fn is_reason_to_wait(failed: &FailedRun<'_>, event: Event<'_>) -> bool {
     event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
 }
 
-fn is_refused_vote(failed: &FailedRun<'_>, arrival: Event<'_>) -> bool {
-    let is_asked = arrival.arrived().is_some_and(|request| matches!(request.body, Body::VoteRequest { .. }));
-    is_asked && failed.reply_to(arrival).is_some_and(|reply| reply.is_refusal())
+/// True if a request arrives that must not restart the election timer: a request for a vote that the server refuses, or
+/// a request from the leader of an earlier term.
+fn is_no_reason_to_wait(failed: &FailedRun<'_>, arrival: Event<'_>) -> bool {
+    let Some(request) = arrival.arrived().filter(|request| request.is_request) else { return false };
+    failed.reply_to(arrival).is_some_and(|reply| {
+        reply.body == Body::VoteReply { granted: false } || request.is_of_leader() && reply.term > request.term
+    })
 }
 
 /// Returns the deadline to which an event sets the election timer, if it sets one.
@@ -106,10 +119,12 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
     }
 }
 
-/// Returns a sentence that says which message a server receives in the event `arrival`. If it is a vote request that
-/// the server denies, the sentence ends with `which it refuses`.
+/// Returns a sentence that says which message a server receives in the event `arrival`. If the server refuses a vote or
+/// an outdated leader, the sentence says so.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
-    Some(heard(arrival.arrived()?) + if is_refused_vote(failed, arrival) { ", which it refuses" } else { "" })
+    let message = arrival.arrived()?;
+    let refusal = if message.is_of_leader() { ", and refuses it: that term is over" } else { ", which it refuses" };
+    Some(heard(message) + if is_no_reason_to_wait(failed, arrival) { refusal } else { "" })
 }
 
 fn setting(failed: &FailedRun<'_>, server: ServerId, event: Event<'_>) -> Step {

@@ -92,6 +92,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         AppliedWithoutMajority => &[log_failures::offered],
         DiskInconsistent | RestartFails => &[persistence_failures::synced_wrongly],
         TermForgotten | VoteForgotten | EntryForgotten => &[persistence_failures::forgotten],
+        RestartWithOtherLog => &[persistence_failures::mixed_log],
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
             &[persistence_failures::unsaved]
         }
@@ -129,7 +130,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | RemovedLeaderStays
         | SnapshotHasOtherConfiguration => &[membership_failures::acted],
         Panic | PanicBelowSnapshot => &[custom_state_failures::changes, index_failures::impossible],
-        TimeLimit => &[custom_state_failures::changes],
+        TimeLimit => &[timed_out_waits::unfinished],
         TestFails | TestFindsViolation | ExpectationMissed => &[
             custom_state_failures::changes,
             index_failures::impossible,

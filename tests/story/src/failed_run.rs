@@ -2,9 +2,10 @@
 
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
+use super::persistence_failures::restart_words;
 use super::sentences::{entry, sentence};
 use super::{Fact, Field, Step, Story, at_most, headline, step};
-use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Role, Term, Timer, Warning};
+use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Restart, Role, Term, Timer, Warning};
 use crate::events::event_descriptions::{node, thread};
 use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
 use grading::check::Finding;
@@ -169,15 +170,35 @@ impl<'a> FailedRun<'a> {
     }
 
     /// Returns an explanation step for the last time that `server` appended an entry at `index`, before the event
-    /// `before`.
+    /// `before`, or has read it from its disk.
     pub(super) fn stored(&self, server: ServerId, index: Index, before: Event<'_>) -> Option<Step> {
-        let append = self.last_before(server, before, |event| event.appended(index).is_some())?;
-        let id = EntryId { index, term: append.appended(index)?.term };
-        Some(step(append, format!("{server} adds {} to its log", entry(id))))
+        let brought = |event: Event<'_>| match &event.what {
+            Boot(whole) => whole.state.log.at(index),
+            _ => event.appended(index),
+        };
+        let source = self.last_before(server, before, |event| brought(event).is_some())?;
+        let id = entry(EntryId { index, term: brought(source)?.term });
+        let text = match self.restart_shown_by(source) {
+            Some(_) => format!("{server} starts again, and has {id} from its disk"),
+            None => format!("{server} adds {id} to its log"),
+        };
+        Some(step(source, text))
     }
 
-    /// Returns an explanation step for the message, timer or client command that triggered `event`.
+    /// Returns the first view after a restart, if `event` is that view or belongs to its critical section.
+    pub(super) fn restart_shown_by(&self, event: Event<'_>) -> Option<Event<'a>> {
+        let server = event.node.or(self.server())?;
+        let boot = self.last(server, |boot| matches!(boot.what, Boot(_)) && boot.number <= event.number)?;
+        let is_restart = || self.last_before(server, boot, is!(Restart)).is_some();
+        (boot.at == event.at && is_restart()).then_some(boot)
+    }
+
+    /// Returns an explanation step for the message, timer or client command that triggered `event`. What a server
+    /// shows first after a restart has come from its disk, whatever has made it take its lock.
     pub(super) fn occasion(&self, event: Event<'_>) -> Option<Step> {
+        if let Some(boot) = self.restart_shown_by(event) {
+            return Some(step(boot, format!("{} {}", boot.node?, restart_words(boot)?)));
+        }
         let cause = self.trace.origin(event)?;
         match cause.what {
             Deliver(_) => self.said(cause),

@@ -26,6 +26,8 @@
 //! | `traffic_failures.rs` | messages that were sent too often, too late or never |
 //! | `custom_state_failures.rs` | a state that is not Raft's, as names and values |
 //! | `fallback_explainer.rs` | the steps to any other failure: its evidence, and back along the causes |
+//! | `needed_faults.rs` | for every story, the crashes, restarts, snapshots and lost replies that its run needs |
+//! | `no_ops.rs` | an entry that a new leader adds by itself |
 //! | `highlights.rs` | what there is to see in a run that passed |
 //! | `run_divergence.rs` | where two runs part |
 //! | `server_table.rs` | the state of each server |
@@ -62,6 +64,8 @@ mod index_failures;
 mod log_failures;
 mod membership_failures;
 mod narrated_events;
+mod needed_faults;
+mod no_ops;
 mod persistence_failures;
 mod role_failures;
 mod run_divergence;
@@ -91,7 +95,7 @@ use crate::events::event_descriptions::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
 use grading::check::{Code, Finding, Kind, says};
 
-/// The largest number of steps in the explanation of a failure.
+/// The largest number of steps that an explainer chooses. The faults that the run needs are added to them.
 const STEPS_MAX: usize = 5;
 /// The most characters of a panic's message that a headline shows.
 const PANIC_CHARS_MAX: usize = 200;
@@ -244,9 +248,14 @@ impl Story {
             steps.sort_by_key(|step| step.event);
             return Self { headline: "Every promise held".to_owned(), steps, ..Self::default() };
         };
-        if let Some(story) = narrated_events::cited(record, finding) {
-            return story;
-        }
+        let mut story =
+            narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));
+        needed_faults::add(&mut story.steps, record, servers, finding);
+        story
+    }
+
+    /// Explains a finding by the events of the server group that it is about.
+    fn of_its_group(record: &Record, servers: usize, finding: &Finding) -> Self {
         let (group, mut local) = (GroupRecord::of_finding(record, servers, finding), finding.clone());
         if local.group.take() != group.layout.name {
             local.node = None; // It is a client.
@@ -277,6 +286,8 @@ impl Story {
             story.headline = headline(finding);
         }
         story.rule = rule_of(finding);
+        story.hint = story.hint.or_else(|| persistence_failures::shown_at_restart(&failed));
+        no_ops::mention(&mut story, &failed);
         story.since_us = story.since_us.or_else(|| micros(finding.waited_since?));
         let is_late = finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck);
         story.servers = server_table::table(&failed, is_late);
@@ -303,10 +314,11 @@ fn micros(moment: Duration) -> Option<u64> {
     moment.as_micros().try_into().ok()
 }
 
-/// Returns the headline of a finding with a capital first letter. For a panic, it is the shortened message.
+/// Returns the headline of a finding with a capital first letter. For a panic, and for a use of the machine, it is the
+/// shortened message.
 fn headline(finding: &Finding) -> String {
-    let text =
-        if finding.code == Code::Panic { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
+    let is_quoted = finding.code == Code::Panic || finding.code == Code::OutsideWorld && finding.quoted.is_some();
+    let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
     first + chars.as_str()

@@ -4,12 +4,20 @@
 //! A student's files have a format of their own. So the record shows when a file was written and synced, and not what
 //! is in it.
 
-use super::failed_run::{Event, about_entry, fact};
-use super::sentences::log;
+use raft_interface::{EntryId, ServerId};
+
+use super::failed_run::{Event, about_entry, entry_fact, fact};
+use super::sentences::{entry, log};
 use super::{FailedRun, Field, Step, Story, step};
 use crate::events::RaftEvent::{Append, Boot, Commit, Crash, Snapshot, Sync, Term, Truncate, Vote, Write};
 use crate::events::ServerState;
+use crate::events::event_descriptions::span;
 use grading::check::Code;
+
+/// The most writes and syncs that a story shows of one save.
+const DISK_STEPS_MAX: usize = 4;
+/// The most syncs that a story shows before a crash.
+const SYNCS_MAX: usize = 3;
 
 /// The parts of the state that a server has to save.
 #[derive(Clone, Copy)]
@@ -81,7 +89,12 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
 pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let (boot, crash) = (failed.just(server, is!(Boot(_)))?, failed.last(server, is!(Crash))?);
-    let (then, now) = (failed.state_at_crash(server)?, failed.now(server)?);
+    let now = failed.now(server)?;
+    // The server may have gone on to a later term since it gave the vote that it has forgotten.
+    let vote = (failed.peer(), failed.finding.term);
+    let promise = failed.last_before(server, crash, is!(Vote { candidate, term } if (candidate, Some(term)) == vote));
+    let promise = promise.filter(|_| failed.finding.code == Code::VoteForgotten);
+    let then = promise.map_or_else(|| failed.state_at_crash(server), |promise| failed.state_after(server, promise))?;
     let mut parts = Part::of(failed.finding.code).into_iter().chain([Part::Term, Part::Vote, Part::Log]);
     let part = parts.find(|part| part.words(&then) != part.words(now))?;
     let field = match part {
@@ -89,17 +102,142 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
         Part::Vote => Field::Vote,
         Part::Log => Field::Message,
     };
-    let (had, starts) = (part.words(&then), format!("{server} starts with {}", part.words(now)));
-    let steps = [
-        failed.last_before(server, crash, |event| part.is_changed_by(event)).and_then(|change| failed.said(change)),
-        failed.last_before(server, crash, is!(Sync { .. })).and_then(on_disk),
-        failed.said(crash),
-    ];
+    let change = failed.last_before(server, crash, |event| part.is_changed_by(event));
+    let mut steps = Vec::from([promise, change].map(|event| failed.said(event?)));
+    steps.extend(last_syncs(failed, promise.or(change), crash));
+    let had = part.words(&then);
+    let before = match promise {
+        Some(promise) => fact(promise, field, format!("{server} has {had} in term {}", then.term)),
+        None => fact(crash, field, format!("{server} crashes with {had}")),
+    };
     Some(Story {
         headline: format!("{server} forgets {had} in a crash"),
-        facts: vec![fact(crash, field, format!("{server} crashes with {had}")), fact(boot, field, starts.clone())],
-        ..failed.story_until(steps, step(boot, starts))
+        facts: vec![before, fact(boot, field, format!("{server} starts with {}", part.words(now)))],
+        hint: mixed_vote(failed, server, now),
+        steps: until_restart(failed, steps, crash, boot)?,
+        ..Story::default()
     })
+}
+
+/// Returns steps for a server's last syncs between `change` and its `crash`, or else for its last sync before `change`.
+fn last_syncs(failed: &FailedRun<'_>, change: Option<Event<'_>>, crash: Event<'_>) -> Vec<Option<Step>> {
+    // A change may be saved before its critical section shows it.
+    let since = change.map_or(0, |change| failed.trace.origin(change).unwrap_or(change).number);
+    let is_its_sync = |event: &Event<'_>| {
+        event.node == crash.node && event.number < crash.number && matches!(event.what, Sync { .. })
+    };
+    let syncs = || failed.before.iter().rev().filter(is_its_sync);
+    let count = syncs().take(SYNCS_MAX).filter(|sync| sync.number > since).count();
+    let mut steps = Vec::from_iter(syncs().take(count.max(1)).map(on_disk));
+    // The server may have crashed while it saved a later change, which no view has shown.
+    steps.push(syncs().next().and_then(|sync| failed.occasion(sync)).filter(|occasion| occasion.event > since));
+    steps
+}
+
+/// Returns a hint if a server has restarted with a vote that it has not given in the term with which it restarts.
+fn mixed_vote(failed: &FailedRun<'_>, server: ServerId, now: &ServerState) -> Option<String> {
+    let vote = now.vote?;
+    let had_both = failed.last(server, is!(Vote { candidate, term } if candidate == Some(vote) && term == now.term));
+    had_both.is_none().then(|| {
+        format!(
+            "{server} has never shown term {} together with a vote for {vote}, so its disk has the term of one state and \
+             the vote of another. A crash may come between any two syncs",
+            now.term
+        )
+    })
+}
+
+/// Explains a restart with a log that the server never had. It shows how the first wrong entry came and went, and what
+/// the server wrote to its disk when it removed that entry, or else when it last changed its log.
+pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let id = EntryId { index: failed.finding.index?, term: failed.finding.term? };
+    let boot = failed.last(server, is!(Boot(_)))?;
+    let crash = failed.last(server, is!(Crash))?;
+    let added = failed.last(server, |event| event.appended(id.index).is_some_and(|entry| entry.term == id.term));
+    let removal = added.and_then(|added| {
+        let mut later = failed.events_of(server).filter(|event| event.number > added.number);
+        later.find(is!(Truncate(ref gone) if gone.contains(&id.index)))
+    });
+    let mut steps = vec![added.map(|added| step(added, format!("{server} adds {} to its log", entry(id))))];
+    if let Some(change) = removal.or_else(|| failed.last(server, |event| Part::Log.is_changed_by(event))) {
+        let cause = failed.trace.origin(change).filter(|cause| cause.node == change.node).unwrap_or(change);
+        let after = failed.cluster_after(|event| event.at <= change.at).server(server)?.log.last();
+        let does = match &change.what {
+            Truncate(gone) => format!("{server} removes {}, and has {}", span(gone), log(after)),
+            _ => failed.said(change)?.text,
+        };
+        // The view shows the change only after the writes, so the step has the time of its cause.
+        steps.push(Some(match failed.said(cause).filter(|_| cause.arrived().is_some()) {
+            Some(request) => step(cause, format!("{}; {does}", request.text)),
+            None => step(change, does),
+        }));
+        let disk: Vec<Event<'_>> = failed
+            .events_of(server)
+            .filter(|event| event.number > cause.number && event.number < crash.number)
+            .filter(is!(Write { .. } | Sync { .. }))
+            .collect();
+        let save = disk.split_inclusive(|event| matches!(event.what, Sync { .. })).next().unwrap_or_default();
+        steps.extend(save.iter().rev().take(DISK_STEPS_MAX).copied().map(on_disk));
+    }
+    let before = failed.state_at_crash(server).map(|state| log(state.log.last()));
+    let starts = format!("{server} starts with {}", log(failed.now(server)?.log.last()));
+    let facts = before.map_or_else(Vec::new, |before| {
+        vec![
+            fact(crash, Field::Message, format!("{server} crashes with {before}")),
+            entry_fact(boot, server, id.index, starts),
+        ]
+    });
+    Some(Story { facts, steps: until_restart(failed, steps, crash, boot)?, ..Story::default() })
+}
+
+/// Sorts `steps`, and ends them with a server's `crash` and with its first view afterwards, `boot`.
+fn until_restart(
+    failed: &FailedRun<'_>,
+    steps: Vec<Option<Step>>,
+    crash: Event<'_>,
+    boot: Event<'_>,
+) -> Option<Vec<Step>> {
+    let server = crash.node?;
+    let crashes = crash_words(failed.events_of(server).filter(|event| event.number < crash.number));
+    let mut steps: Vec<Step> = steps.into_iter().flatten().collect();
+    steps.sort_by_key(|step| step.event);
+    steps.dedup();
+    steps.push(step(crash, format!("{server} {}", crashes.as_deref().unwrap_or("crashes"))));
+    steps.push(step(boot, format!("{server} {}", restart_words(boot)?)));
+    Some(steps)
+}
+
+/// Returns a hint if a finding is about the state that a server shows first after a restart.
+pub(super) fn shown_at_restart(failed: &FailedRun<'_>) -> Option<String> {
+    let server = failed.server().filter(|_| !failed.finding.is_omission)?;
+    failed.restart_shown_by(failed.end).filter(|boot| boot.node == Some(server))?;
+    Some(format!(
+        "this is {server}'s first view after a restart: look at what it saves, and at how `Raft::new` reads that"
+    ))
+}
+
+/// Describes the crash of a server that has written files since its last sync, as words that follow its name. `earlier`
+/// are its events before the crash. Returns `None` if all its writes were synced.
+pub(super) fn crash_words<'a>(earlier: impl DoubleEndedIterator<Item = Event<'a>>) -> Option<String> {
+    let unsynced = earlier.rev().take_while(|event| !matches!(event.what, Sync { .. } | Crash));
+    let mut files: Vec<&str> =
+        unsynced.filter_map(|event| if let Write { file, .. } = event.what { Some(file) } else { None }).collect();
+    files.sort_unstable();
+    files.dedup();
+    (!files.is_empty()).then(|| format!("crashes before it has synced what it wrote to `{}`", files.join("`, `")))
+}
+
+/// Describes `boot`, the first view of a server after a restart, as words that follow its name.
+pub(super) fn restart_words(boot: Event<'_>) -> Option<String> {
+    let Boot(whole) = &boot.what else { return None };
+    let state = &whole.state;
+    let mut parts = vec![Part::Term.words(state), Part::Vote.words(state)];
+    let base = state.log.base.index;
+    parts.extend((base > 0).then(|| format!("a snapshot up to entry {base}")));
+    parts.extend((base == 0 || state.log.last().index > base).then(|| Part::Log.words(state)));
+    let last = parts.pop()?;
+    Some(format!("starts again from its disk, with {} and {last}", parts.join(", ")))
 }
 
 /// Explains a failure in which a server cannot restart from its synced disk. It shows the last sync and the writes

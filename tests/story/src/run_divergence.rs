@@ -61,7 +61,7 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
         [_, other] => ("without", passed, other?),
     };
     let what = if is_end(event) { "the rule is broken".to_owned() } else { sentence(record, event) };
-    Some(format!("the runs part at {}s: only {run} it, {what}", seconds(event.at)))
+    Some(format!("the runs first differ at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
 /// Returns the events of each of two runs, without those that cannot be compared. The recorder drops early events of a

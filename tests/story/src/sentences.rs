@@ -33,7 +33,7 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
         }
         RaftEvent::Truncate(indexes) => format!("{server} removes {} from its log", span(indexes)),
         RaftEvent::Snapshot(base) => format!("{server}'s snapshot covers its log up to entry {}", base.index),
-        RaftEvent::Members { text, .. } => format!("The latest configuration of {server} is now {text}"),
+        RaftEvent::Members { text, .. } => format!("By its log, {server} has to use the configuration {text}"),
         RaftEvent::Installed { index } => format!("{server}'s service takes over a snapshot up to entry {index}"),
         RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
         RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),

@@ -8,10 +8,11 @@ use super::FailedRun;
 use super::custom_state_failures;
 use super::election_timer_failures::due;
 use super::failed_run::Event;
-use crate::events::RaftEvent::{Boot, Deadline};
+use crate::events::RaftEvent::{Boot, Crash, Deadline, Write};
 use crate::events::event_descriptions::{names, seconds};
 use crate::events::typed::role_name;
 use crate::events::{Body, ClusterState, ServerState};
+use grading::check::Kind;
 use grading::model::Log;
 
 /// How many of a log's last entries have their terms listed in the table, if those terms differ.
@@ -23,6 +24,8 @@ const HEADING: [&str; 11] =
     ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
 /// The table columns that are about the log. They are hidden if all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
+/// The column of what is on disk. It is hidden if the run has nothing to do with disks, as in the parts before 2C.
+const OF_DISKS: usize = 5;
 /// The columns of the server table that show the election timer, when a leader was last heard, and the last refused
 /// request. They appear only for a timeout or another failure to make progress.
 const OF_TIME: Range<usize> = 8..11;
@@ -56,7 +59,13 @@ fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
         return Vec::new();
     }
     let has_logs = cluster.states().any(|(_, state)| state.log.last().index > 0);
-    let is_shown = |column: usize| (has_logs || !OF_LOGS.contains(&column)) && (is_late || !OF_TIME.contains(&column));
+    let has_disks =
+        failed.finding.kind == Kind::PromisedBeforePersisted || failed.before.iter().any(is!(Write { .. } | Crash));
+    let is_shown = |column: usize| {
+        (has_logs || !OF_LOGS.contains(&column))
+            && (has_disks || column != OF_DISKS)
+            && (is_late || !OF_TIME.contains(&column))
+    };
     let mut rows = vec![HEADING.map(str::to_owned).to_vec()];
     rows.extend(cluster.ids().map(|server| row(failed, server)));
     // A server that is down has two cells, and the second may have any length.

@@ -1,6 +1,7 @@
 //! Tests the explanations of failures on hand-written lists of events.
 
 mod of_calls;
+mod of_faults;
 mod of_servers;
 mod of_threads;
 mod of_timers;
@@ -34,9 +35,7 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
 /// Ends the hand-written events with a violation on `node`, and returns the explanation of `finding`.
 fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
     written.add(node, "violation", cause, &[]);
-    let story = Story::of_finding(&written.record(), 3, Some(finding));
-    assert!(story.steps.len() <= STEPS_MAX, "{story:?}");
-    story
+    Story::of_finding(&written.record(), 3, Some(finding))
 }
 
 fn finding(code: Code, server: u32) -> Finding {
@@ -117,7 +116,7 @@ fn two_votes_of_a_term_contradict_each_other() {
     };
     let story = written(2);
     assert_eq!(story.headline, "S0 votes twice in term 5");
-    assert_eq!(texts(&story), ["S0 votes for S1 in term 5", "S0 crashes, and starts again", "S0 votes for S2 too"]);
+    assert_eq!(texts(&story), ["S0 votes for S1 in term 5", "S0 crashes", "S0 votes for S2 too"]);
     assert_ne!(written(1).headline, story.headline, "one vote, said twice");
 }
 

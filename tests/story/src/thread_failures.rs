@@ -138,6 +138,12 @@ pub(super) fn blamed_wait(failed: &FailedRun<'_>) -> Option<Step> {
     all.iter().find(|thread| thread.is_blamed(failed))?.wait(failed, &all)
 }
 
+/// Returns an explanation step that says where the test's own thread waits, if it waits without a timeout.
+pub(super) fn wait_of_test(failed: &FailedRun<'_>) -> Option<Step> {
+    let all = listed(failed, "threads");
+    all.iter().find(|thread| thread.name == "main")?.wait(failed, &all)
+}
+
 /// Explains a failure of a thread that was running and not blocked, such as a busy loop or a wait with a lock held. It
 /// shows what woke the thread, the lock that it holds, and a thread that waits for that lock.
 pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {

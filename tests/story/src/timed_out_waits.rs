@@ -3,22 +3,61 @@
 //! Why nothing progressed is in the finding, whose notes are made by `watch/timeout_diagnosis.rs` for every run, recorded or not.
 //! These steps only show when it happened.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{ServerId, Term};
 
 use super::failed_run::Event;
 use super::{
-    FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, log_failures, micros, persistence_failures,
-    snapshot_failures, step, thread_failures,
+    FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, custom_state_failures, log_failures, micros,
+    persistence_failures, snapshot_failures, step, thread_failures,
 };
-use crate::events::RaftEvent::{Commit, Crash, Invoke, Link, Write};
-use crate::events::event_descriptions::listed;
+use crate::events::RaftEvent::{Call, Commit, Crash, Invoke, Link, Write};
+use crate::events::event_descriptions::{listed, machine, seconds};
 use grading::check::{Code, measurement_labels};
 
 /// How many of the first elections a story lists if a test timed out while waiting. The last election is listed as
 /// well.
 const FIRST_TERMS_SHOWN: usize = 2;
+
+/// How many calls that have not returned the story of an unfinished test shows.
+const OPEN_CALLS_SHOWN: usize = 2;
+
+/// Explains a test that is not done when its time is over. It shows what the test has achieved last, the calls that have
+/// not returned, and where the test's own thread waits.
+pub(super) fn unfinished(failed: &FailedRun<'_>) -> Option<Story> {
+    let ends = |event: Event<'_>| match event.raw.kind {
+        "return" => event.raw.number_of("call"),
+        "result" => event.raw.number_of("invoke"),
+        _ => None,
+    };
+    let returned: BTreeSet<u64> = failed.before.iter().filter_map(ends).collect();
+    let open_call = |event: Event<'_>| {
+        let call = match event.what {
+            _ if returned.contains(&event.number) => return None,
+            Call { server, .. } => format!("`start` on {}", machine(failed.trace.record, server)),
+            Invoke { client, what } => format!("C{client}'s {what}"),
+            _ => return None,
+        };
+        Some(step(event, format!("{call} is called, and has not returned at the end")))
+    };
+    let open: Vec<Step> = failed.before.iter().rev().filter_map(open_call).take(OPEN_CALLS_SHOWN).collect();
+    let wait = thread_failures::wait_of_test(failed);
+    let check = failed.before.iter().rfind(|event| event.raw.kind == "check");
+    let check = check
+        .and_then(|check| Some(step(check, format!("The test's last check passes: {}", check.raw.text_of("what")?))));
+    let waits = match (open.last(), &wait) {
+        (Some(call), _) => format!("the test waits for a call: at {}s, {}", seconds(call.at), call.text),
+        (None, Some(wait)) => format!("the test waits for its own thread: at {}s, {}", seconds(wait.at), wait.text),
+        (None, None) => {
+            format!("the test is in no call of a server or a clerk, and has completed {} such calls", returned.len())
+        }
+    };
+    let since = open.last().or(wait.as_ref()).and_then(|step| micros(step.at));
+    let values = custom_state_failures::changes(failed).filter(|_| open.is_empty());
+    let story = values.unwrap_or_else(|| failed.story(open.into_iter().map(Some).chain([check, wait])));
+    Some(Story { beside: vec![waits], since_us: since, ..story })
+}
 
 /// Explains a lack of progress that a blocked thread causes. It shows when the thread blocked, and what happened
 /// meanwhile.

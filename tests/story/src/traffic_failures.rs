@@ -42,7 +42,9 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     let (leader, peer) = (failed.server()?, failed.peer()?);
     let won = failed.last(leader, is!(Role { .. }))?;
     let term = won.won_term()?;
-    let own = || requests(failed).rev().filter(|(event, sent)| sent.from == leader && event.number > won.number);
+    // The request that ends the silence may be the event at which it is noticed.
+    let is_earlier = |event: Event<'_>| event.number > won.number && event.at < failed.end.at;
+    let own = || requests(failed).rev().filter(|(event, sent)| sent.from == leader && is_earlier(event));
     let last = own().find(|(_, sent)| sent.to == peer).map(|(event, _)| event);
     let since = last.unwrap_or(won);
     let open =

@@ -24,7 +24,7 @@ pub(super) fn second_vote(failed: &FailedRun<'_>) -> Option<Story> {
     let request = failed.trace.origin(second).filter(|cause| cause.arrived().is_some_and(asks_for_vote));
     let steps = [
         failed.said(first),
-        crash.map(|crash| step(crash, format!("{server} crashes, and starts again"))),
+        crash.and_then(|crash| failed.said(crash)),
         request.map(|request| step(request, format!("{other} asks it for its vote in term {term}"))),
     ];
     let votes =
@@ -71,17 +71,23 @@ pub(super) fn miscounted(failed: &FailedRun<'_>) -> Option<Story> {
     let mut steps =
         vec![Some(step(begun, format!("{server} becomes a candidate in term {term}, and votes for itself")))];
     steps.extend(failed.events_of(server).filter(|event| event.number > begun.number).map(|event| {
-        let Message { from, term: given, .. } = granted(event).filter(|vote| vote.term <= term)?;
+        let reply = granted(event)?;
+        let given = Some(term_of_vote(failed, reply)).filter(|given| *given <= term)?;
         let of = if given == term { String::new() } else { format!(" of term {given}") };
-        Some(step(event, format!("{from}'s vote{of} arrives")))
+        let with = if given == reply.term { String::new() } else { format!(", in a reply with term {}", reply.term) };
+        Some(step(event, format!("{}'s vote{of} arrives{with}", reply.from)))
     }));
-    let (given, all) = (votes(failed, server, term).len() + 1, failed.cluster.configuration(server).members().count());
+    // The watcher also counts the votes that were granted and have not arrived.
+    let arrived = votes(failed, server, term).len() + 1;
+    let given = failed.finding.actual.and_then(|count| usize::try_from(count).ok()).unwrap_or(arrived);
+    let all = failed.cluster.configuration(server).members().count();
+    let of_which = if arrived < given { format!(", of which it has received {arrived}") } else { String::new() };
     let last = match failed.last(server, |event| event.won_term() == Some(term)).filter(|_| !is_unused) {
-        Some(won) => step(won, format!("{server} becomes the leader with {given} of {all} votes")),
+        Some(won) => step(won, format!("{server} becomes the leader with {given} of {all} votes{of_which}")),
         None if is_unused => {
             failed.last_step(format!("{server} has {given} of {all} votes, and does not become the leader"))
         }
-        None => failed.last_step(format!("{server} acts as the leader with {given} of {all} votes")),
+        None => failed.last_step(format!("{server} acts as the leader with {given} of {all} votes{of_which}")),
     };
     let though = if is_unused { "it does not lead, though " } else { "" };
     let texts = [format!("{server} has {given} of {all} votes"), format!("{though}a majority is {}", majority_of(all))];
@@ -128,10 +134,17 @@ fn granted(event: Event<'_>) -> Option<Message<'_>> {
     event.arrived().filter(|reply| reply.body == Body::VoteReply { granted: true })
 }
 
+/// Returns the term in which a vote was given. That is the term of its request, whichever term the reply has.
+fn term_of_vote(failed: &FailedRun<'_>, reply: Message<'_>) -> Term {
+    failed.request_of(reply).and_then(|sent| sent.sent()).map_or(reply.term, |request| request.term)
+}
+
 /// Returns the first vote from each other server that has reached `candidate` for `term`.
 fn votes<'a>(failed: &FailedRun<'a>, candidate: ServerId, term: Term) -> BTreeMap<ServerId, Event<'a>> {
     let voter = |event| {
-        granted(event).filter(|vote| vote.term == term && vote.from != candidate).map(|vote| (vote.from, event))
+        granted(event)
+            .filter(|vote| term_of_vote(failed, *vote) == term && vote.from != candidate)
+            .map(|vote| (vote.from, event))
     };
     failed.events_of(candidate).rev().filter_map(voter).collect()
 }

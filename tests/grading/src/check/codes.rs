@@ -298,7 +298,7 @@ codes! {
     TermForgotten = "term-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} said that its term is {term}[ at {since}]|; |it restarts[ at {at}] and knows {subject}";
     VoteForgotten = "vote-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} said its vote of term {term} to {peer}[ at {since}]|; |it restarts[ at {at}] and knows {subject}";
+        "{node} voted for {peer} in term {term}[, and said so at {since}]|; |it restarts[ at {at}] and knows {subject}";
     EntryForgotten = "entry-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} said that it has entry {index} of term {expected}[ at {since}]|; |it restarts[ at {at}] and knows {subject}";
     OwnUnsavedEntryCounted = "own-unsaved-entry-counted", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
@@ -330,9 +330,9 @@ codes! {
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
         "{node} was killed[ at {since}], and its thread `{thread}` still waits";
     BusyLoop = "busy-loop", Some(Rule::BusyLoop), Failure, Stuck,
-        "thread `{thread}` runs in a loop, and no time passes";
+        "thread `{thread}` runs in a loop that never waits";
     OutsideWorld = "outside-world", Some(Rule::OutsideWorld), Failure, Panic,
-        "thread `{thread}` uses a thread, a clock or a file of the machine";
+        "thread `{thread}` uses something that is outside of the simulation";
     NoLeader = "no-leader", Some(Rule::NoLeader), Failure, Liveness,
         "{subject}";
     NoProgress = "no-progress", Some(Rule::NoProgress), Failure, Liveness,
@@ -473,6 +473,8 @@ codes! {
         "{subject}";
     HarnessFault = "harness-fault", None, Failure, Harness,
         "{subject}";
+    RestartWithOtherLog = "restart-with-other-log", Some(Rule::Persistent), Safety, Safety,
+        "{node}'s log ended at index {expected} before its crash|; |it restarts[ at {at}] with a log up to index {actual} that it never had";
 }
 
 #[cfg(test)]

@@ -120,9 +120,14 @@ impl RaftGroup {
             }
         }
         let waited = begun.elapsed().as_secs_f64();
-        let mut message = format!("{expected} servers have not applied {} in {waited:.1} s", show(&command));
         let applied = (1..).zip(self.all_committed()).filter(|(_, other)| *other == command).map(|(index, _)| index);
-        if let Some(index) = applied.last().filter(|index| promised > 0 && *index != promised) {
+        let applied: Vec<Index> = applied.collect();
+        let has_it = |server: &usize| applied.first().is_some_and(|index| self.applied(*server) >= *index);
+        let have: Vec<String> = (0..self.count()).filter(has_it).map(|server| format!("S{server}")).collect();
+        let have = who_has(&have, expected);
+        let mut message =
+            format!("{expected} servers should have applied {} in {waited:.1} s, and {have}", show(&command));
+        if let Some(index) = applied.last().copied().filter(|index| promised > 0 && *index != promised) {
             message +=
                 &format!("; `start` said that it will be at index {promised}, and it was applied at index {index}");
         }
@@ -170,6 +175,15 @@ impl RaftGroup {
     }
 }
 
+/// Says which `servers` have applied a command for which a test has waited in vain, as the end of a sentence.
+fn who_has(servers: &[String], expected: usize) -> String {
+    match servers {
+        [] => "none has".to_owned(),
+        _ if servers.len() >= expected => format!("{} did, but too late or at another index", servers.join(", ")),
+        _ => format!("only {} did", servers.join(", ")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use labsim::{Config, simulate};
@@ -191,7 +205,18 @@ mod tests {
             });
             Violation::from_failure(&outcome.result.unwrap_err()).message
         };
-        assert!(waits(None).starts_with("3 servers have not applied `a` in 10.0 s"), "{}", waits(None));
-        assert!(waits(Some(30)).starts_with("3 servers have not applied `a` in 30.0 s"), "{}", waits(Some(30)));
+        assert!(
+            waits(None).starts_with("3 servers should have applied `a` in 10.0 s, and none has"),
+            "{}",
+            waits(None)
+        );
+        assert!(waits(Some(30)).starts_with("3 servers should have applied `a` in 30.0 s"), "{}", waits(Some(30)));
+    }
+
+    #[test]
+    fn a_timeout_names_the_servers_that_have_applied_the_command_2b() {
+        let servers = ["S0", "S2"].map(str::to_owned);
+        assert_eq!(who_has(&servers, 3), "only S0, S2 did");
+        assert!(who_has(&servers, 2).starts_with("S0, S2 did, but"));
     }
 }

@@ -81,6 +81,9 @@ struct ServerState {
     /// The time at which the server last moved to a higher term as a follower, and the source location where it took
     /// the lock for that. A late election may be blamed on a timer reset there.
     adopted: Option<(Duration, Section)>,
+    /// When the server last refused a request from the leader of an earlier term, and where it took the lock for that. A
+    /// late election may be blamed on a timer reset there too.
+    refused_leader: Option<(Duration, Section)>,
     /// The highest term in any message that the server has received.
     received: Term,
     /// The highest term in any message that the server has sent or received.
@@ -165,6 +168,7 @@ impl Watcher for ElectionTimeout {
         state.voted = vote.or(state.voted);
         // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
+            state.refused_leader = Some((event.at, last_section()));
             return Ok(());
         };
         match state.reasons.back_mut() {
@@ -248,6 +252,20 @@ impl ServerState {
         }
     }
 
+    /// Looks for an event after `since` at which a server that shows no timer may have restarted it without a reason, so
+    /// that its election began at `moment`. Returns a clause for the report, and the source line of that event.
+    fn suspected_reset(&self, since: Duration, moment: Duration) -> (String, Section) {
+        // A timer that was restarted later than this would not have rung yet.
+        let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
+        let suspects =
+            [(self.adopted, "adopted a higher term"), (self.refused_leader, "refused a leader of an earlier term")];
+        let suspects = suspects.into_iter().filter_map(|(reset, what)| Some((reset?, what)));
+        match suspects.filter(|((when, _), _)| since < *when && *when <= latest).max_by_key(|((when, _), _)| *when) {
+            Some(((when, place), what)) => (format!("; it {what} at {}, which is no reason to wait", at(when)), place),
+            None => (String::new(), None),
+        }
+    }
+
     fn begins_election(
         &mut self,
         model: &ClusterModel,
@@ -293,12 +311,7 @@ impl ServerState {
             }
             (None, Some(_)) if !is_late && !was_set => ("; it has not set its timer since".to_owned(), section),
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
-            (None, None) if is_late => match self.adopted.filter(|(adopted, _)| *adopted > until + EARLY) {
-                Some((adopted, place)) => {
-                    (format!("; it adopted a higher term at {}, which is no reason to wait", at(adopted)), place)
-                }
-                None => (String::new(), None),
-            },
+            (None, None) if is_late => self.suspected_reset(until + EARLY, moment),
             (None, None) => (String::new(), section),
         };
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
@@ -554,5 +567,15 @@ mod tests {
             assert_eq!(broken.rule, Some("Followers.2"));
             assert!(broken.message.contains(why), "{}", broken.message);
         }
+    }
+
+    #[test]
+    fn a_late_election_names_the_refused_leader_only_if_the_time_fits_2a() {
+        let message = |refused| {
+            let steps = [Starts(0), Shows(0, 0, false), Heard(refused, 1, 2), Begins(700, 3)];
+            judged(&steps).expect_err("700 ms are too many").message
+        };
+        assert!(message(400).contains("it refused a leader of an earlier term at 0.400s"), "{}", message(400));
+        assert!(!message(600).contains("refused"), "{}", message(600));
     }
 }

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::late_replies::is_late;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
@@ -147,6 +148,9 @@ impl Watcher for Terms {
             match event.said {
                 RaftMessage::RequestVote(_) if has_a_leader() || model.has_pre_votes => {}
                 RaftMessage::RequestVote(_) => terms.candidates.push((term, moment)),
+                // `step_down.rs` finds out whether the server has seen a late reply.
+                RaftMessage::Vote(_) | RaftMessage::Appended(_) | RaftMessage::Installed(_)
+                    if is_late(model, event) => {}
                 RaftMessage::Vote(_) if shows.is_some_and(|last_view| !has_asked(last_view)) => {}
                 _ => {
                     if term > terms.received.highest.0 && RequestSummary::read(&event.said).is_none() {

@@ -16,6 +16,7 @@
 //! | `configuration_tracker.rs` | | the configuration by which each server has to count |
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
 //! | `timing_excuses.rs` | | which findings do not count for a server that was paused, or whose clock drifts |
+//! | `late_replies.rs` | | which replies a server has certainly seen |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
@@ -26,6 +27,7 @@
 //! | `match_index.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
 //! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
 //! | `persist_before_send.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
+//! | `restored_log.rs` | a server restarts with a log that it never had | Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
 //! | `vote_majority.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
 //! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
@@ -73,6 +75,7 @@ mod election_timeout;
 mod finding_log;
 mod heartbeats;
 mod ignored_snapshots;
+mod late_replies;
 mod leader_completeness;
 mod log_matching;
 mod log_rules;
@@ -90,6 +93,7 @@ mod persist_before_send;
 mod pre_vote_detection;
 mod progress_history;
 mod recovery_check;
+mod restored_log;
 mod saved_state_estimate;
 mod send_deadline;
 mod server_map;

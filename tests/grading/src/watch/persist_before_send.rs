@@ -121,7 +121,7 @@ impl Watcher for Persisted {
         promises.extend(notes.entry.map(|(id, since)| (Promise::Entry(id), since)));
         for (promise, since) in promises {
             if let Some(knows) = lacks(&knows, &Log::default(), promise) {
-                return Err(forgotten(view.server, moment, promise, since, &knows));
+                return Err(forgotten(model, view.server, moment, promise, since, &knows));
             }
         }
         let Some((id, since)) = notes.entry else { return Ok(()) };
@@ -132,7 +132,7 @@ impl Watcher for Persisted {
             let promise = Promise::Entry(EntryId { term: entry.term, index });
             let now = knows.at(index).map_or(0, |now| now.term);
             let knows = format!("another one there, of term {now}");
-            return Err(forgotten(view.server, moment, promise, since, &knows));
+            return Err(forgotten(model, view.server, moment, promise, since, &knows));
         }
         Ok(())
     }
@@ -247,14 +247,23 @@ pub(super) fn would_know(event: &MessageEvent<'_>, promise: Promise, knows: &str
     finding.subject(knows).detail(format!(" ({why})")).evidence([event.at])
 }
 
-fn forgotten(server: ServerId, moment: Duration, promise: Promise, since: Duration, knows: &str) -> Finding {
+fn forgotten(
+    model: &ClusterModel,
+    server: ServerId,
+    moment: Duration,
+    promise: Promise,
+    since: Duration,
+    knows: &str,
+) -> Finding {
     let finding = |code| Finding::of(code, server, moment);
     let finding = match promise {
         Promise::Term(term) => finding(Code::TermForgotten).term(term),
         Promise::Vote(term, candidate) => finding(Code::VoteForgotten).term(term).peer(candidate),
         Promise::Entry(id) | Promise::Snapshot(id) => finding(Code::EntryForgotten).due_entry(id),
     };
-    finding.subject(knows).since(since).evidence([since, moment])
+    // The critical section that publishes the first view has only read what the last sync has left.
+    let place = labsim::disk::last_sync_of(model.group.node(server));
+    finding.subject(knows).since(since).evidence([since, moment]).place(place)
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use std::time::Duration;
 use labsim::sync::last_section;
 use raft_interface::{Index, RoleName, ServerId, Term, View};
 
+use super::late_replies::is_late;
 use super::server_map::{PairMap, ServerMap};
 use super::state_change_locations::Section;
 use super::watcher::Watcher;
@@ -19,6 +20,9 @@ use crate::check::{Code, Finding};
 
 /// How long a leader may take to send a first heartbeat or a new entry: half of the course's heartbeat interval.
 const PROMPT: Duration = Duration::from_millis(50);
+/// How many threads in a row may have to start before a request leaves, such as one for the round, one for the peer and
+/// one that gives the call a timeout. The simulator may delay each of them.
+const THREADS_IN_A_ROW: u32 = 4;
 /// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
 
@@ -35,6 +39,9 @@ pub struct SendDeadline {
     ends: ServerMap<(Term, Index)>,
     /// A record of the requests that each leader has sent to each of its peers.
     sent: PairMap<Sent>,
+    /// True once a leader has sent a peer a request while an earlier request had no reply. An open call then does not
+    /// explain why this program is silent.
+    has_overlapped: bool,
 }
 
 /// Something that a leader must tell its peers at once: that it is elected, or that it has new entries.
@@ -68,8 +75,8 @@ struct Sent {
     overlaps: bool,
     /// When the peer's last reply arrived.
     heard: Duration,
-    /// True if the peer's last reply was to an InstallSnapshot, and not to an AppendEntries.
-    is_of_snapshot: bool,
+    /// True if the peer's last reply was to an AppendEntries, and came so soon that the leader must have seen it.
+    may_be_refusal: bool,
     /// The AppendEntries requests that may be lost: they have no reply, and their entries were not sent again. Each
     /// item has the call id, the index of the first entry, and the send time.
     unanswered: Vec<(u64, Index, Duration)>,
@@ -108,6 +115,10 @@ impl Watcher for SendDeadline {
     }
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if event.leaves && !self.has_overlapped && event.is_a_leaders() {
+            let last_open = self.sent.get((event.from, event.to)).and_then(|sent| sent.open.back());
+            self.has_overlapped = last_open.is_some_and(|(_, since)| *since + CALL > event.at);
+        }
         let late = self.check_due(model, event.at);
         self.note_message(model, event);
         late
@@ -117,7 +128,7 @@ impl Watcher for SendDeadline {
 impl SendDeadline {
     #[cold]
     fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        let allowed = PROMPT + model.slack();
+        let allowed = PROMPT + THREADS_IN_A_ROW * model.slack();
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
             let has_sent = |peer: &ServerId| {
@@ -176,7 +187,7 @@ impl SendDeadline {
                     }
                     sent.unanswered.retain(|(call, ..)| *call != event.call);
                     sent.heard = event.at;
-                    sent.is_of_snapshot = matches!(event.said, RaftMessage::Installed(_));
+                    sent.may_be_refusal = matches!(event.said, RaftMessage::Appended(_)) && !is_late(model, event);
                 }
                 return;
             }
@@ -213,17 +224,18 @@ impl SendDeadline {
         let Some(entry) = entry else {
             // An open call explains the silence only if the leader has sent its heartbeat to another peer.
             let has_begun = self.sent.iter().any(|((from, _), sent)| from == leader && sent.term == term);
-            let open = sent.open.back().filter(|_| has_begun).map_or(String::new(), |(_, when)| {
-                format!(
-                    "; it has sent others their heartbeat, and its call of {peer} at {} has no reply yet",
-                    at(*when)
-                )
-            });
+            let open =
+                sent.open.back().filter(|_| has_begun && !self.has_overlapped).map_or(String::new(), |(_, when)| {
+                    format!(
+                        "; it has sent others their heartbeat, and its call of {peer} at {} has no reply yet",
+                        at(*when)
+                    )
+                });
             let finding = finding(Code::FirstHeartbeatLate, since).place(section);
             return finding.detail(format!(": a new leader sends heartbeats at once{open}"));
         };
         // A reply to a snapshot is no refusal, even if a request was refused before.
-        if !sent.is_of_snapshot && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
+        if sent.may_be_refusal && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
             return finding.detail(": it must try an earlier entry at once, not with the next heartbeat");
         }
@@ -264,7 +276,7 @@ mod tests {
 
     fn judged(events: &[(u64, Event)], until: u64) -> Option<Violation> {
         let mut cluster = Cluster::new(3);
-        cluster.model.allow(Duration::from_millis(10));
+        cluster.model.allow(Duration::from_millis(10) / THREADS_IN_A_ROW);
         let mut watcher = SendDeadline::default();
         let shows = |cluster: &mut Cluster, watcher: &mut SendDeadline, view: View| {
             cluster.publish(&view);
@@ -398,5 +410,33 @@ mod tests {
         assert_eq!(judged(&late.collect::<Vec<_>>(), 100), None, "S2 has only just answered");
         let answered: Vec<_> = events().into_iter().take(3).chain([(2, Answered(S2)), (100, Has(1))]).collect();
         assert_eq!(judged(&answered, 1000).and_then(|broken| broken.rule), Some("Economy"));
+    }
+
+    /// Lets S0 call S2 in term 2 without a reply, win term 3, and send S1 a heartbeat at once and S2 after `millis`.
+    fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Violation> {
+        let mut cluster = Cluster::new(3);
+        cluster.model.allow(Duration::from_millis(slack_ms));
+        let mut watcher = SendDeadline::default();
+        let sends = |cluster: &Cluster, watcher: &mut SendDeadline, term, peer| {
+            let heartbeat = append(term, S0, id(0, 0), &[]);
+            let event = cluster.message_event(term, S0, peer, true, RaftMessage::AppendEntries(&heartbeat));
+            watcher.hear(&cluster.model, &event).err()
+        };
+        sends(&cluster, &mut watcher, 2, S2);
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        sends(&cluster, &mut watcher, 3, S1);
+        cluster.moment += Duration::from_millis(millis);
+        sends(&cluster, &mut watcher, 3, S2)
+    }
+
+    #[test]
+    fn several_threads_in_a_row_may_start_late_2a() {
+        assert_eq!(first_heartbeat_after(90, 30), None);
+    }
+
+    #[test]
+    fn an_open_call_that_the_leader_does_not_wait_for_is_not_suspected_2a() {
+        let late = first_heartbeat_after(90, 0).expect("nothing has delayed its threads");
+        assert!(!late.message.contains("has no reply"), "{}", late.message);
     }
 }

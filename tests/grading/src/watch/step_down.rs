@@ -6,13 +6,15 @@
 //! answer may first hand it to another thread, so some time is allowed.
 //!
 //! If the server's role or term has changed since it sent the request, it may drop the reply
-//! unread: it learns the term from the next one.
+//! unread: it learns the term from the next one. It is not blamed for a reply that it may never have seen
+//! (`late_replies.rs`).
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::late_replies::Receipt;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff};
 use crate::check::{Code, Finding};
@@ -38,6 +40,7 @@ struct HigherTerm {
     term: Term,
     by: ServerId,
     at: Duration,
+    receipt: Receipt,
 }
 
 impl Watcher for StepDown {
@@ -55,6 +58,9 @@ impl Watcher for StepDown {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
         {
             self.due.pop_front();
+            if answer.receipt != Receipt::Seen {
+                continue;
+            }
             let HigherTerm { server, role, own, by, .. } = answer;
             let Some(last_view) = model.server(server).last_view else { continue };
             let has_voted = by == server && last_view.voted_for == Some(server);
@@ -63,6 +69,15 @@ impl Watcher for StepDown {
             }
         }
         Ok(())
+    }
+
+    #[inline]
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+        if self.due.is_empty() {
+            return Ok(()); // Nearly always.
+        }
+        self.due.iter_mut().for_each(|answer| answer.receipt.note_view(view.server));
+        self.check_due(model, moment)
     }
 
     /// Checks a server's new state for a candidate or leader that has not voted for itself, and gives it a deadline to
@@ -76,9 +91,17 @@ impl Watcher for StepDown {
     ) -> Result<(), Finding> {
         let View { server, role, term, voted_for, .. } = *view;
         if role != RoleName::Follower && voted_for != Some(server) {
-            self.due.push_back(HigherTerm { server, role, own: term, term, by: server, at: moment });
+            self.due.push_back(HigherTerm {
+                server,
+                role,
+                own: term,
+                term,
+                by: server,
+                at: moment,
+                receipt: Receipt::Seen,
+            });
         }
-        self.check_due(model, moment)
+        self.repeats(model, view, moment)
     }
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
@@ -93,7 +116,7 @@ impl Watcher for StepDown {
             && asks_as == Some(role)
             && model.asked(event.call).is_some_and(|asked| asked.term() == own)
         {
-            self.due.push_back(HigherTerm { server, role, own, term, by, at });
+            self.due.push_back(HigherTerm { server, role, own, term, by, at, receipt: Receipt::of(model, event) });
         }
         self.check_due(model, at)
     }
@@ -102,7 +125,7 @@ impl Watcher for StepDown {
 impl HigherTerm {
     #[cold]
     fn finding(&self, model: &ClusterModel, moment: Duration) -> Finding {
-        let Self { server, role, own, term, by, at: since } = *self;
+        let Self { server, role, own, term, by, at: since, .. } = *self;
         let sections = model.server(server).sections;
         let finding = if by != server {
             Finding::of(Code::HigherTermIgnored, server, moment)
@@ -229,5 +252,28 @@ mod tests {
         watcher.hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&refusal))).unwrap();
         watcher.crashes(S0);
         watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).unwrap();
+    }
+
+    #[test]
+    fn a_late_reply_counts_only_if_its_thread_takes_the_lock_2a() {
+        let is_reported = |takes_lock: bool| {
+            let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+                let mut cluster = Cluster::new(2);
+                let mut watcher = StepDown::default();
+                let leads = view(S0, 3, &[]).leads();
+                cluster.publish(&leads);
+                let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[])));
+                cluster.moment += Duration::from_millis(250);
+                let refusal = no(7);
+                let reply = cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&refusal));
+                watcher.hear(&cluster.model, &reply).unwrap();
+                if takes_lock {
+                    watcher.repeats(&cluster.model, &leads, cluster.moment).unwrap();
+                }
+                watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).is_err()
+            });
+            outcome.result.unwrap()
+        };
+        assert!(is_reported(true) && !is_reported(false));
     }
 }

@@ -7,7 +7,7 @@
 //! complete the majority, then the leader has counted those: StaleReply.
 //!
 //! A candidate with the votes of a majority must also lead. If it starts another election after a timeout, it demands
-//! more votes than it needs.
+//! more votes than it needs. Only the votes that it has certainly seen count for that (`late_replies.rs`).
 //!
 //! `one_vote_per_term.rs` checks that a server votes only once.
 
@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use super::late_replies::Receipt;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
@@ -34,6 +35,8 @@ pub struct Quorum {
     /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first
     /// arrived.
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
+    /// The late votes that are not in `received` yet, because their candidates may have given up those calls.
+    doubtful: Vec<DoubtfulVote>,
     /// For each server, the term of its latest election, and the servers whose votes for another term have reached it
     /// since. They show whether a leader has won by counting stale votes.
     late: ServerMap<(Term, BTreeSet<ServerId>)>,
@@ -41,10 +44,28 @@ pub struct Quorum {
     leaders: BTreeSet<(Term, ServerId)>,
 }
 
+#[derive(Debug)]
+struct DoubtfulVote {
+    /// The term and the candidate.
+    election: (Term, ServerId),
+    voter: ServerId,
+    at: Duration,
+    receipt: Receipt,
+}
+
 impl Watcher for Quorum {
+    #[inline]
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+        if !self.doubtful.is_empty() {
+            self.note_view(view);
+        }
+        Ok(())
+    }
+
     /// Checks that a server has a majority of votes as soon as its published state shows it as the leader. That may be
     /// before it sends anything.
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        self.note_view(view);
         if view.role == RoleName::Leader {
             self.judge(model, view.term, view.server, moment)?;
         }
@@ -69,6 +90,18 @@ impl Watcher for Quorum {
 }
 
 impl Quorum {
+    /// Counts the late votes whose threads have now taken their candidate's lock, and forgets those of past elections.
+    fn note_view(&mut self, view: &View) {
+        self.doubtful.retain_mut(|DoubtfulVote { election, voter, at, receipt }| {
+            receipt.note_view(view.server);
+            if *receipt == Receipt::Seen {
+                self.received.entry(*election).or_default().entry(*voter).or_insert(*at);
+                return false;
+            }
+            election.1 != view.server || election.0 == view.term
+        });
+    }
+
     fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
         if !self.leaders.insert((term, leader)) {
             return Ok(());
@@ -142,7 +175,11 @@ impl Quorum {
         let Some(asked) = model.asked(event.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
         let is_candidate = |last_view: LastView| (last_view.role, last_view.term) == (RoleName::Candidate, reply.term);
         if asked == reply.term && model.server(event.to).last_view.is_some_and(is_candidate) {
-            self.received.entry((asked, event.to)).or_default().entry(event.from).or_insert(event.at);
+            let election = (asked, event.to);
+            match Receipt::of(model, event) {
+                Receipt::Seen => _ = self.received.entry(election).or_default().entry(event.from).or_insert(event.at),
+                receipt => self.doubtful.push(DoubtfulVote { election, voter: event.from, at: event.at, receipt }),
+            }
         }
         if let Some((election, late)) = self.late.get_mut(event.to)
             && asked != *election
@@ -257,5 +294,29 @@ mod tests {
         }
         let expected = "S0 leads term 3 at 0.000s, and was given 2 of 5 votes in it, its own included";
         assert_eq!(led_with(&[1]).unwrap_err().message, expected);
+    }
+
+    #[test]
+    fn a_late_vote_counts_only_if_its_thread_takes_the_lock_2a() {
+        let is_reported = |takes_lock: bool| {
+            let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+                let mut cluster = Cluster::new(3);
+                let mut watcher = Quorum::default();
+                cluster.publish(&campaigns(3));
+                let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+                cluster.moment += Duration::from_millis(250);
+                let vote = test_fixtures::vote(3);
+                let reply = cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&vote));
+                watcher.hear(&cluster.model, &reply).unwrap();
+                if takes_lock {
+                    watcher.repeats(&cluster.model, &campaigns(3), cluster.moment).unwrap();
+                }
+                cluster.moment += Duration::from_millis(240);
+                let diff = cluster.publish(&campaigns(4));
+                watcher.campaigns_again(&cluster.model, &diff, &campaigns(4), cluster.moment).is_err()
+            });
+            outcome.result.unwrap()
+        };
+        assert!(is_reported(true) && !is_reported(false));
     }
 }

@@ -15,7 +15,8 @@ use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_durability,
     heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership, message_rules,
-    needless_step_down, overdue_elections, slow_backtracking, term_and_index_regression, unjustified_refusals,
+    needless_step_down, overdue_elections, restored_log, slow_backtracking, term_and_index_regression,
+    unjustified_refusals,
 };
 use crate::check::Finding;
 
@@ -135,6 +136,7 @@ all_watchers! {
     log_rules: log_rules::LogRules where is_intact,
     replies: message_rules::Replies where is_intact,
     persisted: Persisted where is_intact,
+    restored_log: restored_log::RestoredLog where is_intact,
     recovery_check: RecoveryCheck where is_intact,
     log_matching: LogMatching where is_intact,
     leader_completeness: leader_completeness::LeaderCompleteness,

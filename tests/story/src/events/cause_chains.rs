@@ -56,8 +56,13 @@ pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event>
 }
 
 /// Returns the event that triggered `event`. It follows the recorded causes back to the nearest message delivery,
-/// timer, client command, crash or restart.
+/// timer, client command, crash or restart. The first view after a restart has come from the disk, whichever thread
+/// shows it.
 pub(super) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
+    if event.kind == "boot" {
+        let earlier = &record.events[..record.events.partition_point(|other| other.number < event.number)];
+        return earlier.iter().rfind(|other| other.kind == "restart" && node_of(other) == node_of(event));
+    }
     let is_origin = |event: &&Event| matches!(event.kind, "deliver" | "timer" | "call" | "restart" | "crash");
     chain(record, event.causes.last().copied()).find(is_origin)
 }

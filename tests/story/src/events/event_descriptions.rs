@@ -50,7 +50,7 @@ pub fn words(record: &Record, event: &Event) -> String {
             all.into_iter().map(one).collect::<Vec<_>>().join(", ")
         }
         RaftEvent::Apply { index, command, .. } => format!("applies `{command}` at index {index}"),
-        RaftEvent::Members { index, text, .. } => format!("counts by {text} of index {index}"),
+        RaftEvent::Members { index, text, .. } => format!("has to count by {text} of index {index}"),
         RaftEvent::Installed { index } => format!("installs a snapshot up to index {index}"),
         RaftEvent::Call { server, command, .. } => {
             format!("a client offers `{command}` to {}", machine(record, server))

@@ -26,6 +26,7 @@ pub enum LogFormat {
 }
 
 /// Writes the events of a run as a text log. Timers without effect are left out, since a polling thread has thousands.
+/// So are preemptions, and the begin and the end of a thread that only makes or handles a call.
 ///
 /// # Errors
 ///
@@ -35,7 +36,14 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
     let led_on: BTreeSet<u64> =
         record.events.iter().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
     let named_groups = topology(record, 0);
-    for event in record.events.iter().filter(|event| event.kind != "timer" || led_on.contains(&event.number)) {
+    let messages = record.events.iter().filter(|event| matches!(event.kind, "send" | "deliver" | "loss"));
+    let callers: BTreeSet<u32> = messages.map(|event| event.thread).collect();
+    let is_shown = |event: &&Event| match event.kind {
+        "timer" => led_on.contains(&event.number),
+        "thread" | "thread_end" => !callers.contains(&event.thread),
+        kind => kind != "preempt",
+    };
+    for event in record.events.iter().filter(is_shown) {
         match format {
             LogFormat::Dslogs => write_dslogs(record, &named_groups, event, to)?,
             LogFormat::Short => write_short(record, event, to)?,
@@ -133,16 +141,20 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_is_logged_if_it_had_an_effect() {
+    fn idle_timers_preemptions_and_the_threads_of_calls_are_left_out() {
         let mut written = Written::default();
         let idle = written.add(0, "timer", 0, &[]);
         let last = written.add(0, "timer", idle, &[]);
         written.add(0, "preempt", idle, &[]);
         written.add(0, "crash", last, &[]);
+        written.add(1, "thread", 0, &[]);
+        written.message("send", (1, 0), ("Ask", "request", 1), 0, &[]);
+        written.add(1, "thread_end", 0, &[]);
+        written.add(2, "thread_end", 0, &[]);
         let mut log = Vec::new();
         write_log(LogFormat::Short, &written.record(), &mut log).expect("memory takes it");
         let log = String::from_utf8(log).expect("a log is text");
         let numbers: Vec<&str> = log.lines().filter_map(|line| line.split_whitespace().next()).collect();
-        assert_eq!(numbers, ["2", "3", "4"], "{log}");
+        assert_eq!(numbers, ["2", "4", "6", "8"], "{log}");
     }
 }

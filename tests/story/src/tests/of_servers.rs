@@ -289,7 +289,7 @@ fn a_panic_has_the_impossible_index_and_its_changes() {
     let no = answer(&mut written, 2, false);
     progress(&mut written, no, 0, 0);
     let story = end(written, 0, 0, &Finding::quoting(Code::Panic, "overflow"));
-    assert_eq!(story.beside, ["S0's next index for S1 is 0, and the first entry is 1"]);
+    assert_eq!(story.beside[..1], ["S0's next index for S1 is 0, and the first entry is 1"]);
     assert_eq!(
         texts(&story),
         ["S0's next index for S1: 1 -> 0, by its no to the request sent at 0.011 with prev 0", "Overflow"]

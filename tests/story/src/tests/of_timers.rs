@@ -82,3 +82,24 @@ fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
     record.dropped = 1;
     check(&record, ["not recorded", "OFF since 0.007", "rings 0.009", "not recorded"]);
 }
+
+#[test]
+fn a_late_election_has_the_request_of_an_outdated_leader() {
+    for shows_timer in [true, false] {
+        let mut written = follower(shows_timer);
+        let arrival = written.message("deliver", (1, 0), ("AppendEntries", "request", 1), 0, &numbers([("term", 2)]));
+        written.message(
+            "send",
+            (0, 1),
+            ("AppendEntries", "reply", 1),
+            0,
+            &numbers([("term", 3), ("delivery", arrival)]),
+        );
+        if shows_timer {
+            sets(&mut written, arrival, 450);
+        }
+        let story = end(written, 2, 0, &finding(Code::NoElection, 0).by_omission());
+        assert!(lead_up(&story).last().is_some_and(|text| text.contains("of term 2, and refuses it")), "{story:?}");
+        assert_eq!(story.hint.is_some_and(|hint| hint.contains("a leader of an earlier term")), shows_timer);
+    }
+}

@@ -1,0 +1,240 @@
+//! Adds to any story the crashes, restarts, snapshots and lost replies that its run needs.
+//!
+//! An explainer follows one rule, and does not look at the rest of the run. But shrinking has taken out every fault that
+//! the failure does not need, so each fault of a shrunk run belongs to its story. A snapshot cannot be taken out. It
+//! counts if a server has got its state from it, or if it is the last snapshot of the server at fault.
+//!
+//! Of a run that is not shrunk, only the crashes and restarts of the story's own servers are added.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use grading::check::{Finding, Kind};
+use labsim::node::NodeId;
+use labsim::record::Record;
+use raft_interface::{EntryId, ServerId};
+
+use super::failed_run::Event;
+use super::persistence_failures::{crash_words, restart_words};
+use super::{Step, step};
+use crate::events::RaftEvent::{Boot, Crash, Deliver, End, Loss, Restart, Send, Snapshot, Warning};
+use crate::events::event_descriptions::machine;
+use crate::events::{Body, Message, Trace, TypedEvent, topology};
+
+/// The most lines that are added to the story of a shrunk run.
+const LINES_MAX: usize = 8;
+/// The most lines that are added to the story of another run.
+const LINES_MAX_UNSHRUNK: usize = 2;
+/// The most events that are considered for these lines. A run that could hardly be shrunk has thousands.
+const EVENTS_MAX: usize = 64;
+/// The time within which the crashes or the restarts of several machines share a line.
+const AT_ONCE: Duration = Duration::from_millis(5);
+
+/// An event that may become a line of the story.
+struct Fault<'a> {
+    event: Event<'a>,
+    weight: Weight,
+    words: Words,
+}
+
+/// How much a story needs an event. If there is no room for all events, the lightest go first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    OtherSnapshot,
+    OtherFault,
+    OwnSnapshot,
+    OwnFault,
+}
+
+#[derive(PartialEq)]
+enum Words {
+    /// A verb for one machine and for several, which share a line if they do the same in a row.
+    Verb(&'static str, &'static str),
+    Sentence(String),
+}
+
+/// The events of a run up to the end of its story.
+struct Run<'a> {
+    record: &'a Record,
+    events: &'a [TypedEvent<'a>],
+    /// The events that the story has already.
+    told: BTreeSet<u64>,
+    /// The node that the finding blames.
+    blamed: Option<ServerId>,
+    /// The nodes that the finding or a step is about.
+    own: BTreeSet<ServerId>,
+}
+
+/// Inserts into `steps`, the explanation of `finding`, the faults that it lacks. `servers` is the number of servers that
+/// the test starts with.
+pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, finding: &Finding) {
+    let trace = Trace::new(record);
+    let Some(run) = Run::new(&trace, steps, servers, finding) else { return };
+    let is_shrunk = record.events.iter().any(|event| event.kind == "decision");
+    let mut faults = run.crashes_and_restarts();
+    if is_shrunk {
+        faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
+    } else {
+        let since = if steps.len() > 1 { steps[0].event } else { 0 };
+        // A thread of the test may fail inside of any server. A wait has its own list of faults.
+        let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
+        faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
+    }
+    faults.retain(|fault| !run.told.contains(&fault.event.number));
+    faults.sort_by_key(|fault| (fault.weight, fault.event.number));
+
+    let room = if is_shrunk { LINES_MAX } else { LINES_MAX_UNSHRUNK };
+    let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
+    let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
+    let mut lines = run.lines(&faults[first..]);
+    if let Some(earliest) = faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk) {
+        let text = format!("From here on, the page has {first} more crashes, restarts, snapshots or lost replies");
+        lines.push(Step { place: None, ..step(earliest.event, text) });
+    }
+    for line in lines {
+        let is_later = |other: &Step| (other.at, other.event) > (line.at, line.event);
+        steps.insert(steps.iter().position(is_later).unwrap_or(steps.len() - 1), line);
+    }
+}
+
+impl<'a> Run<'a> {
+    fn new(trace: &'a Trace<'a>, steps: &[Step], servers: usize, finding: &Finding) -> Option<Self> {
+        let told: Vec<Event<'a>> = steps.iter().filter_map(|step| trace.event(step.event)).collect();
+        let acts = || told.iter().filter(|event| !matches!(event.what, End | Warning));
+        // A history is judged long after its wrong answer.
+        let answered = acts().map(|event| event.number).max().filter(|_| finding.kind == Kind::NotLinearizable);
+        let end = answered.or(steps.iter().map(|step| step.event).max())?;
+        let topology = topology(trace.record, servers);
+        let first = finding.group.as_deref().and_then(|name| topology.find(name)).map_or(0, |group| group.first);
+        let node = |server: Option<u32>| Some(ServerId(first.checked_add(server?)?));
+        let is_server = |node: &ServerId| topology.locate(NodeId(node.0)).is_some();
+        let actors = acts().filter_map(|event| event.node).filter(is_server);
+        Some(Self {
+            record: trace.record,
+            events: &trace.events[..trace.events.partition_point(|event| event.number <= end)],
+            told: steps.iter().map(|step| step.event).collect(),
+            blamed: node(finding.node),
+            own: [finding.node, finding.peer].into_iter().filter_map(node).chain(actors).collect(),
+        })
+    }
+
+    fn is_own(&self, event: Event<'_>) -> bool {
+        event.node.is_some_and(|node| self.own.contains(&node))
+    }
+
+    fn fault(&self, event: Event<'a>, words: Words) -> Fault<'a> {
+        let weight = match (matches!(event.what, Snapshot(_)), self.is_own(event)) {
+            (true, false) => Weight::OtherSnapshot,
+            (false, false) => Weight::OtherFault,
+            (true, true) => Weight::OwnSnapshot,
+            (false, true) => Weight::OwnFault,
+        };
+        Fault { event, weight, words }
+    }
+
+    /// Returns each crash and restart. For the story's own servers, it says what was lost and what was read again.
+    fn crashes_and_restarts(&self) -> Vec<Fault<'a>> {
+        let describe = |(at, event): (usize, Event<'a>)| {
+            let name = machine(self.record, event.node.filter(|_| matches!(event.what, Crash | Restart))?);
+            let is_its = |other: &Event<'_>| other.node == event.node;
+            let (details, verb) = if matches!(event.what, Crash) {
+                (crash_words(self.events[..at].iter().filter(is_its)), Words::Verb("crashes", "crash"))
+            } else {
+                let boot = self.events[at..].iter().filter(is_its).find(is!(Boot(_) | Crash)).filter(is!(Boot(_)));
+                if boot.is_some_and(|boot| self.told.contains(&boot.number)) {
+                    return None;
+                }
+                (boot.and_then(restart_words), Words::Verb("starts again", "start again"))
+            };
+            let details = details.filter(|_| self.is_own(event));
+            Some(self.fault(event, details.map_or(verb, |details| Words::Sentence(format!("{name} {details}")))))
+        };
+        self.events.iter().enumerate().filter_map(describe).collect()
+    }
+
+    /// Returns the snapshots that were installed, sent or read from a disk, and the last one of the server at fault.
+    fn snapshots(&self) -> Vec<Fault<'a>> {
+        let mut made: BTreeMap<(ServerId, EntryId), Event<'a>> = BTreeMap::new();
+        let mut senders: BTreeMap<(ServerId, EntryId), ServerId> = BTreeMap::new();
+        let mut needed: BTreeSet<(ServerId, EntryId)> = BTreeSet::new();
+        for event in self.events {
+            let Some(node) = event.node else { continue };
+            match &event.what {
+                Deliver(Message { from, body: Body::SnapshotRequest { last }, .. })
+                    if !made.contains_key(&(node, *last)) =>
+                {
+                    senders.insert((node, *last), *from);
+                }
+                Snapshot(base) => {
+                    made.insert((node, *base), event);
+                    if let Some(sender) = senders.get(&(node, *base)) {
+                        needed.extend([(node, *base), (*sender, *base)]);
+                    }
+                }
+                Boot(whole) => _ = needed.insert((node, whole.state.log.base)),
+                _ => {}
+            }
+        }
+        let of_blamed = made.iter().filter(|((node, _), _)| Some(*node) == self.blamed);
+        needed.extend(of_blamed.max_by_key(|(_, event)| event.number).map(|(snapshot, _)| *snapshot));
+        let describe = |snapshot @ (node, base): (ServerId, EntryId)| {
+            let does = match senders.get(&snapshot) {
+                Some(sender) => format!("installs the snapshot of {}", machine(self.record, *sender)),
+                None => "takes a snapshot".to_owned(),
+            };
+            let text = format!("{} {does} up to entry {}", machine(self.record, node), base.index);
+            Some(self.fault(made.get(&snapshot)?, Words::Sentence(text)))
+        };
+        needed.into_iter().filter_map(describe).collect()
+    }
+
+    /// Returns the replies that the network has lost. A reply of a service also counts if a cut link, a crash or a
+    /// timeout has kept it from its caller, which then does not know whether its call was executed.
+    fn lost_replies(&self) -> Vec<Fault<'a>> {
+        let mut replies: BTreeMap<u64, Message<'a>> = BTreeMap::new();
+        let describe = |event: Event<'a>| match event.what {
+            Send(reply) if !reply.is_request => replies.insert(reply.call, reply).and(None),
+            Loss { call, is_request: false } => {
+                let reply = replies.get(&call)?;
+                let fate = match (event.raw.text_of("why")?, reply.body) {
+                    ("lost", _) => "is lost",
+                    ("cut", Body::Other(_)) => "is lost on a cut link",
+                    ("crashed", Body::Other(_)) => "is lost in a crash",
+                    ("late", Body::Other(_)) => "comes after its caller has given up",
+                    _ => return None,
+                };
+                let [from, to] = [reply.from, reply.to].map(|node| machine(self.record, node));
+                let words = Words::Sentence(format!("The reply of {from} to the {} of {to} {fate}", reply.method));
+                let is_own = self.own.contains(&reply.from) || self.own.contains(&reply.to);
+                Some(Fault { event, weight: if is_own { Weight::OwnFault } else { Weight::OtherFault }, words })
+            }
+            _ => None,
+        };
+        self.events.iter().filter_map(describe).collect()
+    }
+
+    /// Turns `faults` into steps. Faults with the same words share a step, unless a step of the story lies between them.
+    fn lines(&self, faults: &[Fault<'_>]) -> Vec<Step> {
+        let mut faults = Vec::from_iter(faults);
+        faults.sort_by_key(|fault| fault.event.number);
+        let is_joined = |one: &&Fault<'_>, next: &&Fault<'_>| {
+            let is_at_once = one.event.node != next.event.node && next.event.at < one.event.at + AT_ONCE;
+            one.words == next.words
+                && (is_at_once || matches!(one.words, Words::Sentence(_)))
+                && self.told.range(one.event.number..next.event.number).next().is_none()
+        };
+        let line = |same: &[&Fault<'_>]| {
+            let names = Vec::from_iter(same.iter().filter_map(|fault| Some(machine(self.record, fault.event.node?))));
+            let text = match (&same[0].words, &names[..]) {
+                (Words::Verb(_, many), [others @ .., last]) if !others.is_empty() => {
+                    format!("{} and {last} {many}", others.join(", "))
+                }
+                (Words::Verb(one, _), _) => format!("{} {one}", names.concat()),
+                (Words::Sentence(text), _) if same.len() > 1 => format!("{text}, {} times", same.len()),
+                (Words::Sentence(text), _) => text.clone(),
+            };
+            step(same[0].event, text)
+        };
+        faults.chunk_by(is_joined).map(line).collect()
+    }
+}

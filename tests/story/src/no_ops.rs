@@ -1,0 +1,70 @@
+//! Finds a no-op (§8), which the handouts do not allow.
+//!
+//! A no-op shifts every later index. If a Raft hides it from its service, the findings are about terms and about the
+//! order of commands, and none of them would name it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grading::check::Class;
+use raft_interface::{ServerId, Term};
+
+use super::{FailedRun, Story};
+use crate::events::RaftEvent::{Append, Call, Invoke, Members};
+use crate::events::event_descriptions::seconds;
+use crate::events::{Body, Message};
+
+/// Names the run's first no-op in the story of its failure. It is the hint if commands were offered, whose indexes it has
+/// shifted, and if the explainer has no better hint.
+pub(super) fn mention(story: &mut Story, failed: &FailedRun<'_>) {
+    let Some(no_op) = first(failed).filter(|_| failed.finding.class() != Class::Warning) else { return };
+    if story.hint.is_none() && failed.before.iter().any(is!(Call { .. })) {
+        story.hint = Some(no_op);
+    } else {
+        story.beside.push(no_op);
+    }
+}
+
+/// Returns a sentence about the first entry that a new leader has added although no command was offered to it.
+fn first(failed: &FailedRun<'_>) -> Option<String> {
+    // The record has no calls of `start` by a service, and a change of members has entries of the leader's own.
+    let is_plain = failed.group.is_of_setup() && !failed.trace.events.iter().any(is!(Invoke { .. } | Members { .. }));
+    if !is_plain {
+        return None;
+    }
+    // The calls of `start` that have not returned, and the terms of the leaders that have had no call since they won.
+    let mut open: BTreeMap<u64, ServerId> = BTreeMap::new();
+    let mut unasked: BTreeSet<(ServerId, Term)> = BTreeSet::new();
+    let mut last = 0;
+    for event in failed.before {
+        // A dropped event may have been a call.
+        if event.number != std::mem::replace(&mut last, event.number) + 1 {
+            unasked.clear();
+        }
+        if let Call { server, .. } = event.what {
+            open.insert(event.number, server);
+            unasked.retain(|(leader, _)| *leader != server);
+        } else if event.raw.kind == "return" {
+            open.remove(&event.raw.number_of("call")?);
+        }
+        let Some(server) = event.node else { continue };
+        if let Some(term) = event.won_term().filter(|_| open.values().all(|called| *called != server)) {
+            unasked.insert((server, term));
+        }
+        // A view may hide the entry, and a request cannot.
+        let added = match (&event.what, event.sent()) {
+            (Append { from, entries }, _) => entries.last().map(|entry| (from + entries.len() as u64 - 1, entry.term)),
+            (_, Some(sent @ Message { body: Body::AppendRequest { terms: [.., term], .. }, .. })) => {
+                Some((sent.indexes().end - 1, *term))
+            }
+            _ => None,
+        };
+        if let Some((index, term)) = added.filter(|(_, term)| unasked.contains(&(server, *term))) {
+            return Some(format!(
+                "{server} wins term {term}, and has entry {index} of that term at {}s, which no client has offered. These \
+                 labs allow no such no-op, even if the service does not see it: indexes count commands (raft/docs/2b.md)",
+                seconds(event.at)
+            ));
+        }
+    }
+    None
+}

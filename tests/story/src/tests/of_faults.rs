@@ -1,0 +1,209 @@
+//! Tests what stories say of crashes, restarts, snapshots and lost replies, and of other causes outside of their rule.
+
+use super::*;
+
+/// Starts the events of a shrunk run.
+fn shrunk() -> Written {
+    let mut written = begun();
+    written.add(0, "decision", 0, &[]);
+    written
+}
+
+/// Lets `server` restart in `term`, with a log of these `terms`. `cause` is the event that makes it take its lock.
+fn restarts(written: &mut Written, server: u32, term: u64, terms: &[u64], cause: u64) -> u64 {
+    written.add(server, "restart", 0, &[]);
+    let fields = [("term", term.into()), ("terms", terms.to_vec().into()), ("digests", terms.to_vec().into())];
+    written.add(server, "boot", cause, &fields)
+}
+
+/// Ends the events with `finding`, which is raised in the critical section of the last event.
+fn end_at_once(mut written: Written, node: u32, finding: &Finding) -> Story {
+    let last = written.0.len();
+    written.add(node, "violation", last as u64, &[]);
+    written.0[last].at = written.0[last - 1].at;
+    Story::of_finding(&written.record(), 3, Some(finding))
+}
+
+fn syncs(written: &mut Written, server: u32, file: &'static str, cause: u64) {
+    written.add(server, "write", cause, &[("file", file.into()), ("after", 9_u64.into())]);
+    written.add(server, "sync", cause, &[("files", Value::List(vec![file.into()]))]);
+}
+
+fn loses_reply(written: &mut Written, method: &'static str, why: &'static str) {
+    written.message("send", (1, 0), (method, "reply", 7), 0, &numbers([("term", 1)]));
+    written.add(1, "loss", 0, &[("call", 7_u64.into()), ("leg", "reply".into()), ("why", why.into())]);
+}
+
+#[test]
+fn any_story_of_a_shrunk_run_has_its_crashes_snapshots_and_lost_replies() {
+    let story = |mut written: Written| {
+        let snapshot = numbers([("index", 9), ("term", 1)]);
+        written.add(0, "snapshot", 0, &numbers([("index", 4), ("term", 1)])); // Nobody reads it.
+        written.add(0, "snapshot", 0, &snapshot);
+        let request = numbers([("term", 1), ("last", 9), ("last_term", 1)]);
+        written.message("deliver", (0, 1), ("InstallSnapshot", "request", 1), 0, &request);
+        written.add(1, "snapshot", 0, &snapshot);
+        loses_reply(&mut written, "AppendEntries", "cut"); // The cut is the fault.
+        loses_reply(&mut written, "Put", "lost");
+        loses_reply(&mut written, "Put", "lost");
+        written.add(2, "write", 0, &[("file", "log".into())]);
+        (0..3).for_each(|server| _ = written.add(server, "crash", 0, &[]));
+        restarts(&mut written, 2, 3, &[1], 0);
+        end(written, 2, 0, &finding(Code::HarnessFault, 2).subject("it fails"))
+    };
+    let own = [
+        "S2 crashes before it has synced what it wrote to `log`",
+        "S2 starts again from its disk, with term 3, no vote and a log that ends with entry 1 of term 1",
+    ];
+    let others = [
+        "S0 takes a snapshot up to entry 9",
+        "S1 installs the snapshot of S0 up to entry 9",
+        "The reply of S1 to the Put of S0 is lost, 2 times",
+        "S0 and S1 crash",
+    ];
+    assert_eq!(lead_up(&story(shrunk())), [&others[..], &own].concat());
+    assert_eq!(lead_up(&story(begun())), own, "a whole run has faults that it does not need");
+}
+
+#[test]
+fn a_run_with_many_faults_keeps_those_of_its_own_server() {
+    let mut written = shrunk();
+    written.add(2, "crash", 0, &[]);
+    for _ in 0..100 {
+        written.add(0, "crash", 0, &[]);
+        written.add(0, "restart", 0, &[]);
+    }
+    let story = end(written, 2, 0, &finding(Code::HarnessFault, 2));
+    assert_eq!(story.steps.len(), 10);
+    assert!(texts(&story)[0] == "S2 crashes" && texts(&story)[1].contains("193 more crashes"), "{story:?}");
+}
+
+#[test]
+fn a_value_from_the_disk_is_traced_to_the_restart() {
+    let mut written = begun();
+    written.appends(1, 0, 1, &[1]);
+    written.add(1, "crash", 0, &[]);
+    let request = written.message("deliver", (0, 1), ("AppendEntries", "request", 1), 0, &numbers([("term", 2)]));
+    restarts(&mut written, 1, 2, &[2], request);
+    let because = events::why(&Written(written.0.clone()).record(), 3, 1, "log").unwrap().pop().unwrap();
+    assert!(because.contains("because") && because.ends_with("restarts"), "{because}");
+    let story = end_at_once(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
+    assert!(texts(&story).contains(&"S1 starts again, and has entry 1 of term 2 from its disk"), "{story:?}");
+    assert!(texts(&story).iter().all(|text| !text.contains("S0 sends") && !text.contains("adds")), "{story:?}");
+    assert!(story.hint.is_some_and(|hint| hint.contains("first view after a restart")));
+}
+
+#[test]
+fn a_vote_that_does_not_fit_its_term_has_the_syncs_before_the_crash() {
+    let mut written = begun();
+    written.add(1, "term", 0, &numbers([("term", 1)]));
+    written.add(1, "vote", 0, &numbers([("candidate", 1), ("term", 1)]));
+    syncs(&mut written, 1, "term", 0);
+    let request = written.message("deliver", (2, 1), ("RequestVote", "request", 1), 0, &numbers([("term", 2)]));
+    written.add(1, "term", request, &numbers([("term", 2)]));
+    written.add(1, "vote", request, &numbers([("candidate", 2), ("term", 2)]));
+    syncs(&mut written, 1, "vote", request);
+    written.add(1, "write", request, &[("file", "term".into())]);
+    written.add(1, "crash", 0, &[]);
+    written.add(1, "restart", 0, &[]);
+    written.add(1, "boot", 0, &numbers([("term", 1), ("vote", 2)]));
+    let story = end_at_once(written, 1, &finding(Code::VoteForgotten, 1).peer(S1).term(1));
+    assert_eq!(
+        texts(&story),
+        [
+            "S1 votes for itself in term 1",
+            "S1 syncs `term`",
+            "S2 asks S1 for its vote in term 2, and says that it has an empty log",
+            "S1 votes for S2 in term 2",
+            "S1 syncs `vote`",
+            "S1 crashes before it has synced what it wrote to `term`",
+            "S1 starts again from its disk, with term 1, a vote for S2 and an empty log",
+        ]
+    );
+    assert!(story.hint.is_some_and(|hint| hint.contains("never shown term 1 together with a vote for S2")));
+}
+
+#[test]
+fn a_log_that_the_server_never_had_has_the_save_that_should_have_cut_it() {
+    let mut written = begun();
+    written.appends(1, 0, 1, &[1, 1]);
+    let fields = [("term", 2_u64.into()), ("terms", vec![2].into())];
+    let request = written.message("deliver", (0, 1), ("AppendEntries", "request", 1), 0, &fields);
+    syncs(&mut written, 1, "log", request);
+    let removal = written.add(1, "truncate", request, &numbers([("from", 1), ("to", 2)])) as usize;
+    written.appends(1, request, 1, &[2]);
+    written.0[removal].at = written.0[removal - 1].at;
+    written.add(1, "crash", 0, &[]);
+    restarts(&mut written, 1, 2, &[2, 1], 0);
+    assert_eq!(
+        texts(&end_at_once(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
+        [
+            "S1 adds entry 2 of term 1 to its log",
+            "S0 sends S1 entry 1; S1 removes entries 1 to 2, and has a log that ends with entry 1 of term 2",
+            "S1 writes the file `log`: 0 -> 9 bytes",
+            "S1 syncs `log`",
+            "S1 crashes",
+            "S1 starts again from its disk, with term 2, no vote and a log that ends with entry 2 of term 1",
+        ]
+    );
+}
+
+#[test]
+fn an_entry_that_no_client_has_offered_is_called_a_no_op() {
+    let hint = |is_offered: bool, is_shown: bool| {
+        let mut written = begun();
+        if is_offered {
+            written.add(2, "call", 0, &numbers([("server", 0)])); // It waits for the lock.
+        }
+        becomes(&mut written, 0, "leader", 1);
+        if is_shown {
+            written.appends(0, 0, 1, &[1]);
+        } else {
+            let fields = [("term", 1_u64.into()), ("terms", vec![1].into())];
+            written.message("send", (0, 1), ("AppendEntries", "request", 1), 0, &fields);
+        }
+        written.add(2, "call", 0, &numbers([("server", 0)]));
+        end(written, 0, 0, &finding(Code::AppliedWithOtherTerm, 0).index(1)).hint.unwrap_or_default()
+    };
+    assert!(hint(false, true).contains("no-op") && hint(false, false).contains("no-op"));
+    assert_eq!(hint(true, true), "");
+}
+
+#[test]
+fn an_unfinished_test_names_the_call_that_it_waits_for() {
+    let mut written = begun();
+    let returned = written.add(2, "call", 0, &numbers([("server", 0)]));
+    written.add(2, "return", 0, &numbers([("call", returned)]));
+    written.add(2, "call", 0, &numbers([("server", 1)]));
+    let story = end(written, 2, 0, &Finding::new(Code::TimeLimit));
+    assert_eq!(lead_up(&story), ["`start` on S1 is called, and has not returned at the end"]);
+    assert!(story.beside[0].starts_with("the test waits for a call: at 0.006s"), "{story:?}");
+}
+
+#[test]
+fn a_vote_counts_in_the_term_of_its_request() {
+    let mut written = begun();
+    written.add(0, "term", 0, &numbers([("term", 2)]));
+    written.message("send", (0, 1), ("RequestVote", "request", 1), 0, &numbers([("term", 2)]));
+    written.message(
+        "deliver",
+        (1, 0),
+        ("RequestVote", "reply", 1),
+        0,
+        &[("term", 1_u64.into()), ("granted", true.into())],
+    );
+    written.add(0, "role", 0, &[("role", "leader".into()), ("term", 2_u64.into())]);
+    assert_eq!(
+        texts(&end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2).actual(2)))[1..],
+        ["S1's vote arrives, in a reply with term 1", "S0 becomes the leader with 2 of 3 votes"]
+    );
+}
+
+#[test]
+fn the_heartbeat_that_ends_a_silence_is_not_its_begin() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    written.message("send", (0, 2), ("AppendEntries", "request", 1), 0, &[]);
+    let story = end_at_once(written, 0, &finding(Code::FirstHeartbeatLate, 0).peer(S2).by_omission());
+    assert_eq!(texts(&story), ["S0 becomes the leader of term 2", "S0 has sent S2 nothing for 1 ms"]);
+}
