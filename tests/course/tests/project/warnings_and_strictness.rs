@@ -93,13 +93,15 @@ fn the_handout_and_the_weights_decide_the_points() {
 }
 
 #[test]
-fn a_failure_comes_last_with_its_warnings_as_possible_causes() {
+fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
     let cli = workspace(3);
     let text = cli
         .run(&format!("run lost_wake_up_locks {WARNED} --seeds 2"))
         .exits(16)
         .prints(&["possible cause: warning[missed-notification]"])
         .stdout;
-    assert!(text.rfind("\nwarning[") < text.find("\nerror[time-limit]"), "{text}");
-    cli.run(last_command(&text)).exits(16).prints(&["error[time-limit]"]);
+    assert!(text.find("\nwarning[") > text.find("\nerror[time-limit]"), "{text}");
+    let (error, _) = text.split_once("\n\nwarning[").expect("the warning follows");
+    assert!(error.contains("the test waits for"), "{text}");
+    cli.run(last_command(error)).exits(16).prints(&["error[time-limit]"]);
 }

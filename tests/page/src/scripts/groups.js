@@ -130,7 +130,7 @@ const groupsDrawnOf = (run, view) => {
     ...layout, marks, cuts, messages, followed,
     bars: [...merged(changes.bars, closedBars), ...ofCalls.bars],
     notes: changes.notes.filter(isApart).map(moved),
-    beats: counted(kept.heartbeats, marks, messages, cuts).map(moved),
+    beats: counted(run, kept.heartbeats, marks, messages, cuts).map(moved),
     isolated: changes.cuts,
     clients: [],
   };

@@ -173,14 +173,14 @@ const drawnOf = (run, view = {}) => {
     cuts: cuts.filter((cut) => cut.to?.at !== cut.from.at),
     messages,
     notes,
-    beats: counted(heartbeats, all, messages, cuts),
+    beats: counted(run, heartbeats, all, messages, cuts),
     clients: calls.clients,
     columnOf: (node) => calls.nodes.get(node) ?? node,
   };
 };
 
 // Heartbeats of one leader with nothing that is drawn in between, as one line of text.
-const counted = (heartbeats, marks, messages, cuts) => {
+const counted = (run, heartbeats, marks, messages, cuts) => {
   const drawn = [...marks.map((mark) => mark.event.number), ...messages.flatMap(({ sent, arrived }) => [sent.number, ...arrived.map((event) => event.number)])];
   for (const { from, to } of cuts) drawn.push(from.number, (to ?? from).number);
   drawn.sort((a, b) => a - b);
@@ -196,19 +196,23 @@ const counted = (heartbeats, marks, messages, cuts) => {
   const groups = new Map();
   for (const { sent, arrived, losses } of heartbeats) {
     const key = `${sent.from} ${before(sent.number)}`;
-    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, what: "heartbeat" });
+    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, missed: new Set(), what: "heartbeat" });
     const group = groups.get(key);
     group.count += 1;
     if ((sent.terms ?? []).length > 0) group.what = "message";
-    group.lost += arrived.length === 0 && losses.length > 0 ? 1 : 0;
+    if (arrived.length > 0 || losses.length === 0) continue;
+    group.lost += 1;
+    group.missed.add(sent.to);
   }
   return [...groups.values()].map((group) => {
     const { count, lost, what } = group;
     const all = `${count} ${what}${count === 1 ? "" : "s"}`;
-    // A number stays, and that something was lost.
+    // Within a group, a server goes by its short name.
+    const to = `to ${[...group.missed].sort((a, b) => a - b).map((node) => nameOf(run, node).split("/").at(-1)).join(" ")}`;
+    // A number stays, that something was lost, and for whom.
     const labels = lost === 0 ? [all, `${count} ${what === "heartbeat" ? "beat" : "msg"}${count === 1 ? "" : "s"}`]
-      : lost < count ? [`${all}, ${lost} lost`, `${lost} of ${count} lost`, `${lost}/${count} \u00d7`]
-      : [`${all}, ${count === 1 ? "" : "all "}lost`, `${count} lost`];
+      : lost < count ? [`${all}, ${lost} ${to} lost`, `${lost} of ${count} lost, ${to}`, `${lost}/${count} \u00d7 ${to}`]
+      : [`${all}, only ${to}, lost`, `${all} ${to}, lost`, `${count} ${to} lost`, `${count} \u00d7 ${to}`];
     return { ...group, labels };
   });
 };

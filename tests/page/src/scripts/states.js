@@ -7,6 +7,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
   target.classList.toggle("logs", hasServers && run.events.some((event) => event.kind === "append"));
   // The lines that a cell has beside those of Raft.
   target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" ? Math.min(event.names.length, 8) : 0), 0));
+  // The parts before 2C ask for no disk.
+  const hasDisks = run.header.rule === "PersistedBeforePromised" || run.events.some(({ kind }) => kind === "write" || kind === "crash");
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
   const isWrong = (server, field, index) => facts.some((fact) => fact.server === server && fact.field === field && (index === undefined || fact.index === index));
@@ -88,7 +90,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
       // What it would not know after a crash.
       const [term, voted] = life.disk ?? [life.term, life.vote];
       const unsaved = html("div", "unsaved");
-      if (term !== life.term || voted !== life.vote) {
+      if (hasDisks && (term !== life.term || voted !== life.vote)) {
         unsaved.textContent = `${room < 150 ? "disk" : "on its disk"}: term ${term}, ${voted === null ? "no vote" : `vote S${voted}`}`;
       }
       // The entries that are shown may not be its last ones.

@@ -35,6 +35,14 @@ const storyOf = (run, choose) => {
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line));
   put("details", story.lock_orders ? "" : details.join("\n"));
   put("hint", story.hint ? `${story.hint[0].toUpperCase()}${story.hint.slice(1)}` : "");
+  // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
+  document.getElementById("causes").replaceChildren(...(header.possible_causes ?? []).map((cause) => {
+    const button = html("button");
+    button.append(html("b", "", "Possible cause: "), cause);
+    const warning = run.events.find((event) => event.kind === "warning" && cause.includes(`[${event.code}]`));
+    if (warning) button.addEventListener("click", () => choose.event(warning.number));
+    return button;
+  }));
   if (story.rule) {
     const rule = document.getElementById("rule");
     rule.hidden = false;

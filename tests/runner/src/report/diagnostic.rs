@@ -10,6 +10,8 @@ use super::source_excerpt::{Excerpt, split_place};
 pub(super) const COLUMNS: usize = 80;
 /// The number of columns that line numbers and the bar after them take up.
 const GUTTER: usize = 7;
+/// The number of columns that the renderer keeps free to the right of a mark.
+const MARGIN: usize = 6;
 /// The largest number of lines in the title of a diagnostic. A longer title is truncated.
 const TITLE_LINES_MAX: usize = 5;
 
@@ -164,7 +166,10 @@ impl Diagnostic<'_> {
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(Excerpt { first_line, above, marked, below, .. })) => {
-                let is_around = self.source_lines == SourceLines::Around;
+                // The renderer scrolls all lines to a mark far on the right, and would leave the shorter lines blank.
+                let is_scrolled = GUTTER + marked[0].len() + marked[1].len() > COLUMNS - MARGIN;
+                let are_visible = !is_scrolled || above.iter().chain(below).all(|line| line.len() > marked[0].len());
+                let is_around = self.source_lines == SourceLines::Around && are_visible;
                 let (shown_above, below) = if is_around { (&above[..], &below[..]) } else { (&[][..], &[][..]) };
                 let mut source = shown_above.iter().flat_map(|line| [line, "\n"]).collect::<String>() + &marked[0];
                 let span = source.len()..source.len() + marked[1].len();
@@ -227,5 +232,12 @@ mod tests {
             assert!(text.lines().all(|line| line.chars().count() <= COLUMNS) && text.lines().count() < 20, "{text}");
         }
         assert!(rendered("", "a.rs:1", Style { has_colour: true, ..Style::default() }).contains("\x1b[1m"));
+    }
+
+    #[test]
+    fn a_mark_far_on_the_right_has_no_blank_lines_around_it() {
+        let file = format!("let a = 1;\n{}unwrap();\nlet b = 2;", "x.".repeat(50));
+        let text = rendered(&file, "a.rs:2:101", Style::default());
+        assert!(text.contains("unwrap") && !text.contains("1 |") && !text.contains("3 |"), "{text}");
     }
 }

@@ -1,7 +1,8 @@
 //! Groups the findings of many runs by mistake, so that a mistake that fails ten tests gets one report.
 //!
 //! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
-//! mistake comes last, since the end of the output is what a reader sees. Of the steps of the handouts, those after the
+//! mistake is the last report, since the end of the output is what a reader sees. If it is an error, the warnings follow
+//! in a few lines. Of the steps of the handouts, those after the
 //! first red step are not reported: their tasks are yet to be done.
 
 use std::cmp::Reverse;
@@ -18,10 +19,10 @@ use super::source_excerpt::split_place;
 use super::verbose::command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
-/// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules.
+/// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules: then all errors but
+/// the worst get only their sentence and their command.
 const ERRORS_SHOWN: usize = 3;
-/// The largest number of warnings that are reported in full when there is also an error. If there are more, each gets
-/// only one line, because they are often effects of the error.
+/// The largest number of warnings that get a sentence each when there is also an error. More are only named.
 const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
@@ -189,46 +190,38 @@ impl Mistakes {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
         let Some((worst, others)) = ranked.split_first() else { return String::new() };
         let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
-        // Warnings that mark the same line are one habit, which the worst of them explains.
-        let mut places = BTreeSet::from_iter(worst.occurrences[0].place.clone().filter(|_| worst.is_warning));
-        let is_new = |warning: &&Mistake| {
-            style.is_verbose || warning.occurrences[0].place.clone().is_none_or(|place| places.insert(place))
-        };
-        let (warnings, repeats): (Vec<&Mistake>, Vec<&Mistake>) = warnings.into_iter().partition(is_new);
-        let has_room = worst.is_warning && warnings.len() <= 1;
-        let source_lines = if has_room { SourceLines::Marked } else { SourceLines::None };
-        let mut reports = if worst.is_warning || warnings.len() <= WARNINGS_BESIDE_ERROR {
-            Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)))
+        let mut reports = Vec::new();
+        let mut closing = None;
+        if worst.is_warning || style.is_verbose {
+            reports.extend(worst.with_warnings(warnings, style));
+        } else if !warnings.is_empty() {
+            closing = Some(after_errors(&warnings));
+        }
+        if style.is_verbose || errors.len() < ERRORS_SHOWN {
+            reports.extend(errors.iter().rev().map(|error| error.short(SourceLines::None, style)));
         } else {
-            let lines: String = warnings.iter().rev().map(|warning| warning.line()).collect();
-            vec![lines + "--verbose says why these warnings matter, and how to get their reports\n"]
-        };
-        if !repeats.is_empty() {
-            let with_reason = |warning: &&Mistake| {
-                let reason = Code::from_name(&warning.name).map(Code::reason).filter(|_| worst.is_warning);
-                let lines = reason.iter().flat_map(|reason| wrapped(reason, COLUMNS - 2, 0));
-                lines.fold(warning.line(), |text, line| format!("{text}  {line}\n"))
-            };
-            reports.push(repeats.iter().rev().map(with_reason).collect());
+            reports.push(errors.iter().rev().map(|error| error.brief()).collect());
         }
-        let (shown, hidden) =
-            errors.split_at(if style.is_verbose { errors.len() } else { errors.len().min(ERRORS_SHOWN - 1) });
-        if !hidden.is_empty() {
-            let names = Vec::from_iter(hidden.iter().map(|error| &*error.name)).join(", ");
-            let line = format!("other runs fail with {names}; --verbose has all reports");
-            reports.push(wrapped(&line, COLUMNS, 2).join("\n") + "\n");
-        }
-        reports.extend(shown.iter().rev().map(|error| error.short(SourceLines::None, style)));
         // The run that was made for a warning may have ended with something else.
         let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
-        let lines_above =
-            card.lines().count() + reports.iter().map(|report| report.lines().count() + 1).sum::<usize>() + 1;
+        let others = reports.iter().chain(&closing).map(|report| report.lines().count() + 1);
+        let other_lines = card.lines().count() + others.sum::<usize>() + 1;
         reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
-            Some((report, finding)) => screen(report, finding, worst.is_warning, worst.elsewhere(), lines_above, style),
+            Some((report, finding)) => screen(report, finding, worst.is_warning, worst.elsewhere(), other_lines, style),
             None => worst.short(SourceLines::Marked, style),
         });
-        reports.iter().flat_map(|report| ["\n", report]).collect()
+        reports.iter().chain(&closing).flat_map(|report| ["\n", report]).collect()
     }
+}
+
+/// Formats the warnings of runs that also have errors. They are often effects of those errors, so they get little room.
+fn after_errors(warnings: &[&Mistake]) -> String {
+    if warnings.len() <= WARNINGS_BESIDE_ERROR {
+        return warnings.iter().map(|warning| warning.brief()).collect();
+    }
+    let names = Vec::from_iter(warnings.iter().map(|warning| &*warning.name)).join(", ");
+    let line = format!("{} warnings can wait until the errors are mended, or see --verbose: {names}", warnings.len());
+    wrapped(&line, COLUMNS, 2).join("\n") + "\n"
 }
 
 /// Chooses the title of a finding's report: the first line of `message`, or the finding's short headline if that line
@@ -252,6 +245,37 @@ impl Mistake {
         if !is_known && self.occurrences.len() < OCCURRENCES_MAX {
             self.occurrences.push(case);
         }
+    }
+
+    /// Formats the reports of `warnings`, the least severe first, for an output that ends with this mistake.
+    fn with_warnings(&self, warnings: Vec<&Self>, style: Style) -> Vec<String> {
+        // Warnings that mark the same line are one habit, which the worst of them explains.
+        let mut places = BTreeSet::from_iter(self.occurrences[0].place.clone());
+        let is_new = |warning: &&Self| {
+            style.is_verbose || warning.occurrences[0].place.clone().is_none_or(|place| places.insert(place))
+        };
+        let (warnings, repeats): (Vec<&Self>, Vec<&Self>) = warnings.into_iter().partition(is_new);
+        let has_room = self.is_warning && warnings.len() <= 1;
+        let source_lines = if has_room { SourceLines::Marked } else { SourceLines::None };
+        let mut reports = Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)));
+        if !repeats.is_empty() {
+            let with_reason = |warning: &&Self| {
+                let reason = Code::from_name(&warning.name).map_or("", Code::reason);
+                wrapped(reason, COLUMNS - 2, 0).iter().fold(warning.line(), |text, line| format!("{text}  {line}\n"))
+            };
+            reports.push(repeats.iter().rev().map(with_reason).collect());
+        }
+        reports
+    }
+
+    /// Formats the mistake as its sentence with its source line, and the command that prints its report.
+    fn brief(&self) -> String {
+        let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
+        let level = if self.is_warning { "warning" } else { "error" };
+        let place =
+            place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!(" ({file}:{line})"));
+        let title = wrapped(&format!("{level}[{}]: {sentence}{place}", self.name), COLUMNS, 2).join("\n");
+        format!("{title}\n  = report: cargo lab run {arguments}{flags}\n")
     }
 
     /// Formats a warning briefly, as its code, its source location and the arguments that repeat its run.
@@ -372,7 +396,8 @@ mod tests {
         mistakes.add(run(1, 0, None, warnings));
         of_class(Class::Safety).for_each(|code| mistakes.add(run(1, 1, Some(finding(*code, 1)), Vec::new())));
         let text = rendered(mistakes);
-        assert!(text.lines().count() <= 36, "{text}");
+        assert!(text.lines().count() <= 40 && text.starts_with("\nerror["), "{text}");
+        assert!(of_class(Class::Safety).all(|code| text.contains(&format!("error[{code}]: words of"))), "{text}");
         assert!(
             of_class(Class::Warning).chain(of_class(Class::Safety)).all(|code| text.contains(code.name())),
             "{text}"
@@ -390,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_mistake_comes_last_and_each_warning_once() {
+    fn the_worst_error_is_the_last_error_and_each_warning_follows_once() {
         let mut mistakes = Mistakes::default();
         let warnings = || vec![finding(Code::WaitUnderLock, 7), finding(Code::WaitUnderLock, 9)];
         mistakes.add(run(0, 3, None, warnings()));
@@ -398,13 +423,11 @@ mod tests {
         (0..9).for_each(|seed| mistakes.add(run(2, seed, Some(finding(Code::Panic, 2)), Vec::new())));
         mistakes.add(run(2, 9, Some(finding(Code::NotTried, 2)), Vec::new()));
         let text = rendered(mistakes);
-        assert_eq!(titles(&text), ["warning[wait-under-lock", "error[panic", "error[two-leaders"]);
+        assert_eq!(titles(&text), ["error[panic", "error[two-leaders", "warning[wait-under-lock"]);
         for part in [
             "cargo lab run initial_election_2a --seed 3 --strict=wait-under-lock\n",
-            "seen: in 2 runs of",
-            "also: at raft/src/gone.rs:9:1",
-            "possible cause: warning[wait-under-lock]",
-            &Code::WaitUnderLock.reason()[..20],
+            "words of wait-under-lock (raft/src/gone.rs:7)",
+            "seen: in 9 runs of",
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }

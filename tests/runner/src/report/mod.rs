@@ -27,6 +27,7 @@ mod history_page;
 mod json;
 mod one_screen_report;
 mod points;
+mod possible_causes;
 mod run_json;
 mod run_page;
 mod scenario;

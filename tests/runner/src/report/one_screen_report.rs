@@ -5,6 +5,7 @@ use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
+use super::possible_causes::{holds_up_server, other_warnings, possible_causes};
 use super::{handout_step, scenario, shrink, verbose};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
@@ -36,7 +37,7 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
 pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return verbose::long_report(report) };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
-    let cause = report.run.warnings.iter().find(|warning| !is_explained && verbose::holds_up_server(warning));
+    let cause = report.run.warnings.iter().find(|warning| !is_explained && holds_up_server(warning));
     let cause = cause.map_or(String::new(), |cause| {
         let notes = vec![
             Note::of("note", cause.message().lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
@@ -92,12 +93,14 @@ fn render(
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
         Note::of("story", verbose::steps(story), MOMENT_WIDTH),
         Note::of("note", verbose::symptom(report), 0),
-        Note::of("possible cause", verbose::possible_causes(&report.run), 2),
+        Note::of("possible cause", possible_causes(&report.run), 2),
         Note::of("help", &story.hint, 0),
         Note::of("printed", last_output(&report.run), 2).at_most(2 * OUTPUT_LINES_MAX),
     ];
     let details_at = notes.len();
-    notes.push(Note::of("also seen", verbose::other_warnings(&report.run), 2));
+    // A sweep lists its warnings by itself, and the steps have no such list.
+    let is_step = report.run.job.case.test.handout_step().is_some();
+    notes.extend(is_step.then(|| Note::of("also seen", other_warnings(&report.run), 2)));
     notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
@@ -115,7 +118,7 @@ fn render(
         code: finding.code.name(),
         title: if is_moved { &headline } else { &sentence },
         place: finding.place.as_deref(),
-        label: verbose::is_critical_section(&report.run, finding).then_some("in the critical section that begins here"),
+        label: verbose::label(&report.run, finding),
         source_lines: SourceLines::Around,
         notes,
     };
@@ -218,7 +221,6 @@ mod tests {
         let harmless = text(STEP, Code::FirstHeartbeatLate);
         assert!(harmless.contains("also seen: warning[first-") && !harmless.contains("possible cause"), "{harmless}");
         assert!(text(STEP, Code::WaitUnderLock).contains("possible cause"));
-        assert!(text("reelection_2a", Code::FirstHeartbeatLate).contains("possible cause"));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use serde::Serialize;
 use story::events::{Header, Recorded, VERSION, topology, write_events};
 use story::{Story, labelled};
 
+use super::possible_causes::possible_causes;
 use super::run_json::{FindingFields, WarningLine};
 use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
@@ -30,6 +31,9 @@ struct RunHeader {
     #[serde(flatten)]
     finding: FindingFields,
     warnings: Vec<WarningLine>,
+    /// The warnings that may have caused the failure, as a report prints them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    possible_causes: Vec<String>,
     /// Which warnings fail the run, as a value of `LAB_STRICT`.
     strict: Option<&'static str>,
     /// The path and the lines of the run's scenario file, if it has one.
@@ -143,6 +147,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         groups: if groups.iter().any(|group| !group.is_of_setup()) { groups } else { Vec::new() },
         finding: run.finding().map(FindingFields::of).unwrap_or_default(),
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
+        possible_causes: possible_causes(run),
         strict: strictness::value(run.job.strictness),
         scenario: case.file.map(ScenarioFile::stored),
         what_if: WhatIf::of(report),

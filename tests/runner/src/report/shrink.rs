@@ -52,6 +52,9 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     let decisions = report.run.decisions.story.iter().filter(is_shown).map(|decision| (decision.at, &decision.text));
     let mut shown = Vec::from_iter(decisions.chain(report.repairs.iter().map(|(at, text)| (*at, text))));
     shown.sort_by_key(|(at, _)| *at);
+    if let Some(answered) = wrong_answer_at(report) {
+        shown.retain(|(at, _)| *at <= answered);
+    }
     let line = |same: &[(Duration, &String)]| {
         let times = if same.len() > 1 { format!(", {} times", same.len()) } else { String::new() };
         format!("{} {}{times}", timestamp(same[0].0), same[0].1)
@@ -62,6 +65,14 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
         lines.splice(..=lines.len() - room, [".. its file has the earlier ones".to_owned()]);
     }
     lines
+}
+
+/// Returns the time of the last call in the story of a wrong history. The history is judged much later, and the faults in
+/// between cannot have caused its answers.
+fn wrong_answer_at(report: &Report) -> Option<Duration> {
+    let finding = report.run.finding().filter(|finding| finding.kind == grading::check::Kind::NotLinearizable)?;
+    let times = || report.story.iter().flat_map(|story| &story.steps).map(|step| step.at);
+    times().filter(|at| *at < finding.at).max()
 }
 
 /// Returns the `cargo lab run` command that checks a fix, by running the test of `run` with 200 seeds. If `run` played

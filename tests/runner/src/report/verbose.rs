@@ -3,6 +3,7 @@
 
 use labsim::ThreadStack;
 
+use super::possible_causes::{other_warnings, possible_causes};
 use super::{scenario, shrink};
 use crate::run::{Output, ProcessState, Report, Run, strictness};
 use crate::units::{seconds, timestamp};
@@ -19,8 +20,6 @@ const NOTES_SHOWN_BESIDE_STORY: usize = 4;
 const MESSAGE_LINES_SHOWN: usize = 18;
 /// How many lines of a failure message are shown if the report also lists the events that led to the failure.
 const MESSAGE_LINES_SHOWN_BESIDE_STORY: usize = 10;
-/// How many of the warnings before a failure are listed as its possible causes.
-const CAUSES_SHOWN: usize = 3;
 /// How many frames of a stack are shown.
 const FRAMES_SHOWN: usize = 6;
 /// How many threads with the same stack are named.
@@ -184,44 +183,6 @@ fn details(report: &Report, finding: &Finding) -> Vec<String> {
     lines
 }
 
-/// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
-pub(super) fn possible_causes(run: &Run) -> Vec<String> {
-    earlier_warnings(run, true)
-}
-
-/// Formats the warnings of a step's run that are not offered as causes. A step fails because its task is not done, and
-/// most warnings are about other tasks.
-pub(super) fn other_warnings(run: &Run) -> Vec<String> {
-    earlier_warnings(run, false)
-}
-
-/// True if the warning is about a thread that waits when it should not, which can make any test fail.
-pub(super) fn holds_up_server(warning: &Finding) -> bool {
-    matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
-}
-
-fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
-    let is_step = run.job.case.test.handout_step().is_some();
-    let is_cause = |warning: &Finding| !is_step || warning.class() != Class::Warning || holds_up_server(warning);
-    let mut causes: Vec<&Finding> = Vec::new();
-    // Only a run that goes on until harm has violations among its warnings, and they explain more.
-    let worst = run.warnings.iter().map(Finding::class).min();
-    let warnings =
-        run.warnings.iter().filter(|warning| Some(warning.class()) == worst && is_cause(warning) == are_causes);
-    for warning in warnings.clone().take(1).chain(warnings.rev()) {
-        if causes.len() < CAUSES_SHOWN && causes.iter().all(|known| known.code != warning.code) {
-            causes.push(warning);
-        }
-    }
-    causes.sort_by_key(|warning| warning.at);
-    let line = |warning: &&Finding| {
-        let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
-        let level = if warning.class() == Class::Warning { "warning" } else { "error" };
-        format!("{level}[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
-    };
-    causes.iter().map(line).collect()
-}
-
 /// Formats a note for a run that failed because a check of the disk found unsaved state. The note says which rule the
 /// run would have broken later without that check, and when.
 pub(super) fn symptom(report: &Report) -> Option<String> {
@@ -235,14 +196,32 @@ pub(super) fn symptom(report: &Report) -> Option<String> {
 
 /// True if the finding's source location is where a lock was taken, and not a call or a wait. That is so for safety
 /// findings, because those checks run when the lock is released, and blame the whole critical section.
-pub(super) fn is_critical_section(run: &Run, finding: &Finding) -> bool {
+fn is_critical_section(run: &Run, finding: &Finding) -> bool {
     let is_watched = matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission;
     is_watched && run.caused_by().is_some_and(|by| by.place == finding.place)
+}
+
+/// Returns the words beside the marked source line of a finding, if the line needs any.
+pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
+    if is_critical_section(run, finding) {
+        return Some("in the critical section that begins here");
+    }
+    is_of_restart(finding).then_some("the last sync before the crash")
+}
+
+/// True if the finding is about what a server has read from its disk. It marks the server's last sync, if there was any.
+fn is_of_restart(finding: &Finding) -> bool {
+    use Code::*;
+    matches!(finding.code, TermForgotten | VoteForgotten | EntryForgotten | RestartWithOtherLog)
+        && finding.thread.is_none()
 }
 
 /// Formats the thread that broke the rule, its source location and its callers.
 fn culprit(run: &Run, finding: &Finding) -> Vec<String> {
     let Some(by) = run.caused_by() else { return Vec::new() };
+    if let Some(place) = finding.place.as_ref().filter(|_| is_of_restart(finding)) {
+        return vec![format!("  its last sync before the crash was at {place}")];
+    }
     let mut lines = vec![if finding.is_omission {
         format!("  noticed at {}", seconds(by.at))
     } else {
@@ -260,7 +239,9 @@ fn culprit(run: &Run, finding: &Finding) -> Vec<String> {
 
 /// Returns the function in which the run failed and its callers in the student's code, if the stack is known.
 pub(super) fn callers(run: &Run) -> (Option<&str>, Vec<&str>) {
-    let Some(by) = run.caused_by() else { return (None, Vec::new()) };
+    let Some(by) = run.caused_by().filter(|_| !run.finding().is_some_and(is_of_restart)) else {
+        return (None, Vec::new());
+    };
     let stack = by.backtrace.as_deref().unwrap_or_default();
     let mut frames = stack.lines().map(str::trim).filter(|frame| is_students(frame)).peekable();
     let is_here = |frame: &&str| {

@@ -1,0 +1,148 @@
+//! Chooses the earlier warnings of a run that may have caused its failure.
+//!
+//! Most warnings are habits that a program shows in every run, so their presence says nothing. A warning is offered as a
+//! cause only if it concerns the same server or the same call as the failure, and is of a kind that can lead to it.
+
+use grading::check::{Class, Code, Finding, Kind};
+
+use super::source_excerpt::split_place;
+use crate::run::Run;
+use crate::units::seconds;
+
+/// How many of the warnings before a failure are listed.
+const WARNINGS_SHOWN: usize = 3;
+
+/// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
+pub(super) fn possible_causes(run: &Run) -> Vec<String> {
+    earlier_warnings(run, true)
+}
+
+/// Formats the warnings of a run that are not offered as causes.
+pub(super) fn other_warnings(run: &Run) -> Vec<String> {
+    earlier_warnings(run, false)
+}
+
+/// True if the warning is about a thread that waits when it should not, which can make any test fail.
+pub(super) fn holds_up_server(warning: &Finding) -> bool {
+    matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
+}
+
+fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
+    let mut causes: Vec<&Finding> = Vec::new();
+    // Only a run that goes on after a violation has violations among its warnings, and they explain more.
+    let worst = run.warnings.iter().map(Finding::class).min();
+    let warnings =
+        run.warnings.iter().filter(|warning| Some(warning.class()) == worst && may_cause(run, warning) == are_causes);
+    for warning in warnings.clone().take(1).chain(warnings.rev()) {
+        if causes.len() < WARNINGS_SHOWN && causes.iter().all(|known| known.code != warning.code) {
+            causes.push(warning);
+        }
+    }
+    causes.sort_by_key(|warning| warning.at);
+    let line = |warning: &&Finding| {
+        let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
+        let level = if warning.class() == Class::Warning { "warning" } else { "error" };
+        format!("{level}[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
+    };
+    causes.iter().map(line).collect()
+}
+
+fn may_cause(run: &Run, warning: &Finding) -> bool {
+    let Some(failure) = run.finding() else { return false };
+    if warning.class() != Class::Warning {
+        return true;
+    }
+    // A step fails because its task is not done, and most warnings are about other tasks.
+    if run.job.case.test.handout_step().is_some() && !holds_up_server(warning) {
+        return false;
+    }
+    if !is_about_time(failure) {
+        // A late message or a wasted byte breaks no rule, and makes no thread panic.
+        return warning.kind == Kind::Safety
+            && (is_same_server(run, failure, warning) || is_same_call(failure, warning));
+    }
+    if is_same_call(failure, warning) {
+        return true;
+    }
+    // A server has long recovered from what it did wrong before the test began to wait, unless a thread still waits.
+    if !holds_up_server(warning) && failure.waited_since.is_some_and(|since| warning.at < since) {
+        return false;
+    }
+    // A test that waits in vain, and blames no server, waits for each of them.
+    let waits_for_all = failure.node.is_none() && (failure.waited_since.is_some() || holds_up_server(warning));
+    waits_for_all && failure.group.as_ref().is_none_or(|group| warning.group.as_ref() == Some(group))
+        || is_same_server(run, failure, warning)
+}
+
+/// True if the failure is that something took too long, or never ended.
+fn is_about_time(failure: &Finding) -> bool {
+    failure.waited_since.is_some()
+        || failure.code == Code::Deadlock
+        || matches!(failure.kind, Kind::Liveness | Kind::Stuck | Kind::Limit)
+}
+
+fn is_same_server(run: &Run, failure: &Finding, warning: &Finding) -> bool {
+    let Some(server) = warning.node else { return false };
+    if failure.node.is_some() {
+        return failure.group == warning.group && [failure.node, failure.peer].contains(&Some(server));
+    }
+    // A panic names only the node of its thread. Any thread may be the one that judges a history, or notices an omission.
+    let is_by_thread = !failure.is_omission && failure.kind != Kind::NotLinearizable;
+    let name = warning.group.as_ref().map_or(format!("S{server}"), |group| format!("{group}/S{server}"));
+    is_by_thread && run.caused_by().is_some_and(|by| by.node.as_ref() == Some(&name))
+}
+
+/// True if both findings cite one event, or if the failure has a thread that waits at the line of the warning.
+fn is_same_call(failure: &Finding, warning: &Finding) -> bool {
+    let is_there = |(file, line, _): (&str, usize, _)| {
+        let place = format!("{file}:{line}:");
+        failure.place.as_deref().into_iter().chain(failure.further_lines()).any(|text| text.contains(&place))
+    };
+    warning.moments.iter().any(|moment| failure.moments.contains(moment))
+        || holds_up_server(warning) && warning.place.as_deref().and_then(split_place).is_some_and(is_there)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn of(code: Code, server: Option<u32>, at_s: u64) -> Finding {
+        let mut finding = Finding::new(code);
+        finding.node = server;
+        finding.at = Duration::from_secs(at_s);
+        finding
+    }
+
+    fn is_offered(failure: &Finding, warning: Finding) -> bool {
+        let run = Run { warnings: vec![warning], ..Run::sample("reelection_2a", 0, Some(failure.clone())) };
+        assert_eq!(possible_causes(&run).len() + other_warnings(&run).len(), 1);
+        !possible_causes(&run).is_empty()
+    }
+
+    #[test]
+    fn a_violation_has_only_causes_that_changed_the_state_of_its_server() {
+        let violation = of(Code::SecondVote, Some(1), 9);
+        assert!(is_offered(&violation, of(Code::VoteLeftOver, Some(1), 1)));
+        assert!(!is_offered(&violation, of(Code::VoteLeftOver, Some(2), 1)));
+        assert!(!is_offered(&violation, of(Code::HeartbeatLate, Some(1), 1)));
+        assert!(!is_offered(&violation, of(Code::WaitUnderLock, Some(1), 1)));
+    }
+
+    #[test]
+    fn a_wait_has_only_causes_on_the_servers_that_it_waits_for_and_while_it_lasts() {
+        let mut wait = of(Code::NoProgress, None, 9);
+        wait.waited_since = Some(Duration::from_secs(5));
+        assert!(is_offered(&wait, of(Code::HeartbeatLate, Some(2), 6)));
+        assert!(!is_offered(&wait, of(Code::HeartbeatLate, Some(2), 1)));
+        assert!(is_offered(&wait, of(Code::WaitUnderLock, Some(2), 1)));
+        wait.node = Some(0);
+        assert!(!is_offered(&wait, of(Code::HeartbeatLate, Some(2), 6)));
+        let mut under_lock = of(Code::WaitUnderLock, Some(2), 1);
+        assert!(!is_offered(&wait, under_lock.clone()));
+        under_lock.place = Some("a.rs:7:1".to_owned());
+        wait.notes.push("`applier` of S0 waits at a.rs:7:1".to_owned());
+        assert!(is_offered(&wait, under_lock), "S0 waits in the same call");
+    }
+}
