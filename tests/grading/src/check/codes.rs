@@ -189,7 +189,7 @@ codes! {
         "{node} is a follower in term {term}[; {subject} at {since}, and has had no reason to wait since then; at {at} it]< and> has not become a candidate";
     CandidateWithoutOwnVote = "candidate-without-own-vote", Some(Rule::Candidates1), Safety, Safety,
         "{node} {subject} term {term}[ since {since}]|, and |has not voted for itself in it";
-    VoteRequestOfFollower = "vote-request-of-follower", Some(Rule::Candidates1), Safety, Safety,
+    VoteRequestOfFollower = "vote-request-of-follower", Some(Rule::Candidates1), Warning, Safety,
         "{node} asks for votes in term {term}[ at {at}]|, and |was never a candidate in it";
     VoteRequestWithoutCandidacy = "vote-request-without-candidacy", Some(Rule::Candidates1), Warning, Safety,
         "{node} asks {peer} for its vote in term {actual}[ at {at}]|, and |is no candidate in that term: its own term is {expected}";
@@ -475,6 +475,10 @@ codes! {
         "{subject}";
     RestartWithOtherLog = "restart-with-other-log", Some(Rule::Persistent), Safety, Safety,
         "{node}'s log ended at index {expected} before its crash|; |it restarts[ at {at}] with a log up to index {actual} that it never had";
+    CommittedEntriesCounted = "committed-entries-counted", Some(Rule::Leaders3), Warning, Safety,
+        MATCH_INDEX;
+    SpareVoteChanged = "spare-vote-changed", Some(Rule::OneVotePerTerm), Warning, Safety,
+        "{node} voted for S{expected} in term {term}[ at {since}], when the term had its leader already|, and |{subject}[ at {at}]";
 }
 
 #[cfg(test)]

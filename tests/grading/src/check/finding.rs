@@ -61,6 +61,9 @@ pub struct Finding {
     pub waited_since: Option<Duration>,
     /// True if the finding is that something was not done in time. The thread that noticed it is then not blamed.
     pub is_omission: bool,
+    /// True if the evidence includes a view that a server has published, which may have a slip of its own.
+    #[serde(default)]
+    pub rests_on_view: bool,
     /// The text that fills the `{subject}` placeholder in the message template of the code.
     pub subject: String,
     /// Extra text that is appended to the first line of the finding's message.
@@ -105,6 +108,7 @@ impl Finding {
             sent_since: None,
             waited_since: None,
             is_omission: false,
+            rests_on_view: code.demand_on_view().is_some(),
             subject: String::new(),
             detail: String::new(),
             notes: Vec::new(),

@@ -1,11 +1,13 @@
 //! Tells the findings that are harm, which a user of the cluster would see, from violations that can only lead to harm.
+//!
+//! Harm is judged without any view: from what services apply, what clients are answered, `status`, messages and disks.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::{Code, Finding};
+use super::{Class, Code, Finding, Rule};
 
 /// Damage that is visible from outside of Raft. Each safety rule exists to prevent one of these kinds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Harm {
@@ -17,12 +19,15 @@ pub enum Harm {
     LostCommand,
     /// A client gets an answer that no single store could give.
     WrongAnswer,
+    /// A server panics or hangs after a violation that was seen without a view.
+    StoppedServer,
 }
 
 impl Harm {
     /// Returns the harm that `finding` reports, or `None` if the finding only shows that harm is possible.
     pub fn of(finding: &Finding) -> Option<Self> {
         match finding.code {
+            _ if finding.rests_on_view => None,
             Code::TwoLeaders => Some(Self::TwoLeaders),
             Code::CommandsAppliedDiffer | Code::IndexReused => Some(Self::ReplacedCommand),
             Code::CommittedCommandLost | Code::SnapshotDiffers => Some(Self::LostCommand),
@@ -30,10 +35,32 @@ impl Harm {
             Code::ApplyOutOfOrder if finding.detail.is_empty() => Some(Self::LostCommand),
             // A snapshot of the state that the service already has takes nothing back.
             Code::SnapshotBehindService if finding.index < finding.expected => Some(Self::LostCommand),
-            Code::NotLinearizable | Code::ExecutedTwice => Some(Self::WrongAnswer),
+            Code::NotLinearizable | Code::ExecutedTwice | Code::MinorityAnswers => Some(Self::WrongAnswer),
             Code::WrongAnswer | Code::RefusedPutTookEffect | Code::TwoHolders => Some(Self::WrongAnswer),
             _ => None,
         }
+    }
+
+    /// Returns the harm of a run that has gone on past `violation`, and has ended with `end`.
+    ///
+    /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang is harm if the
+    /// violation is certain, which means that it rests on no view.
+    pub fn after(violation: &Finding, end: &Finding) -> Option<Self> {
+        use Code::*;
+        let stops = matches!(
+            end.code,
+            Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit | MachineLimit
+        );
+        let is_of_tests = end.code == Panic && end.place.as_ref().is_some_and(|at| at.starts_with("tests/grading"));
+        let is_certain = Self::is_needed_for(violation) && !violation.rests_on_view;
+        Self::of(end).or((stops && !is_of_tests && is_certain).then_some(Self::StoppedServer))
+    }
+
+    /// Returns true if `finding` breaks a safety rule of Raft, and is no harm itself. Such a finding limits the points of
+    /// its part only when harm is found too. The rules of other labs, and those of a test's own, limit them at once.
+    pub fn is_needed_for(finding: &Finding) -> bool {
+        let is_of_raft = finding.code.rule().is_some_and(Rule::is_of_raft);
+        finding.class() == Class::Safety && is_of_raft && Self::of(finding).is_none()
     }
 
     /// True if `finding` shows that only a few faults are missing for harm, such as the loss of the servers that have a
@@ -58,6 +85,7 @@ impl Harm {
             Self::ReplacedCommand => "a committed command is replaced by another command",
             Self::LostCommand => "a service loses committed commands, or executes them twice",
             Self::WrongAnswer => "a client gets a wrong answer",
+            Self::StoppedServer => "a server panics or hangs after the violation",
         }
     }
 }

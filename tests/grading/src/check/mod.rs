@@ -6,6 +6,7 @@
 //! Boundary: names and data. The checks are in `watch`, `harness` and labsim.
 
 mod codes;
+mod evidence;
 mod finding;
 mod finding_formatter;
 mod harm;

@@ -128,6 +128,11 @@ impl Rule {
         Self::ALL.iter().copied().find(|rule| rule.id() == id)
     }
 
+    /// Returns true for a rule of Raft or of a service on Raft, and false for a rule of the single server or of the shards.
+    pub(super) fn is_of_raft(self) -> bool {
+        !matches!(TABLE[self as usize].1, Group::SingleServer | Group::Sharding)
+    }
+
     /// Returns the figure and section of the paper that state the rule, or `None` if the paper does not cover it.
     pub fn place(self) -> Option<&'static str> {
         Some(TABLE[self as usize].2).filter(|place| !place.is_empty())

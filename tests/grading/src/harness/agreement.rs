@@ -75,7 +75,9 @@ impl RaftGroup {
     pub fn check_not_committed(&self, index: Index) {
         let count = self.n_committed(index);
         if count > 0 {
-            self.end(Finding::new(Code::AppliedWithoutMajority).index(index).actual(count as u64).expected(0));
+            self.report_violation(
+                Finding::new(Code::AppliedWithoutMajority).index(index).actual(count as u64).expected(0),
+            );
         }
     }
 

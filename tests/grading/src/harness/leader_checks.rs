@@ -34,7 +34,8 @@ impl RaftGroup {
             for pair in leaders.windows(2) {
                 if pair[0].0 == pair[1].0 {
                     let ((term, one), (_, other)) = (pair[0], pair[1]);
-                    let finding = about(Code::TwoLeaders, one).peer(server_id(other)).term(term);
+                    let finding =
+                        about(Code::TwoLeaders, one).peer(server_id(other)).term(term).seen_from_outside(true);
                     self.end(finding.detail(format!(": S{one} and S{other}")));
                 }
             }
@@ -67,7 +68,7 @@ impl RaftGroup {
         if let Some((term, server)) = self.connected_leaders().first().copied() {
             let terms = (0..self.count()).filter_map(|other| Some((self.status(other)?.0, other)));
             let Some((latest, other)) = terms.max().filter(|(latest, _)| *latest > term) else {
-                self.end(about(Code::LeaderWithoutQuorum, server).term(term));
+                return self.report_violation(about(Code::LeaderWithoutQuorum, server).term(term));
             };
             // An old leader, and the others have moved on.
             let finding = about(Code::OldLeaderRemains, server).peer(server_id(other)).term(term).expected(latest);

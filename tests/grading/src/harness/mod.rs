@@ -271,7 +271,11 @@ impl RaftGroup {
 
     /// Returns a server's term and whether it claims to lead, or `None` if it is down.
     pub fn status(&self, server: usize) -> Option<(Term, bool)> {
-        self.ask(server, |raft| raft.status())
+        let status = self.ask(server, |raft| raft.status())?;
+        // A server that has told its term counts as started.
+        let judged = self.shared.watchers.lock().end_startup(server_id(server));
+        judged.unwrap_or_else(watch::end_run);
+        Some(status)
     }
 
     /// Offers a command to one server. Returns the index and term that the command will have if it is

@@ -14,7 +14,7 @@ use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Server, Start, Unstarted, student};
 use crate::testbed::{Group, Program, server_id};
-use crate::watch::{Goal, threads};
+use crate::watch::{self, Goal, threads};
 
 /// The time that the RPCs of a killed server are given to end.
 const LAST_CALL: Duration = Duration::from_secs(8);
@@ -85,7 +85,7 @@ impl RaftGroup {
                 (unstarted, Some(applied))
             }
         };
-        let Some(raft) = self.construct(server, life, unstarted) else { return false };
+        let Some(raft) = self.construct(server, life, self.with_startup_views(me, unstarted)) else { return false };
         if let Some(applied) = applied {
             let (lab, served) = (self.clone(), Arc::clone(&raft));
             node.spawn(threads::SERVICE, move || {
@@ -101,6 +101,19 @@ impl RaftGroup {
             self.shared.servers.lock()[server] = Some(raft);
         }
         is_up
+    }
+
+    /// Wraps a server's constructor, so that the watchers wait with its views until it has restored its state.
+    fn with_startup_views(&self, me: ServerId, unstarted: Unstarted) -> Unstarted {
+        let watchers = Arc::clone(&self.shared.watchers);
+        let has_past = watch::has_past(&labsim::disk::image_of(self.node(me.0 as usize).id()));
+        watchers.lock().begin_construction(me, has_past);
+        Box::new(move || {
+            let server = unstarted();
+            let judged = watchers.lock().end_construction(me);
+            judged.unwrap_or_else(watch::end_run);
+            server
+        })
     }
 
     fn snapshot_every(&self) -> Option<Index> {

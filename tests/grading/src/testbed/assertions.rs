@@ -56,6 +56,14 @@ impl Testbed {
         }
     }
 
+    /// Ends the run with a safety violation that the test has found, unless the run goes on until harm.
+    pub(crate) fn report_violation(&self, violation: Finding) {
+        if self.artifacts().is_off_script.load(Ordering::Relaxed) {
+            self.end(violation);
+        }
+        self.report(violation);
+    }
+
     /// Fails the run if the measured use of a resource, `most`, exceeds the limit `allowed`. `what` is its label, such
     /// as `bytes in a snapshot`, which the message prints after the number. The report card shows the most that any run
     /// used.

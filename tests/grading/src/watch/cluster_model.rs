@@ -184,12 +184,24 @@ impl ClusterModel {
     /// belongs to the term of its request, even if the reply leaves in a later one.
     pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.said {
+            RaftMessage::RequestVote(_) if self.is_request_of_follower(event) => None,
             RaftMessage::RequestVote(args) => Some((args.term, args.candidate)),
             RaftMessage::Vote(reply) if reply.granted => {
                 Some((self.asked(event.call).map_or(reply.term, |asked| asked.term()), event.to))
             }
             _ => None,
         }
+    }
+
+    /// Returns true for a RequestVote whose sender was never a candidate in the request's term. Such a request is no vote
+    /// for its sender. If the sender leads with the votes that it gets, other checks report that.
+    pub(super) fn is_request_of_follower(&self, event: &MessageEvent<'_>) -> bool {
+        matches!(event.said, RaftMessage::RequestVote(args) if self.server(event.from).has_missed(RoleName::Candidate, args.term))
+    }
+
+    /// Returns the first server that has sent a message as the leader of `term`.
+    pub(super) fn leader_of(&self, term: Term) -> Option<ServerId> {
+        self.leaders.get(&term).copied()
     }
 
     /// Stores the cluster membership (`configuration`) that a server has read from its snapshot, so that it can be
@@ -204,7 +216,7 @@ impl ClusterModel {
     /// for `candidate` in that term is then harmless: the winner's majority has no such vote, so it cannot cause a
     /// second leader.
     pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
-        self.leaders.get(&term).is_some_and(|leader| *leader != candidate)
+        self.leader_of(term).is_some_and(|leader| leader != candidate)
     }
 
     /// Marks a server as down, just before it crashes.

@@ -15,7 +15,9 @@ use raft_config::Configuration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, Settings, Term, View};
 use scenario_file::Change as StateChange;
 
+use super::outside_witness::OutsideWitness;
 use super::pre_vote_detection::{MessageKind, PreVotes};
+use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
@@ -80,6 +82,10 @@ pub struct Watchers {
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
+    /// For each server, the views of its start that the watchers have not seen yet.
+    startups: Vec<StartupViews>,
+    /// The watchers that get no views. Only a run that goes on past violations has them.
+    witness: Option<Box<OutsideWitness>>,
     /// For each server, a warning about its apply thread that is not reported yet, because it has no source location.
     /// The location becomes known when the server next changes its applied index.
     unplaced: BTreeMap<ServerId, Finding>,
@@ -130,6 +136,8 @@ impl Watchers {
             recorder: Recorder::new(servers),
             log: FindingLog::installed(),
             pre_votes: PreVotes::default(),
+            startups: vec![StartupViews::default(); servers],
+            witness: witness_of(servers, servers),
             unplaced: BTreeMap::new(),
             full_batches: vec![0; servers],
             change_listeners: ChangeListeners::default(),
@@ -140,6 +148,7 @@ impl Watchers {
     pub(crate) fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
         self.model.group = group.clone();
         self.model.members = configuration_tracker::Members::new(first_members);
+        self.witness = witness_of(self.model.count(), first_members);
         if let Some(recorder) = &mut self.recorder {
             (recorder.group, recorder.first_members) = (group.clone(), first_members);
         }
@@ -166,10 +175,10 @@ impl Watchers {
     }
 
     /// Returns the last index of the snapshot that a server started with, and its current applied index. Returns `None`
-    /// if it has published no view.
+    /// if it has published no view, or if a violation has put the views in doubt.
     pub(crate) fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
         let server = self.model.server(server);
-        Some((server.first_base, server.last_view?.last_applied))
+        Some((server.first_base, server.last_view?.last_applied)).filter(|_| self.model.is_intact())
     }
 
     pub(crate) fn term_if_alone(&self, server: ServerId) -> Option<Term> {
@@ -177,7 +186,7 @@ impl Watchers {
     }
 
     pub(crate) fn commit_index_of(&self, server: ServerId) -> Option<Index> {
-        self.model.server(server).last_view.map(|view| view.commit_index)
+        self.model.server(server).last_view.filter(|_| self.model.is_intact()).map(|view| view.commit_index)
     }
 
     /// Sets a finding's source location to the line that last changed the server's applied index.
@@ -238,6 +247,7 @@ impl Watchers {
     pub fn crashes(&mut self, server: ServerId) {
         // This cannot end the run, but the restart shows a promise that the server has forgotten.
         let _ = self.judge_postponed(server, None);
+        self.startups[server.0 as usize].release();
         self.model.crashes(server);
         for_each_watcher!(self, |watcher| watcher.crashes(server));
     }
@@ -245,6 +255,7 @@ impl Watchers {
     /// Stops checking messages and views, because the test has killed all servers.
     pub fn all_killed(&mut self) {
         self.watchers = None;
+        self.witness = None;
     }
 
     /// Tells the watchers that a server starts or restarts.
@@ -255,6 +266,31 @@ impl Watchers {
         if let Some(recorder) = &mut self.recorder {
             recorder.begin_life(server);
         }
+        if let Some(witness) = &mut self.witness {
+            witness.begin_life(server, moment);
+        }
+    }
+
+    /// Holds back the views of a server whose constructor is about to run, until it has restored its state. `has_past`
+    /// is true if its disk has something to restore.
+    pub(crate) fn begin_construction(&mut self, server: ServerId, has_past: bool) {
+        self.startups[server.0 as usize] = StartupViews::begin(has_past);
+    }
+
+    /// Judges what a server has published while its constructor ran, unless it has not restored its state yet.
+    pub(crate) fn end_construction(&mut self, server: ServerId) -> Result<(), Finding> {
+        self.startups[server.0 as usize].end_construction();
+        if self.startups[server.0 as usize].is_restored() { self.end_startup(server) } else { Ok(()) }
+    }
+
+    /// Judges the views of a server's start, if any are held back. The server has restored its state, or has acted on it.
+    #[inline]
+    pub(crate) fn end_startup(&mut self, server: ServerId) -> Result<(), Finding> {
+        let startup = &mut self.startups[server.0 as usize];
+        if !startup.is_holding() {
+            return Ok(());
+        }
+        startup.release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
@@ -262,6 +298,13 @@ impl Watchers {
         // A call of the test goes on after a crash, and its syncs are void.
         if self.model.server(view.server).is_down {
             return Ok(());
+        }
+        let startup = &mut self.startups[view.server.0 as usize];
+        if startup.is_holding() {
+            if startup.hold(view) {
+                return if startup.is_restored() { self.end_startup(view.server) } else { Ok(()) };
+            }
+            self.end_startup(view.server)?;
         }
         self.judge_postponed(view.server, Some(view.term))?;
         if let Some(recorder) = &mut self.recorder {
@@ -303,6 +346,7 @@ impl Watchers {
 
     /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
     pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        self.end_startup(if event.leaves { event.from } else { event.to })?;
         match self.pre_votes.classify(&mut self.model, event) {
             MessageKind::Real => self.judge_real_message(event),
             MessageKind::Doubtful => {
@@ -355,11 +399,14 @@ impl Watchers {
             let log = &self.model.server(event.to).log;
             let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
             let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
-            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits);
+            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits || !self.model.is_intact());
         }
         self.model.hear(event);
         self.liveness.hear(&self.model, event);
         ask!(self, |watcher, model| watcher.hear(model, event));
+        if let Some(witness) = self.witness.as_mut().filter(|_| !self.model.is_request_of_follower(event)) {
+            witness.hear(event).into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))?;
+        }
         if let Some(commit_index) = self.model.announces(event) {
             self.model.commit(event.from, commit_index, event.at);
         }
@@ -525,13 +572,20 @@ fn check_calling_thread(observed: &ObservedMessage<'_>) -> Result<(), Finding> {
     Err(located(finding.on_node(Some(observed.caller.id()))))
 }
 
+/// Creates the watchers that get no views, if the current run goes on past its violations.
+fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness>> {
+    let is_needed = FindingLog::installed().is_some_and(|log| log.goes_on_until_harm());
+    is_needed.then(|| Box::new(OutsideWitness::new(servers, first_members)))
+}
+
 /// Stores a warning in the log, or returns the finding as an error if it has to end the run.
 #[cold]
 fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
     if model.excuses.cover(&finding) {
         return Ok(());
     }
-    let finding = located(Finding { group: model.group.name.clone(), ..finding });
+    let has_views = model.servers().any(|(_, server)| server.views > 0 || server.disk.view > 0);
+    let finding = located(Finding { group: model.group.name.clone(), ..finding }).seen_from_outside(!has_views);
     let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
     log.admit(finding)?;
     model.has_violation.fetch_or(class != Class::Warning, Ordering::Relaxed);

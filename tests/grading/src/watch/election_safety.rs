@@ -14,7 +14,15 @@ use crate::check::{Code, Finding};
 /// The watcher that reports two leaders in one term. It remembers each term's leader, and when it was first seen.
 #[derive(Debug, Default)]
 pub struct ElectionSafety {
-    winners: BTreeMap<Term, (ServerId, Duration)>,
+    winners: BTreeMap<Term, Winner>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Winner {
+    server: ServerId,
+    since: Duration,
+    /// True if the server has sent a leader's message in the term, and false if only its view says that it leads.
+    has_sent: bool,
 }
 
 impl Watcher for ElectionSafety {
@@ -25,22 +33,25 @@ impl Watcher for ElectionSafety {
         view: &View,
         moment: Duration,
     ) -> Result<(), Finding> {
-        if view.role == RoleName::Leader { self.leads(moment, view.server, view.term) } else { Ok(()) }
+        if view.role == RoleName::Leader { self.leads(moment, view.server, view.term, false) } else { Ok(()) }
     }
 
     fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term()) } else { Ok(()) }
+        if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term(), true) } else { Ok(()) }
     }
 }
 
 impl ElectionSafety {
-    fn leads(&mut self, moment: Duration, server: ServerId, term: Term) -> Result<(), Finding> {
-        let (first, since) = *self.winners.entry(term).or_insert((server, moment));
-        if first == server {
+    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Finding> {
+        let winner = self.winners.entry(term).or_insert(Winner { server, since: moment, has_sent: false });
+        if winner.server == server {
+            winner.has_sent |= is_sent;
             return Ok(());
         }
+        let Winner { server: first, since, has_sent } = *winner;
         let detail = format!(": {first} since {} and {server} since {}", at(since), at(moment));
-        Err(Finding::of(Code::TwoLeaders, server, moment).peer(first).term(term).since(since).detail(detail))
+        let finding = Finding::of(Code::TwoLeaders, server, moment).peer(first).term(term).since(since);
+        Err(finding.detail(detail).seen_from_outside(has_sent && is_sent))
     }
 }
 

@@ -155,6 +155,7 @@ impl Watcher for ElectionTimeout {
         }
         let arrived = self.arrived.remove(&event.call);
         let (what, vote) = match event.said {
+            RaftMessage::RequestVote(_) if model.is_request_of_follower(event) => return Ok(()),
             RaftMessage::RequestVote(args) => return state.begins_election(model, event.from, args.term, event.at),
             RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
                 state.reasons.clear(); // It leads: it does not wait for a leader.

@@ -26,7 +26,7 @@ pub enum Strictness {
     /// The first warning ends the run.
     Strict,
     /// No warning ends the run, and a watcher's safety violation does so only if it is [`Harm`]. Any other violation is
-    /// stored among the warnings. Such a run serves to show harm, and is never graded.
+    /// stored among the warnings. Such a run shows harm, and decides what a red run costs.
     UntilHarm,
 }
 
@@ -89,6 +89,11 @@ impl FindingLog {
         fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure))
     }
 
+    /// Returns true if the run goes on past safety violations that are no harm.
+    pub(crate) fn goes_on_until_harm(&self) -> bool {
+        self.strictness == Strictness::UntilHarm
+    }
+
     /// Notes that the test is killing all servers now.
     pub(crate) fn note_kill(&self) {
         self.entries.lock().killed = Some(labsim::elapsed());
@@ -110,7 +115,8 @@ impl FindingLog {
         }
         let (warnings, signature) = (&mut self.entries.lock().warnings, finding.signature());
         let has_room = warnings.len() < WARNINGS_MAX || warnings.iter().all(|known| known.code != finding.code);
-        if has_room && !labsim::record::is_dying() && warnings.iter().all(|known| known.signature() != signature) {
+        let is_known = |known: &Finding| known.signature() == signature && known.rests_on_view == finding.rests_on_view;
+        if has_room && !labsim::record::is_dying() && !warnings.iter().any(is_known) {
             events::warning(&finding);
             self.lines.iter().for_each(|lines| lines.lock().push(finding.sentence()));
             warnings.push(finding);

@@ -7,6 +7,9 @@
 //! This finds a leader with a match index that is too high before it commits because of it: the
 //! index may be left over from an earlier term, or come from a reply to another request, or be a
 //! mere guess.
+//!
+//! A match index that claims only committed entries gets a warning. It adds no copy to an entry that is not committed
+//! yet, so no commit can follow from it.
 
 use std::time::Duration;
 
@@ -71,7 +74,13 @@ impl Watcher for MatchIndex {
                     (Code::MatchIndexTooHigh, format!("{peer} has confirmed {has} to it in this term{refused}"))
                 }
             };
-            return Err(finding(code).expected(confirmed).detail(format!("; {why}")));
+            let finding = |code| finding(code).expected(confirmed).detail(format!("; {why}"));
+            if matched > model.highest_commit() {
+                return Err(finding(code));
+            }
+            if before.is_none_or(|before| before.matched < matched) {
+                warning = Some(Finding { rule: code.rule(), ..finding(Code::CommittedEntriesCounted) });
+            }
         }
         warning.map_or(Ok(()), Err)
     }

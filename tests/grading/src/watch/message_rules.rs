@@ -63,11 +63,7 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
         }
         RaftMessage::Vote(_) => return Ok(()),
     };
-    // A thread that was started in a critical section may send before the section is over and its
-    // view is published. But a server cannot get the claimed role in that section if its last view
-    // is already past it.
-    let is_past = last_view.term > term || last_view.term == term && last_view.role == RoleName::Follower;
-    if !is_past || server.was(role, term) {
+    if !server.has_missed(role, term) {
         return Ok(());
     }
     let vote =
@@ -79,7 +75,8 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     } else {
         "make a message in the critical section that checks the role and the term"
     };
-    Err(finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}; {advice}")))
+    let finding = finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}"));
+    Err(Finding { notes: vec![advice.to_owned()], ..finding })
 }
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is

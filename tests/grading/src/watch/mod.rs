@@ -17,6 +17,8 @@
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
 //! | `timing_excuses.rs` | | which findings do not count for a server that was paused, or whose clock drifts |
 //! | `late_replies.rs` | | which replies a server has certainly seen |
+//! | `startup_views.rs` | | which view of a starting server is the first that counts |
+//! | `outside_witness.rs` | messages alone show a violation, in a run that goes on past violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
@@ -43,6 +45,7 @@
 //! | `ignored_snapshots.rs` | a server keeps the entries of its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `state_machine_safety.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
+//! | `applied_terms.rs` | a service receives a command with another term than the log has | AllServers.1 |
 //! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
 //! | `apply_progress.rs` | a service receives no commands | Stuck |
 //! | `timeout_diagnosis.rs`, `progress_history.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
@@ -61,6 +64,7 @@
 
 #![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
 
+mod applied_terms;
 mod apply_progress;
 mod batch_limit;
 mod cluster_model;
@@ -86,6 +90,7 @@ mod message_rules;
 mod message_terms;
 mod needless_step_down;
 mod one_vote_per_term;
+mod outside_witness;
 mod overdue_elections;
 mod panic_diagnosis;
 mod pending_requests;
@@ -99,6 +104,7 @@ mod send_deadline;
 mod server_map;
 mod server_model;
 mod slow_backtracking;
+mod startup_views;
 mod state_change_locations;
 mod state_machine_safety;
 mod step_down;
@@ -139,6 +145,7 @@ pub use self::recovery_check::RecoveryCheck;
 pub use self::saved_state_estimate::OnDisk;
 pub use self::send_deadline::SendDeadline;
 pub use self::server_model::{LastView, Server, ViewDiff};
+pub(crate) use self::startup_views::has_past;
 pub use self::state_machine_safety::{Applies, show};
 pub use self::step_down::StepDown;
 pub(crate) use self::timeout_diagnosis::Diagnosis;

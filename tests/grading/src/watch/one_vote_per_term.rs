@@ -4,6 +4,9 @@
 //! that alone breaks the promise. `persist_before_send.rs` checks whether the vote survives a restart. A vote
 //! that no message has carried may be forgotten then. So may a vote for a candidate that has lost, once the
 //! term has its leader.
+//!
+//! A vote that is given when the term has its leader already is *spare*: the leader's majority does not contain it. A
+//! second leader would need a voter of that majority, so a server that changes a spare vote gets only a warning.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,6 +34,8 @@ struct Vote {
     since: Duration,
     /// True if a message has carried the vote, and false if only a published view has shown it.
     was_sent: bool,
+    /// True if the term had its leader before the vote was first seen.
+    is_spare: bool,
 }
 
 impl Watcher for OneVotePerTerm {
@@ -78,7 +83,11 @@ impl OneVotePerTerm {
         let is_given = |candidate: &ServerId| self.left_over.get(voter) != Some(&(term, *candidate));
         let counts = |candidate: &ServerId| !model.has_lost(term, *candidate);
         let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
-        let since = self.votes.get(&(voter, term)).map_or(before.at, |vote| vote.since);
+        let vote = self.votes.get(&(voter, term));
+        if let Some(vote) = vote.filter(|vote| vote.is_spare) {
+            return Err(vote.changed(voter, term, moment).subject("has no vote in that term any more"));
+        }
+        let since = vote.map_or(before.at, |vote| vote.since);
         Err(Finding::of(Code::VoteTakenBack, voter, moment)
             .peer(candidate)
             .term(term)
@@ -95,22 +104,36 @@ impl OneVotePerTerm {
         is_sent: bool,
     ) -> Result<(), Finding> {
         let (term, candidate) = vote;
-        let new = Vote { candidate, since: now, was_sent: false };
-        let Vote { candidate: first, since, was_sent } = self.votes.entry((me, term)).or_insert(new);
-        if *first == candidate {
-            *was_sent |= is_sent;
+        let is_spare = model.leader_of(term).is_some_and(|leader| leader != me);
+        let new = || Vote { candidate, since: now, was_sent: is_sent, is_spare };
+        let first = self.votes.entry((me, term)).or_insert_with(new);
+        if first.candidate == candidate {
+            first.was_sent |= is_sent;
             return Ok(());
         }
-        if model.has_lost(term, *first) {
-            (*first, *since, *was_sent) = (candidate, now, is_sent);
+        if model.has_lost(term, first.candidate) {
+            *first = new();
             return Ok(());
         }
         // A message for the loser may leave after its sender has noted the winner as its vote.
-        if model.has_lost(term, candidate) && is_sent && !*was_sent {
+        if model.has_lost(term, candidate) && is_sent && !first.was_sent {
             return Ok(());
         }
-        let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(*since);
-        Err(finding.actual(candidate.0.into()).expected(first.0.into()).evidence([*since, now]))
+        if first.is_spare {
+            let what = if is_sent { "sends" } else { "shows" };
+            return Err(first.changed(me, term, now).peer(candidate).subject(format!("{what} a vote for {candidate}")));
+        }
+        let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(first.since);
+        let finding = finding.actual(candidate.0.into()).expected(first.candidate.0.into());
+        Err(finding.evidence([first.since, now]).seen_from_outside(is_sent && first.was_sent))
+    }
+}
+
+impl Vote {
+    /// Returns the warning that `voter` does not keep this spare vote.
+    fn changed(&self, voter: ServerId, term: Term, now: Duration) -> Finding {
+        let finding = Finding::of(Code::SpareVoteChanged, voter, now).term(term).expected(self.candidate.0.into());
+        finding.since(self.since).evidence([self.since, now])
     }
 }
 

@@ -1,7 +1,7 @@
 //! Checks what a server has really saved, by starting a second server from a copy of its disk.
 //!
 //! Only a server can read the bytes on its disk. So a new server is started on a copy, in a simulation of its own,
-//! until it publishes its first view. It sends no messages, and no time passes for it. Whatever it does not know then,
+//! until a view shows what it has restored (`startup_views.rs`). It reaches no other server. Whatever it does not know then,
 //! it would not know after a crash either. So this finds a field that is never saved, or never read again, without any
 //! crash.
 //!
@@ -24,6 +24,7 @@ use raft_interface::{ServerId, Settings};
 
 use super::persist_before_send::{is_asked_to_store, is_excused, lacks, would_know};
 use super::server_map::ServerMap;
+use super::startup_views::StartupViews;
 use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};
 use crate::check::{Code, Finding};
@@ -53,6 +54,8 @@ const TRIMS_MAX: u64 = 8;
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The limit on simulator steps for a server started from a disk copy to publish its first view.
 const STEPS_MAX: u64 = 200_000;
+/// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
+const RESTORE_TIME: Duration = Duration::from_millis(20);
 
 /// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
 #[derive(Debug, Default)]
@@ -242,8 +245,9 @@ fn start(
     settings: Settings,
     image: Image,
 ) -> Result<RecoveredState, String> {
-    let shown = Arc::new(Mutex::new(None));
-    let first = Arc::clone(&shown);
+    let has_past = super::has_past(&image);
+    let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
+    let views = Arc::clone(&shown);
     let limits = Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) };
     let outcome = simulate(limits.time_limit(PATIENCE), move || {
         labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
@@ -251,26 +255,42 @@ fn start(
         let (network, node) = (Network::new(), nodes[me.0 as usize]);
         let disk = node.disk();
         disk.restore(&image);
+        let published = Arc::clone(&views);
         student().subscribe(Box::new(move |_, _, view| {
-            let mut first = first.lock();
-            if first.is_none() {
-                *first = Some(OnDisk::read_in(view));
-                drop(first);
-                labsim::fail("it has published a view", ()); // Nothing else is needed.
-            }
+            let mut views = published.lock();
+            let is_over = !views.hold_first(view) || views.is_restored();
+            drop(views);
+            end_if_restored(is_over);
         }));
         let ends = nodes[..first_members].iter().map(|peer| network.end(node, *peer)).collect();
         let (unstarted, _applied) = student().raft(Start { ends, me, disk, settings }, true);
-        let raft = node.spawn("start", unstarted).join();
-        raft.map_or(0, |raft| raft.status().0)
+        let Ok(raft) = node.spawn("start", unstarted).join() else { return 0 };
+        views.lock().end_construction();
+        let is_restored = has_past && views.lock().is_restored();
+        end_if_restored(is_restored);
+        let term = raft.status().0;
+        if term > 0 || !has_past {
+            return term;
+        }
+        labsim::thread::sleep(RESTORE_TIME);
+        raft.status().0
     });
-    let disk = shown.lock().take();
-    match (outcome.result, disk) {
+    let mut views = shown.lock();
+    views.end_construction();
+    let is_restored = views.is_restored();
+    match (outcome.result, views.release().as_ref().map(OnDisk::read_in)) {
         (Ok(_), Some(disk)) => Ok(RecoveredState { disk, is_shown: true }),
         (Ok(term), None) => Ok(RecoveredState { disk: OnDisk { term, ..OnDisk::default() }, is_shown: false }),
-        (Err(failure), Some(disk)) if failure.kind == FailureKind::Raised => {
+        (Err(failure), Some(disk)) if is_restored || failure.kind == FailureKind::Raised => {
             Ok(RecoveredState { disk, is_shown: true })
         }
         (Err(failure), _) => Err(failure.to_string()),
+    }
+}
+
+/// Ends the simulation of a trial restart once a view shows the restored state, since nothing else is needed.
+fn end_if_restored(is_restored: bool) {
+    if is_restored {
+        labsim::fail("it has published its state", ());
     }
 }

@@ -156,6 +156,15 @@ impl Server {
         self.roles.get(&term).is_some_and(|highest| *highest >= role)
     }
 
+    /// Returns true if the server never had `role` in `term`, and its last view shows that it cannot get the role any more.
+    ///
+    /// A thread that was started in a critical section may send before the section is over and its view is published. But
+    /// the server cannot get the role in that section if it follows in that term already, or is in a later term.
+    pub(super) fn has_missed(&self, role: RoleName, term: Term) -> bool {
+        let is_past = |view: LastView| view.term > term || view.term == term && view.role == RoleName::Follower;
+        self.last_view.is_some_and(is_past) && !self.was(role, term)
+    }
+
     /// Returns the highest index that `peer` has confirmed in its replies to requests of `term`.
     pub fn confirmed(&self, term: Term, peer: ServerId) -> Index {
         self.confirmed.get(&(term, peer)).copied().unwrap_or(0)

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use raft_interface::{EntryId, ServerId, View};
+use raft_interface::View;
 
 use super::watcher::Watcher;
 use super::{ClusterModel, RequestSummary, ViewDiff};
@@ -52,20 +52,6 @@ impl Watcher for Monotone {
             return Err(finding.actual(last_applied).expected(committed).evidence([moment]));
         }
         fall.map_or(Ok(()), Err)
-    }
-
-    fn applies(
-        &mut self,
-        model: &ClusterModel,
-        server: ServerId,
-        id: EntryId,
-        moment: Duration,
-    ) -> Result<(), Finding> {
-        let model = model.server(server);
-        let own = model.last_view.and_then(|_| model.log.term_at(id.index)).filter(|own| *own != id.term);
-        let Some(own) = own else { return Ok(()) };
-        let finding = Finding::of(Code::AppliedWithOtherTerm, server, moment).seen_entry(id).expected(own);
-        Err(finding.place(model.sections.applied).evidence([moment]))
     }
 }
 

@@ -9,7 +9,7 @@ use raft_interface::{RequestVoteReply, RoleName, ServerId, Settings, View};
 
 use super::test_fixtures::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
 use super::*;
-use crate::check::{Class, Code};
+use crate::check::{Class, Code, Harm};
 
 /// A test fixture that feeds scripted states and messages of three servers to all watchers. Time advances only through
 /// [`Play::pass`].
@@ -119,11 +119,12 @@ fn a_falling_match_index_is_a_warning_and_hides_no_violation() {
     let falls = |other| {
         play(move |play| {
             play.replicate()?;
-            play.show(leader(&[1, 1]).believes(&[(S1, 1), (S2, other)]).commits(2))
+            play.show(leader(&[1, 1, 1]).believes(&[(S1, 1), (S2, other)]).commits(2))
         })
     };
     assert_eq!(falls(0), (vec![Code::MatchIndexFalls], None));
-    assert_eq!(falls(2).1, Some(Code::MatchIndexTooHigh));
+    assert_eq!(falls(2), (vec![Code::CommittedEntriesCounted], None), "it claims only what is committed");
+    assert_eq!(falls(3).1, Some(Code::MatchIndexTooHigh));
 }
 
 #[test]
@@ -161,11 +162,76 @@ fn a_run_until_harm_survives_impossible_states_and_ends_at_two_leaders() {
         play.replicate()?;
         play.show(view(S1, 1, &[1, 1]).votes_for(S0).commits(u64::MAX))?;
         play.show(view(S1, 0, &[]))?;
-        play.show(view(S2, 1, &[]).votes_for(S2).leads())
+        play.show(view(S2, 1, &[]).votes_for(S2).leads())?;
+        play.pass(1);
+        play.travel(7, S2, S1, RaftMessage::AppendEntries(&append(1, S2, id(0, 0), &[])))
     });
     assert_eq!(violations[0].code, Code::CommitPastLog);
     assert!(violations.iter().all(|later| later.code != Code::TermFalls), "{violations:?}");
-    assert_eq!(end.map(|end| end.code), Some(Code::TwoLeaders));
+    let certain = violations.iter().filter(|violation| !violation.rests_on_view);
+    assert_eq!(Vec::from_iter(certain.map(|violation| violation.code)), [Code::TooFewVotes]);
+    let end = end.expect("the second leader has sent a message");
+    assert_eq!((Harm::of(&end), end.at.as_millis()), (Some(Harm::TwoLeaders), 301));
+}
+
+#[test]
+fn two_leaders_in_views_alone_are_no_harm() {
+    let (violations, end) = findings(Strictness::UntilHarm, |play| {
+        play.replicate()?;
+        play.show(view(S2, 1, &[]).votes_for(S2).leads())?;
+        play.travel(7, S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(1, 2), &[])))
+    });
+    assert_eq!((violations[0].code, violations[0].rests_on_view, end), (Code::TwoLeaders, true, None));
+}
+
+#[test]
+fn a_late_request_for_votes_after_a_spare_vote_is_a_warning() {
+    let found = play(|play| {
+        play.elect(vote(1))?;
+        play.show(candidate(S2, 1))?;
+        let heartbeat = append(1, S0, id(0, 0), &[]);
+        play.call(S0, RaftMessage::AppendEntries(&heartbeat), view(S2, 1, &[]), RaftMessage::Appended(&yes(1)))?;
+        let of_leader = request_vote(1, S0, id(0, 0));
+        play.call(
+            S0,
+            RaftMessage::RequestVote(&of_leader),
+            view(S2, 1, &[]).votes_for(S0),
+            RaftMessage::Vote(&vote(1)),
+        )?;
+        play.travel(7, S2, S1, RaftMessage::RequestVote(&request_vote(1, S2, id(0, 0))))
+    });
+    assert_eq!(found, (vec![Code::SpareVoteChanged], None));
+}
+
+#[test]
+fn a_followers_request_for_votes_is_a_warning_and_no_vote_for_itself() {
+    let found = play(|play| {
+        play.elect(vote(1))?;
+        play.travel(7, S1, S2, RaftMessage::RequestVote(&request_vote(1, S1, id(0, 0))))
+    });
+    assert_eq!(found, (vec![Code::VoteRequestOfFollower], None));
+}
+
+#[test]
+fn a_view_before_the_restore_is_not_taken_for_the_disk() {
+    let restarts = |is_restored: bool| {
+        play(move |play| {
+            play.watchers.model.is_volatile = false;
+            play.watchers.written(S1, false);
+            play.watchers.model.synced(S1);
+            play.show(view(S1, 1, &[]))?;
+            let refusal = RequestVoteReply { term: 1, granted: false };
+            play.travel(7, S1, S0, RaftMessage::Vote(&refusal))?;
+            play.watchers.crashes(S1);
+            play.watchers.begin_life(labsim::elapsed(), S1);
+            play.watchers.begin_construction(S1, true);
+            play.show(view(S1, 0, &[]))?;
+            play.watchers.end_construction(S1)?;
+            play.show(view(S1, u64::from(is_restored), &[]))?;
+            play.watchers.end_startup(S1)
+        })
+    };
+    assert_eq!((restarts(true).1, restarts(false).1), (None, Some(Code::TermForgotten)));
 }
 
 #[test]
@@ -297,7 +363,7 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
     assert_eq!(late(true, candidate(S0, 1)), warned);
     assert_eq!(late(true, view(S0, 1, &[])), warned);
     assert_eq!(late(false, candidate(S0, 1)).1, Some(Code::AppendAcceptedInLowerTerm));
-    assert_eq!(late(false, view(S0, 1, &[])).1, Some(Code::VoteRequestOfFollower));
+    assert_eq!(late(false, view(S0, 1, &[])).0, [Code::VoteRequestOfFollower]);
 }
 
 #[test]

@@ -85,7 +85,12 @@ impl Watcher for Quorum {
         if let Some(vote) = model.vote(event) {
             self.votes.entry(vote).or_default().insert(event.from);
         }
-        if event.is_a_leaders() { self.judge(model, event.term(), event.from, event.at) } else { Ok(()) }
+        if !event.is_a_leaders() {
+            return Ok(());
+        }
+        // The members of a configuration other than the first are known from the logs in the views.
+        let judged = self.judge(model, event.term(), event.from, event.at);
+        judged.map_err(|finding| finding.seen_from_outside(!model.has_changes()))
     }
 }
 

@@ -13,9 +13,9 @@ use raft_interface::{EntryId, Index, ServerId, Settings, View};
 
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
-    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, batch_limit, commit_durability,
-    heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership, message_rules,
-    needless_step_down, overdue_elections, restored_log, slow_backtracking, term_and_index_regression,
+    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
+    commit_durability, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership,
+    message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking, term_and_index_regression,
     unjustified_refusals,
 };
 use crate::check::Finding;
@@ -125,13 +125,15 @@ macro_rules! all_watchers {
 
 // The watchers are asked in this order. They judge a server's role, what it forgot, its log, its messages, its beliefs
 // about others, and the commits that follow from them; and at the end, what came too late. A watcher without a
-// condition is also asked in a run that goes on past a violation, where it tells how near the run comes to harm.
+// condition is also asked in a run that goes on past a violation, where it tells how near the run comes to harm. The
+// harm itself is left to `outside_witness.rs`.
 all_watchers! {
     senders: message_rules::Senders where is_intact,
     monotone: term_and_index_regression::Monotone where is_intact,
-    one_vote_per_term: OneVotePerTerm,
+    applied_terms: applied_terms::AppliedTerms where is_intact,
+    one_vote_per_term: OneVotePerTerm where is_intact,
     membership: membership::Membership where is_intact,
-    election_safety: ElectionSafety,
+    election_safety: ElectionSafety where is_intact,
     quorum: Quorum,
     log_rules: log_rules::LogRules where is_intact,
     replies: message_rules::Replies where is_intact,
