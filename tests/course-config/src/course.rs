@@ -44,8 +44,12 @@ pub struct Weights {
     pub warning_percent: f64,
     /// The maximum deduction for all warnings together, in per cent of the lab part's points.
     pub warnings_max_percent: f64,
-    /// The maximum score of a lab part that has a safety violation, in per cent of its points.
+    /// The maximum score of a lab part whose tests have shown harm, in per cent of its points.
     pub safety_cap_percent: f64,
+    /// The deduction for all broken safety rules of Raft together, in per cent of the lab part's points.
+    pub violations_percent: f64,
+    /// The budget of a lab part's search for harm, in simulator steps.
+    pub harm_search_steps: u64,
 }
 
 /// The numbers of seeds with which grading runs the tests.
@@ -138,7 +142,13 @@ impl Part {
 
 impl Default for Weights {
     fn default() -> Self {
-        Self { warning_percent: 2.0, warnings_max_percent: 10.0, safety_cap_percent: 50.0 }
+        Self {
+            warning_percent: 2.0,
+            warnings_max_percent: 10.0,
+            safety_cap_percent: 50.0,
+            violations_percent: 15.0,
+            harm_search_steps: 15_000_000,
+        }
     }
 }
 
@@ -226,6 +236,7 @@ impl Course {
             ("warning_percent", self.weights.warning_percent),
             ("warnings_max_percent", self.weights.warnings_max_percent),
             ("safety_cap_percent", self.weights.safety_cap_percent),
+            ("violations_percent", self.weights.violations_percent),
         ];
         if let Some((key, _)) = weights.iter().find(|(_, percent)| !(0.0..=100.0).contains(percent)) {
             return Err(format!("`{key}` has to be a number from 0 to 100"));

@@ -263,7 +263,18 @@ impl From<Run> for Report {
         let original =
             |elapsed| Original { elapsed, decisions: result.taken_by_whole, is_fully_shrunk: !result.may_shrink };
         Self {
-            run: run::Run { job, outcome, stats, process, warnings, remarks, faults, decisions, output },
+            run: run::Run {
+                job,
+                outcome,
+                stats,
+                process,
+                warnings,
+                remarks,
+                faults,
+                decisions,
+                continuation: None,
+                output,
+            },
             saved,
             original: result.whole.map(original),
             story,

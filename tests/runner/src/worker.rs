@@ -61,8 +61,8 @@ pub fn pool(setting: &Setting) -> Pool {
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     let with_page = |(report, record): (Report, Record)| Report { page: store_page(&report, &record), ..report };
     match task {
-        Task::Seed if mode != Mode::Recorded => Run::once(job, mode).into(),
-        Task::Seed | Task::Recorded => with_page(once::record(job, None)),
+        Task::Seed | Task::Graded if mode != Mode::Recorded => Run::once(job, mode).into(),
+        Task::Seed | Task::Graded | Task::Recorded => with_page(once::record(job, None)),
         Task::Traced(name) => {
             let (run, trace) = once::run_traced(job);
             // The pool has created the file. If the trace cannot be written, the pool finds out when it reads the file.

@@ -9,6 +9,7 @@ mod copied_file_freshness;
 mod course_file;
 mod dependencies;
 mod former_names;
+mod graded_harm;
 mod habit_files;
 mod handout_picture_freshness;
 mod handout_stages;

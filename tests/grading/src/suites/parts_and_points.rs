@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use course_config::{COURSE_FILE, Course, Metadata, workspace_around};
+use course_config::{COURSE_FILE, Course, Metadata, Weights, workspace_around};
 
 use super::steps::compiled_steps;
 use super::{HandoutStep, LabTest, Part, bonus_detection, compiled_tests};
@@ -63,8 +63,23 @@ fn digest_of(course: &Course, chosen: &[Part]) -> String {
         !(part.optional || part.on_request) || chosen.iter().any(|own| own.name == part.name)
     };
     course.parts.iter().filter(counts).for_each(|part| part.tests.hash(&mut hasher));
-    format!("{:?}", course.weights).hash(&mut hasher);
+    weights_text(course.weights).hash(&mut hasher);
     format!("{:016x}", hasher.finish())
+}
+
+/// Returns the text that stands for the weights in the digest. Stored sweeps have this digest, so the text must not change
+/// for weights that they could have. A later weight is therefore added only if it differs from its default.
+fn weights_text(weights: Weights) -> String {
+    let Weights { warning_percent, warnings_max_percent, safety_cap_percent, .. } = weights;
+    let mut text = format!(
+        "Weights {{ warning_percent: {warning_percent:?}, warnings_max_percent: {warnings_max_percent:?}, \
+         safety_cap_percent: {safety_cap_percent:?} }}"
+    );
+    let later = |weights: Weights| (weights.violations_percent, weights.harm_search_steps);
+    if later(weights) != later(Weights::default()) {
+        text += &format!(" {} {}", weights.violations_percent, weights.harm_search_steps);
+    }
+    text
 }
 
 /// Returns the reason why the tests of a lab part run only when they are named, if they do.
@@ -204,6 +219,14 @@ mod tests {
         let [raft, warm_up] = [[super::super::PART_2A], [super::super::PART_1A]];
         assert_eq!(digest_of(&course, &raft), digest_of(&without, &raft));
         assert_ne!(digest_of(&course, &warm_up), digest_of(&without, &warm_up));
+    }
+
+    #[test]
+    fn the_digest_of_the_default_course_is_the_one_in_stored_sweeps() {
+        let mut course = Course::default();
+        assert_eq!(digest_of(&course, &[]), "b8cdb03fd213ada0");
+        course.weights.violations_percent = 20.0;
+        assert_ne!(digest_of(&course, &[]), "b8cdb03fd213ada0");
     }
 
     #[test]

@@ -12,7 +12,7 @@
 //! |---|---|
 //! | 1, or none | nothing |
 //! | 2 | thrift: each figure above its usual limit costs a tenth of its test |
-//! | 3 | warnings, thrift among them, and safety violations, by the weights in `tests/course.toml` |
+//! | 3 | warnings, thrift among them, broken safety rules and harm, by the weights in `tests/course.toml` |
 
 use course_config::Weights;
 

@@ -5,10 +5,14 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::part_searches::{SearchLimits, search_parts};
+use super::run::digest;
 use super::shards::ShardList;
 use super::sweep_record::{self, RunSet, SweepFile, SweepResults, SweepStore};
-use super::{exit_code, print};
-use crate::report::{Style, sweep_summary};
+use super::{exit_code, print, processors};
+use crate::report::{Card, Style, sweep_summary};
+use crate::run::sources::quoted;
+use crate::run::{Setting, note_signals};
 use grading::suites::{Registry, Scoring};
 
 /// Make one report card from the saved results of several `cargo lab run` commands.
@@ -24,6 +28,10 @@ pub(super) struct ReportCommand {
     /// Print the long report card, with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
+    /// Make the searches for harm that the results lack, as those of shards do. The workspace must have the sources that
+    /// the results are from
+    #[arg(long)]
+    search_harm: bool,
 }
 
 impl ReportCommand {
@@ -71,8 +79,14 @@ impl ReportCommand {
         if missing > 0 {
             eprintln!("note: {missing} runs were to be made, and are not there: the sweep was stopped, or still runs");
         }
+        let file = first.map(|(_, file)| file).unwrap_or_default();
+        let files = Vec::from_iter(self.files.iter().map(|file| quoted(file))).join(" ");
+        results.card.settled_by = Some(format!("cargo lab report {files} --search-harm"));
+        let are_shards_whole = shards.check();
+        if self.search_harm && are_shards_whole.is_ok() {
+            self.search(&mut results.card, &file, registry, scoring)?;
+        }
         print(&if self.json {
-            let file = first.map(|(_, file)| file).unwrap_or_default();
             sweep_summary(&results.card, registry, scoring, file.strictness, file.sources.as_deref(), None) + "\n"
         } else if self.verbose {
             results.card.long(registry, scoring, results.wall)
@@ -80,6 +94,20 @@ impl ReportCommand {
             results.card.short(registry, scoring, results.wall)
                 + &results.mistakes.render("", None, Style::for_stdout(false))
         });
-        shards.check().map(|()| exit_code(results.card.worst()))
+        are_shards_whole.map(|()| exit_code(results.card.worst()))
+    }
+
+    /// Makes the searches for harm that `card` lacks. `file` is the first of the files that the card is made from.
+    fn search(&self, card: &mut Card, file: &SweepFile, registry: &Registry, scoring: Scoring) -> Result<(), String> {
+        if card.due_searches(registry).is_empty() {
+            return Ok(());
+        }
+        if file.sources.as_deref() != Some(&digest(registry)) {
+            return Err("these results are from other sources, so this program cannot search for their harm; run the \
+                        command in the workspace that has made them, or leave out --search-harm"
+                .to_owned());
+        }
+        let _ = note_signals(); // Without it, Ctrl-C ends the search with no card.
+        search_parts(card, registry, scoring, &Setting::of(processors()), SearchLimits::default(), self.json, |_| {})
     }
 }

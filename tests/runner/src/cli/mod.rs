@@ -12,6 +12,8 @@ mod list;
 mod merge_results;
 mod mit_name_hints;
 mod obstacle;
+mod part_searches;
+mod progress;
 mod replay;
 mod round;
 mod run;

@@ -9,6 +9,7 @@ use course_config::Shard;
 use labsim::shrink::RunFile;
 
 use super::harm::{HarmOptions, NamedRuns, show_harm};
+use super::part_searches::SearchLimits;
 use super::run_selector::{RunSelector, SelectedRun, is_json};
 use super::saved_run_replay::{SavedResults, run_files, run_saved};
 use super::strict_flag::StrictFlag;
@@ -82,6 +83,10 @@ pub(super) struct RunCommand {
     /// With --harm: stop the search after this many simulator steps [default: 20 million, or up to half a minute]
     #[arg(long, value_name = "N", requires = "harm", allow_negative_numbers = true)]
     steps: Option<u64>,
+    /// Give each search of a graded run for harm this many simulator steps; with fewer than the course's, and with 0 for
+    /// no search, the points are provisional [default: as in tests/course.toml]
+    #[arg(long, value_name = "N", conflicts_with = "harm", allow_negative_numbers = true)]
+    search_steps: Option<u64>,
     /// Print the long report of each test that fails, and a report card with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
@@ -177,13 +182,23 @@ impl RunCommand {
             }
             self.sweep(&cases, strictness, registry)
         };
-        sweep.results.fail_fast.deadline =
-            self.limit_sweep_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
+        let deadline = self.limit_sweep_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
+        sweep.results.fail_fast.deadline = deadline;
+        sweep.jobs.is_graded = matches!(scoring, Scoring::ByHarm(_));
         // On OS threads two clusters at once would disturb each other's timers.
         let is_real = sweep.plan.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if is_real { 1 } else { processors() }, usize::from);
-        let (limits, json, debug, shrinks) = (self.limits(), self.json, self.debug, !self.no_shrink);
-        Ok(sweep.carry_out(registry, SweepOptions { workers, limits, json, debug, shrinks, style, scoring }, saved))
+        let options = SweepOptions {
+            workers,
+            limits: self.limits(),
+            json: self.json,
+            debug: self.debug,
+            shrinks: !self.no_shrink,
+            style,
+            scoring,
+            search: SearchLimits { steps: self.search_steps, deadline },
+        };
+        Ok(sweep.carry_out(registry, options, saved))
     }
 
     /// Returns true if the arguments of `lab run` name saved runs (`.run` files), and false if they name tests. Fails
@@ -263,7 +278,8 @@ impl RunCommand {
         }
         let jobs = plan.runs.without(&results.runs).jobs(registry, plan.strictness);
         let (count, store) = (results.card.total().runs, SweepStore::here()?);
-        if jobs.is_empty() {
+        let lacks_search = plan.makes_searches() && !results.card.due_searches(registry).is_empty();
+        if jobs.is_empty() && !lacks_search {
             if !self.json {
                 print("the last run is complete\n");
             }
@@ -317,7 +333,7 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
 
 /// Returns a hash that identifies the code under test, so that results of different builds are not mixed. It is of the
 /// sources, or of the executable if `registry` has tests other than the labs' own.
-fn digest(registry: &Registry) -> String {
+pub(super) fn digest(registry: &Registry) -> String {
     let is_of_labs = registry.all().all(|test| suites::find(test.name).is_some());
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
 }

@@ -1,4 +1,6 @@
 //! Executes a sweep (tests under many seeds), records each run, and prints the report card and the worst failure.
+//!
+//! The card comes before the report, unless it has to wait for a search for harm. Then the student gets the report first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -7,9 +9,11 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
+use super::part_searches::{SearchLimits, search_parts};
+use super::print;
+use super::progress::Progress;
 use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
-use super::{print, progress_bar};
 use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
 use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, ShrinkBudget, interrupted};
 use crate::units::micros;
@@ -44,6 +48,7 @@ pub(super) struct SweepOptions {
     pub(super) shrinks: bool,
     pub(super) style: Style,
     pub(super) scoring: Scoring,
+    pub(super) search: SearchLimits,
 }
 
 impl SweepOptions {
@@ -86,20 +91,84 @@ impl SweepOptions {
     }
 }
 
+/// What the runs of a sweep leave for its end, besides their results.
+#[derive(Default)]
+struct Aftermath {
+    dedup: ReportDeduplicator,
+    /// The remarks of the runs, which stand above the short card.
+    remarks: String,
+    /// The number of runs that were not made.
+    missing: u64,
+    /// Why runs were not made, if that is a fault of the tests or of the machine.
+    fault: Option<String>,
+    /// True if a run in this process has damaged it.
+    must_exit: bool,
+}
+
 impl Sweep {
     /// Executes the remaining runs of this sweep, prints the report card and the failures, and returns the exit code.
     /// `saved` has the results of the `.run` files that were replayed before, which are reported too.
-    pub(super) fn carry_out(self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
-        let SweepOptions { workers, limits, json, debug, style, scoring, .. } = options;
-        let Self { plan, jobs, mut results, record } = self;
-        let (begun, earlier) = (Instant::now(), results.card.total().runs);
-        // The output of a single run is shown as it comes.
-        let shows_output = jobs.len() == 1 && earlier == 0;
-        let bar = if shows_output { ProgressBar::hidden() } else { progress_bar(earlier.saturating_add(jobs.len())) };
-        let (mut record, mut card, mut mistakes) = (record, results.card, results.mistakes);
-        saved.unreported.drain(..).for_each(|run| mistakes.add(run));
+    pub(super) fn carry_out(mut self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
+        let SweepOptions { json, style, scoring, .. } = options;
+        let all_runs = self.results.card.total().runs.saturating_add(self.jobs.len());
+        let progress = if self.shows_output() { Progress::hidden() } else { Progress::new(all_runs, json) };
+        saved.unreported.drain(..).for_each(|run| self.results.mistakes.add(run));
+        let mut after = self.make_runs(options, &progress);
+        let is_short = !json && !style.is_verbose;
+        let mistakes = &mut self.results.mistakes;
+        let worst_run = is_short.then(|| options.worst_run(mistakes, &self.plan, registry, &progress.bar)).flatten();
+        progress.bar.finish_and_clear();
+
+        self.results.card.settled_by = self.settling_command(options);
+        let may_search = self.plan.makes_searches() && !options.debug && after.missing == 0;
+        let searches =
+            may_search && options.search.steps != Some(0) && !self.results.card.due_searches(registry).is_empty();
+        let short_card =
+            |results: &SweepResults| after.remarks.clone() + &results.card.short(registry, scoring, results.wall);
+        let report =
+            is_short.then(|| self.results.mistakes.render(&short_card(&self.results), worst_run.as_ref(), style));
+        if searches {
+            eprint!("{}", saved.reminder());
+            if let Some(report) = &report {
+                print(&format!("{}\n", report.trim_start_matches('\n')));
+            }
+            after.fault = self.search(registry, options).err();
+        }
+        let SweepResults { card, mistakes, wall, .. } = &mut self.results;
+        if json {
+            let SweepPlan { sources, strictness, shard, .. } = &self.plan;
+            print(&(report::sweep_summary(card, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
+        } else if is_short {
+            print(&short_card(&self.results));
+        } else {
+            mistakes.keep_warnings();
+            let warnings = mistakes.render("", None, style);
+            let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
+            print(&(warnings + &after.dedup.repeat_counts() + &card.long(registry, scoring, *wall)));
+        }
+        if !searches {
+            eprint!("{}", saved.reminder());
+            print(&report.unwrap_or_default());
+        }
+        self.exit_code(&after, &saved)
+    }
+
+    /// Returns true for a sweep of a single run, whose output is shown as it comes.
+    fn shows_output(&self) -> bool {
+        self.jobs.len() == 1 && self.results.card.total().runs == 0
+    }
+
+    /// Executes the remaining runs, and records and counts each result.
+    fn make_runs(&mut self, options: SweepOptions, progress: &Progress) -> Aftermath {
+        let SweepOptions { workers, limits, json, debug, style, .. } = options;
+        let shows_output = self.shows_output();
+        let Self { plan, jobs, results, record } = self;
+        let SweepResults { card, mistakes, fail_fast, wall, .. } = results;
+        let begun = Instant::now();
+        let all_runs = card.total().runs.saturating_add(jobs.len());
+        let bar = &progress.bar;
+        let mut after = Aftermath::default();
         let mut reported = BTreeSet::new();
-        let (mut dedup, mut short_card) = (ReportDeduplicator::default(), String::new());
 
         // The current run of each worker: if a sweep is killed, these are on the screen.
         let mut at_work = BTreeMap::new();
@@ -111,31 +180,30 @@ impl Sweep {
                 bar.set_message(at_work.values().cloned().collect::<Vec<_>>().join(", "));
             }
         };
-        // In this process a run may be the last one, if the program has damaged the process.
-        let mut must_exit = false;
         let each = |result: Report| {
             let run = &result.run;
-            must_exit |= debug && run.process.must_exit();
+            // In this process a run may be the last one, if the program has damaged the process.
+            after.must_exit |= debug && run.process.must_exit();
             let mut summary = RunSummary::from(run);
             let mut text = String::new();
             match (json, style.is_verbose) {
                 (true, _) => {
                     text = summary.json() + "\n";
                     if run.job.case.file.is_some() {
-                        bar.suspend(|| eprint!("{}", dedup.short_remarks(run)));
+                        bar.suspend(|| eprint!("{}", after.dedup.short_remarks(run)));
                     }
                 }
-                (false, true) => text = dedup.remarks(run),
-                (false, false) => short_card += &dedup.short_remarks(run),
+                (false, true) => text = after.dedup.remarks(run),
+                (false, false) => after.remarks += &after.dedup.short_remarks(run),
             }
             sweep_record::mark_untimed(&mut summary.line);
-            summary.line.swept_us = micros(results.wall + begun.elapsed());
+            summary.line.swept_us = micros(*wall + begun.elapsed());
             card.strip(&mut summary.line);
-            add(&mut record, &summary.whole());
+            add(record, &summary.whole());
             card.count(&summary);
             // The long report of each test's first failed run is printed as soon as that run is known.
             if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {
-                text = dedup.long_report(&options.investigate(result.clone(), plan.mode, &bar)) + "\n" + &text;
+                text = after.dedup.long_report(&options.investigate(result.clone(), plan.mode, bar)) + "\n" + &text;
             }
             if !text.is_empty() {
                 bar.suspend(|| print(&text));
@@ -149,36 +217,43 @@ impl Sweep {
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
             }
-            if must_exit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            progress.remind(|| {
+                format!("{} of {all_runs} runs are made, {} failed", card.total().runs, card.total().failed)
+            });
+            if after.must_exit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
         let mut pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
-        let done = pool.sweep(&jobs, &mut results.fail_fast, begins, each);
+        let fault = pool.sweep(jobs, fail_fast, begins, each).err();
         drop(pool);
-        let wall = results.wall + begun.elapsed();
-        let is_short = !json && !style.is_verbose;
-        let worst_run = is_short.then(|| options.worst_run(&mut mistakes, &plan, registry, &bar)).flatten();
-        bar.finish_and_clear();
+        *wall += begun.elapsed();
+        let missing = all_runs - card.total().runs;
+        Aftermath { missing, fault: fault.map(|fault| format!("{fault}\n{missing} runs were not made")), ..after }
+    }
 
-        short_card += &card.short(registry, scoring, wall);
-        let missing = jobs.len() - (card.total().runs - earlier);
-        if json {
-            let sources = Some(&*plan.sources);
-            print(&(report::sweep_summary(&card, registry, scoring, plan.strictness, sources, plan.shard) + "\n"));
-        } else if is_short {
-            print(&short_card);
-        } else {
-            mistakes.keep_warnings();
-            let warnings = mistakes.render("", None, style);
-            let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
-            print(&(warnings + &dedup.repeat_counts() + &card.long(registry, scoring, wall)));
+    /// Makes the searches for harm that the points depend on, and records their results.
+    fn search(&mut self, registry: &Registry, options: SweepOptions) -> Result<(), String> {
+        let setting = Setting { limits: options.limits, ..Setting::of(options.workers) };
+        let store = |search: &_| add(&mut self.record, &sweep_record::search_line(search));
+        search_parts(&mut self.results.card, registry, options.scoring, &setting, options.search, options.json, store)
+            .map_err(|fault| format!("{fault}\nthe search for harm was not made"))
+    }
+
+    /// Returns the command that goes on from this sweep's runs with the searches for harm, if there is such a command.
+    fn settling_command(&self, options: SweepOptions) -> Option<String> {
+        if self.plan.shard.is_some() {
+            return Some("cargo lab report --search-harm, with the files of all shards".to_owned());
         }
-        eprint!("{}", saved.reminder());
-        if is_short {
-            print(&mistakes.render(&short_card, worst_run.as_ref(), style));
-        }
-        let fault = done.err().map(|fault| {
-            eprintln!("error: {fault}\n{missing} runs were not made; this is a fault of the tests or of the machine");
+        let record = self.record.as_ref().filter(|_| self.plan.makes_searches() && !options.debug)?;
+        Some(format!("cargo lab run --resume={}", record.name()))
+    }
+
+    /// Says why runs were not made, if any were not, and returns the exit code.
+    fn exit_code(&self, after: &Aftermath, saved: &SavedResults) -> ExitCode {
+        let Aftermath { missing, must_exit, .. } = *after;
+        let card = &self.results.card;
+        let fault = after.fault.as_ref().map(|fault| {
+            eprintln!("error: {fault}; this is a fault of the tests or of the machine");
             Kind::Harness
         });
         let worst = card.worst().into_iter().chain(fault).min();
@@ -188,7 +263,7 @@ impl Sweep {
         }
         if let Some(code) = interrupted().filter(|_| missing > 0) {
             let count = card.total().runs;
-            let how = match record {
+            let how = match &self.record {
                 Some(record) => format!("to make the other {missing}: cargo lab run --resume={}", record.name()),
                 None => format!("the other {missing} can't be made by --resume, since there is no record"),
             };

@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::diagnostic::{COLUMNS, wrapped};
+use super::part_safety::{PartSafety, TestSafety};
 use super::points::{self, PartPoints, Points};
 use super::run_json::{RunLine, RunSummary, Verdict};
-use crate::run::{TestCase, sources};
+use crate::run::{Job, PartSearch, TestCase, sources};
 use crate::units::seconds;
-use grading::check::{Class, Kind, ResourceUsage, Rule};
+use grading::check::{Kind, ResourceUsage, Rule};
 use grading::harness::advice;
 use grading::suites::{Part, Registry, Scoring};
 use grading::watch::Goal;
@@ -75,7 +76,7 @@ struct Row {
     shortest: Option<(Duration, u64)>,
     /// The ids of the rules about which the test's runs had warnings.
     warned_rules: BTreeSet<String>,
-    has_safety_violation: bool,
+    safety: TestSafety,
 }
 
 impl Row {
@@ -94,11 +95,12 @@ impl Row {
         }
         let of = u64::from(case.points());
         let wasted = if scoring == Scoring::Thrift { self.wasted().min(10) } else { 0 };
-        [10, 10 - wasted].map(|kept| Points { tenths: of * kept * self.tally.passed() / known, of })
+        let kept_runs = if matches!(scoring, Scoring::ByHarm(_)) { self.safety.kept_runs } else { 0 };
+        [10, 10 - wasted].map(|kept| Points { tenths: of * kept * (self.tally.passed() + kept_runs) / known, of })
     }
 
     fn note_findings(&mut self, run: &RunSummary) {
-        self.has_safety_violation |= run.class() == Some(Class::Safety);
+        self.safety.note(run);
         self.warned_rules.extend(run.warnings.iter().filter_map(|warning| warning.rule.clone()));
         // A line of an earlier release has its thrift only in its figures. In a strict run, waste is the failure.
         if run.verdict == Verdict::Pass && run.spent.values().any(is_waste) {
@@ -134,6 +136,9 @@ pub struct Card {
     /// True if some runs were read from a results file that does not record coverage goals, the situations that a test
     /// should reach. The card then reports no goal as missed.
     lacks_goals: bool,
+    searches: Vec<PartSearch>,
+    /// The command that makes the searches for harm that this card lacks, if a command can go on from its runs.
+    pub(crate) settled_by: Option<String>,
 }
 
 impl Card {
@@ -208,15 +213,52 @@ impl Card {
             // What a step of a handout finds costs no points.
             let rows = Vec::from_iter(rows.into_iter().filter(|(case, _)| case.test.handout_step().is_none()));
             let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
-            Some(PartPoints::new(
-                part,
-                points,
-                warned_rules,
-                rows.iter().any(|(_, row)| row.has_safety_violation),
-                scoring,
-            ))
+            Some(PartPoints::new(part, points, warned_rules, &self.safety(registry, part), scoring))
         };
         registry.parts.iter().copied().filter_map(of_part).collect()
+    }
+
+    /// Adds the result of a search for harm.
+    pub(crate) fn add_search(&mut self, search: PartSearch) {
+        self.searches.push(search);
+    }
+
+    /// Returns what the runs of `part` and its search have shown of its safety. Steps of the handouts do not count.
+    pub(super) fn safety(&self, registry: &Registry, part: Part) -> PartSafety {
+        let mut safety = PartSafety::default();
+        for (case, row) in self.rows(registry) {
+            if case.test.part.name == part.name && case.test.handout_step().is_none() {
+                safety.add_test(case, &row.safety);
+            }
+        }
+        self.searches.iter().filter(|search| search.part == part.name).for_each(|search| safety.add_search(search));
+        safety
+    }
+
+    /// Returns the runs at which the searches for harm begin that this card lacks. Only a part that was run with all its
+    /// tests is searched, so that a student who examines a few runs does not wait.
+    pub(crate) fn due_searches(&self, registry: &Registry) -> Vec<Job> {
+        let parts = registry.parts.iter().filter(|part| self.has_whole(registry, **part));
+        parts.filter_map(|part| self.unsettled(registry, *part)).collect()
+    }
+
+    fn has_whole(&self, registry: &Registry, part: Part) -> bool {
+        let mut tests = registry.all().filter(|test| test.part.name == part.name);
+        tests.all(|test| self.rows.contains_key(test.name) || test.unbegun_other_part().is_some())
+    }
+
+    /// Returns the first violation of `part`, if the part's points depend on a search that was not made.
+    fn unsettled(&self, registry: &Registry, part: Part) -> Option<Job> {
+        let has_points =
+            self.rows(registry).iter().any(|(case, _)| case.test.part.name == part.name && case.points() > 0);
+        self.safety(registry, part).unsettled().filter(|_| has_points)
+    }
+
+    /// Returns the command that settles the points of `part`, if they are provisional.
+    pub(super) fn settling_command(&self, registry: &Registry, part: Part) -> Option<String> {
+        self.unsettled(registry, part)?;
+        let own = self.settled_by.clone().filter(|_| self.has_whole(registry, part));
+        Some(own.unwrap_or_else(|| format!("cargo lab run {}", part.name)))
     }
 
     /// Builds the rows of the card's table: the tests for which `is_shown` is true, their lab parts, and the total.
@@ -347,7 +389,25 @@ impl Card {
         let line = |(reason, parts, lost): (String, Vec<&str>, u64)| {
             format!("{}: {}.{} points lost for {reason}", parts.join(", "), lost / 10, lost % 10)
         };
-        reasons.into_iter().map(line).collect()
+        reasons.into_iter().map(line).chain(self.safety_remarks(registry, scoring)).collect()
+    }
+
+    /// Returns the lines that say what each part's broken rules cost, what harm was found, and what is provisional.
+    fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
+        for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {
+            lines.extend(self.safety(registry, points.part).remark(points));
+            let Some(command) = self.settling_command(registry, points.part) else { continue };
+            match provisional.iter_mut().find(|(known, _)| *known == command) {
+                Some((_, parts)) => parts.push(points.part.name),
+                None => provisional.push((command, vec![points.part.name])),
+            }
+        }
+        let line = |(command, parts): (String, Vec<&str>)| {
+            format!("{}: provisional until a search for harm: {command}", parts.join(", "))
+        };
+        lines.into_iter().chain(provisional.into_iter().map(line)).collect()
     }
 
     /// Returns two lists of lines for the long report card. The first gives the highest measured use of each resource
@@ -414,8 +474,8 @@ impl TableRow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Outcome, Run};
-    use grading::check::{Code, Finding};
+    use crate::run::{Continuation, Outcome, Run};
+    use grading::check::{Code, Finding, Harm};
     use grading::suites::Weights;
 
     #[test]
@@ -484,6 +544,72 @@ mod tests {
 
     fn by_harm() -> Scoring {
         Scoring::ByHarm(Weights::default())
+    }
+
+    /// Returns a card of two seeds of each test of 2A and 2B. In `reelection_2a`, seed 1 breaks a rule and goes on.
+    fn card_with(continuation: Option<Continuation>) -> Card {
+        let mut card = Card::default();
+        for test in Registry::labs().all().filter(|test| ["2a", "2b"].contains(&test.part.name)) {
+            card.count(&run(test.name, None, &[]));
+            let mut second = run(test.name, (test.name == "reelection_2a").then_some(Code::SecondVote), &[]);
+            second.line.seed = 1;
+            second.continuation = continuation.clone().filter(|_| second.verdict == Verdict::Fail);
+            card.count(&serde_json::from_str(&second.whole()).expect("it is a line"));
+        }
+        card
+    }
+
+    fn search(from: &str, harm: Option<Harm>) -> PartSearch {
+        let harmful = harm.map(|_| "swarm_2a --seed 9".to_owned());
+        PartSearch {
+            part: "2a".to_owned(),
+            from: from.to_owned(),
+            runs: 70,
+            steps: 1,
+            harm,
+            harmful,
+            is_complete: true,
+        }
+    }
+
+    /// Returns the tenths of 2A and 2B, and the words of the short card.
+    fn graded(card: &Card) -> (Vec<u64>, String) {
+        let text = card.short(&Registry::labs(), by_harm(), Duration::ZERO);
+        let tenths = card.points(&Registry::labs(), by_harm()).iter().map(|part| part.tenths).collect();
+        (tenths, Vec::from_iter(text.split_whitespace()).join(" "))
+    }
+
+    #[test]
+    fn only_harm_limits_a_part_and_the_card_is_provisional_until_its_search() {
+        let mut card = card_with(Some(Continuation { passed: true, ..Continuation::default() }));
+        let due = |card: &Card| Vec::from_iter(card.due_searches(&Registry::labs()).iter().map(Job::to_string));
+        assert_eq!(due(&card), ["reelection_2a --seed 1"]);
+        card.add_search(search("reelection_2a --seed 7", None));
+        let (tenths, text) = graded(&card);
+        assert!(
+            tenths == [170, 300] && text.contains("provisional until a search for harm: cargo lab run 2a"),
+            "{text}"
+        );
+
+        card.add_search(search("reelection_2a --seed 1", None));
+        let (tenths, text) = graded(&card);
+        assert!(text.contains("2a: 3.0 points lost for broken safety rules; no harm was found in 71 runs"), "{text}");
+        assert!(tenths == [170, 300] && !text.contains("provisional") && due(&card).is_empty(), "{text}");
+        assert_eq!(card.worst(), Some(Kind::Safety));
+
+        card.add_search(search("reelection_2a --seed 7", Some(Harm::TwoLeaders)));
+        let (tenths, text) = graded(&card);
+        assert!(
+            tenths == [100, 300] && text.contains("lead one term: cargo lab run swarm_2a --seed 9 --harm"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn a_run_that_fails_when_it_goes_on_loses_its_share_and_an_older_line_keeps_its_price() {
+        assert_eq!(graded(&card_with(Some(Continuation::default()))).0, [150, 300]);
+        let older = card_with(None);
+        assert!(graded(&older).0 == [100, 300] && older.due_searches(&Registry::labs()).is_empty());
     }
 
     #[test]

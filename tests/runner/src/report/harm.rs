@@ -84,8 +84,8 @@ fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> Strin
         let place =
             run.finding().and_then(|panic| panic.place.as_ref()).map_or(String::new(), |at| format!(" at {at}"));
         text += &paragraph(&format!(
-            "  panics: {count} of the runs ended in a panic after the violation. A panic is no harm, but it may have \
-             prevented harm. The first run ended{place} with: {}",
+            "  panics: {count} of the runs ended in a panic after the violation. A panic is no harm after a \
+             violation that rests on your view, but it may have prevented harm. The first run ended{place} with: {}",
             run.ending()
         ));
         text += &format!("  that panic: cargo lab replay {} --harm\n", run.job);

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::card::Card;
 use super::points::{self, PartPoints};
-use crate::run::{sources, strictness};
+use crate::run::{PartSearch, sources, strictness};
 use crate::units::micros;
+use grading::check::Harm;
 use grading::suites::{LabTest, Registry, Scoring, points_digest};
 use grading::watch::Strictness;
 
@@ -33,6 +34,8 @@ struct SummaryLine<'a> {
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
+    /// True if the points of a part depend on a search for harm that was not made, or was cut short.
+    provisional: bool,
     /// Which warnings fail a run, as a value of `LAB_STRICT`. It is null if none does.
     strict: Option<&'static str>,
     /// The version of the tests.
@@ -54,6 +57,18 @@ struct PartLine<'a> {
     lost: LostPoints,
     warned_rules: &'a BTreeSet<String>,
     safety_violation: bool,
+    limited: bool,
+    harm: Option<Harm>,
+    /// The arguments of the run that shows the harm.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    harmful: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    runs_without_harm: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    search: Option<PartSearch>,
+    /// The command that makes the search, if the points are provisional.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settled_by: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     optional: bool,
 }
@@ -62,20 +77,32 @@ struct PartLine<'a> {
 struct LostPoints {
     failures: f64,
     warnings: f64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    violations: Option<f64>,
     safety_cap: f64,
 }
 
 impl<'a> PartLine<'a> {
-    fn of(part: &'a PartPoints) -> Self {
+    fn of(part: &'a PartPoints, card: &Card, registry: &Registry) -> Self {
+        let safety = card.safety(registry, part.part);
+        let runs_without_harm = safety.runs_without_harm();
+        let violations = runs_without_harm.map(|_| points(part.lost_to_violations));
+        let (harm, harmful) = safety.harm.unzip();
         let [failures, warnings, safety_cap] =
             [part.lost_to_failures, part.lost_to_warnings, part.lost_to_safety_cap].map(points);
         Self {
             part: part.part.name,
             points: points(part.tenths),
             of: part.of,
-            lost: LostPoints { failures, warnings, safety_cap },
+            lost: LostPoints { failures, warnings, violations, safety_cap },
             warned_rules: &part.warned_rules,
             safety_violation: part.has_safety_violation,
+            limited: part.is_limited,
+            harm,
+            harmful,
+            runs_without_harm,
+            search: safety.search,
+            settled_by: card.settling_command(registry, part.part),
             optional: part.part.is_optional(),
         }
     }
@@ -96,10 +123,12 @@ pub(crate) fn sweep_summary(
 ) -> String {
     let (total, parts) = (card.total(), card.points(registry, scoring));
     let earned = points::total(&parts);
+    let lines = Vec::from_iter(parts.iter().map(|part| PartLine::of(part, card, registry)));
     line(&SummaryLine {
         points: points(earned.tenths),
         of: earned.of,
-        parts: parts.iter().map(PartLine::of).collect(),
+        provisional: lines.iter().any(|part| part.settled_by.is_some()),
+        parts: lines,
         strict: strictness::value(strictness),
         summary: true,
         runs: total.runs,

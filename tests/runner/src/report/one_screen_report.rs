@@ -91,6 +91,7 @@ fn render(
         Note::of("called by", verbose::callers(&report.run).1.iter().take(CALLERS_MAX), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
+        Note::of("evidence", verbose::evidence(finding), 0),
         Note::of("story", verbose::steps(story), MOMENT_WIDTH),
         Note::of("note", verbose::symptom(report), 0),
         Note::of("possible cause", possible_causes(&report.run), 2),

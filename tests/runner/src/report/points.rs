@@ -3,10 +3,14 @@
 //! A test earns its points in proportion to the seeds that it passed. Warnings and safety violations count for a whole
 //! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
 //! up, so the last tenth needs the last seed.
+//!
+//! A part with harm pays for its broken rules too, before it is limited. Harm could otherwise cost less than no harm.
 
 use std::collections::BTreeSet;
 
 use grading::suites::{Part, Scoring};
+
+use super::part_safety::PartSafety;
 
 /// A score: the points earned, in tenths, out of the whole points that can be earned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -41,12 +45,16 @@ pub struct PartPoints {
     pub lost_to_failures: u64,
     /// The points lost to warnings, in tenths.
     pub lost_to_warnings: u64,
-    /// The points, in tenths, that are lost because a safety violation caps the lab part's score.
+    /// The points, in tenths, that are lost for broken safety rules of Raft whose harm was not found.
+    pub lost_to_violations: u64,
+    /// The points, in tenths, that are lost for safety violations in a part that is limited.
     pub lost_to_safety_cap: u64,
     /// The ids of the rules that caused warnings in the runs of this lab part.
     pub warned_rules: BTreeSet<String>,
     /// True if a run has a safety violation.
     pub has_safety_violation: bool,
+    /// True if the part's points are limited, since its tests have shown harm or a violation that needs no harm.
+    pub is_limited: bool,
 }
 
 /// Returns the total of the parts that were run. Optional parts count only if no other part was run.
@@ -61,36 +69,43 @@ impl PartPoints {
         self.part.is_optional() && all.iter().any(|other| !other.part.is_optional())
     }
 
-    /// Computes a lab part's score, with the deductions for warnings and the cap for a safety violation. `passed` is
+    /// Computes a lab part's score, with the deductions for warnings and violations, and the cap for harm. `passed` is
     /// the points for the seeds that passed, and `earned` is those points minus the penalty for wasted resources.
     pub(super) fn new(
         part: Part,
         [passed, earned]: [Points; 2],
         warned_rules: BTreeSet<String>,
-        has_safety_violation: bool,
+        safety: &PartSafety,
         scoring: Scoring,
     ) -> Self {
         let of = passed.of;
-        let (mut after_warnings, mut cap) = (earned.tenths, u64::MAX);
+        let mut after_warnings = earned.tenths;
+        let mut tenths = after_warnings;
         if let Scoring::ByHarm(weights) = scoring {
             // Millionths of the part are whole numbers, so that no tenth depends on floating-point rounding.
             let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
             let percent = (weights.warning_percent * warned_rules.len() as f64).min(weights.warnings_max_percent);
             after_warnings = earned.tenths.saturating_sub(share(percent).div_ceil(1_000_000));
-            if has_safety_violation {
-                cap = share(weights.safety_cap_percent) / 1_000_000;
+            tenths = after_warnings;
+            if safety.first_violation.is_some() {
+                tenths = tenths.saturating_sub(share(weights.violations_percent).div_ceil(1_000_000));
+            }
+            if safety.is_limited {
+                tenths = tenths.min(share(weights.safety_cap_percent) / 1_000_000);
             }
         }
-        let tenths = after_warnings.min(cap);
+        let lost_to_safety = after_warnings - tenths;
         Self {
             part,
             of,
             tenths,
             lost_to_failures: of * 10 - passed.tenths,
             lost_to_warnings: passed.tenths - after_warnings,
-            lost_to_safety_cap: after_warnings - tenths,
+            lost_to_violations: if safety.is_limited { 0 } else { lost_to_safety },
+            lost_to_safety_cap: if safety.is_limited { lost_to_safety } else { 0 },
             warned_rules,
-            has_safety_violation,
+            has_safety_violation: safety.is_limited || safety.first_violation.is_some(),
+            is_limited: safety.is_limited,
         }
     }
 
@@ -112,7 +127,20 @@ mod tests {
 
     fn part(tenths: u64, of: u64, rules: usize, is_unsafe: bool, scoring: Scoring) -> PartPoints {
         let rules = (0..rules).map(|rule| rule.to_string()).collect();
-        PartPoints::new(PART_2A, [Points { tenths, of }; 2], rules, is_unsafe, scoring)
+        let safety = PartSafety { is_limited: is_unsafe, ..PartSafety::default() };
+        PartPoints::new(PART_2A, [Points { tenths, of }; 2], rules, &safety, scoring)
+    }
+
+    #[test]
+    fn a_broken_rule_costs_its_share_and_harm_never_costs_less() {
+        let first_violation = Some(crate::run::Run::sample("reelection_2a", 0, None).job);
+        let earned = |tenths, is_limited| {
+            let safety = PartSafety { first_violation, is_limited, ..PartSafety::default() };
+            let points = [Points { tenths, of: 20 }; 2];
+            PartPoints::new(PART_2A, points, BTreeSet::new(), &safety, Scoring::ByHarm(Weights::default())).tenths
+        };
+        assert_eq!([200, 110, 20].map(|tenths| earned(tenths, false)), [170, 80, 0]);
+        assert_eq!([200, 110, 20].map(|tenths| earned(tenths, true)), [100, 80, 0]);
     }
 
     #[test]

@@ -12,9 +12,9 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::run::{Outcome, Run};
+use crate::run::{Continuation, Outcome, Run};
 use crate::units::micros;
-use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule};
+use grading::check::{Class, Code, Finding, Harm, Kind, ResourceUsage, Rule};
 use grading::watch::Goal;
 
 /// How a run ended.
@@ -111,6 +111,12 @@ pub struct RunSummary {
     pub(crate) finding: FindingFields,
     #[serde(default)]
     pub(crate) warnings: Vec<WarningLine>,
+    /// The harm that the finding is by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) harm: Option<Harm>,
+    /// How the run ends if it goes on past its violation. A safety violation without this limits its part.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) continuation: Option<Continuation>,
 }
 
 /// A [`Finding`] in the form that is written to JSON. Its code is a string and not an enum, so that the codes of
@@ -132,6 +138,8 @@ pub(crate) struct FindingFields {
     pub(crate) figure: Option<String>,
     thread: Option<String>,
     pub(crate) place: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    rests_on_view: bool,
 }
 
 /// A warning in JSON.
@@ -162,6 +170,7 @@ impl FindingFields {
             figure,
             thread,
             place,
+            rests_on_view: finding.rests_on_view,
         }
     }
 }
@@ -209,7 +218,7 @@ impl Deref for RunSummary {
 
 impl From<RunLine> for RunSummary {
     fn from(line: RunLine) -> Self {
-        Self { line, finding: FindingFields::default(), warnings: Vec::new() }
+        Self { line, finding: FindingFields::default(), warnings: Vec::new(), harm: None, continuation: None }
     }
 }
 
@@ -242,7 +251,14 @@ impl From<&Run> for RunSummary {
             swept_us: 0,
         };
         let finding = run.finding().map(FindingFields::of).unwrap_or_default();
-        Self { line, finding, warnings: run.warnings.iter().map(WarningLine::of).collect() }
+        Self {
+            line,
+            finding,
+            warnings: run.warnings.iter().map(WarningLine::of).collect(),
+            harm: run.finding().and_then(Harm::of),
+            // `--check-determinism` may have replaced the violation.
+            continuation: run.continuation.clone().filter(|_| Continuation::job_after(run).is_some()),
+        }
     }
 }
 

@@ -38,6 +38,11 @@ fn add_below(page: &mut Vec<String>, most: usize, heading: &str, lines: &[String
     }
 }
 
+/// Says that a finding rests on the view, if it does, and what the view has to show for that check.
+pub(super) fn evidence(finding: &Finding) -> Option<String> {
+    finding.demand_on_view().map(|demand| format!("your `View`; check also that {demand}"))
+}
+
 /// Formats the long report of a failed run, which `--verbose` prints.
 pub(crate) fn long_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
@@ -52,6 +57,7 @@ pub(crate) fn long_report(report: &Report) -> String {
     let mut page = title(&report.run, finding);
     page.extend(details(report, finding));
     page.extend(culprit(&report.run, finding));
+    page.extend(evidence(finding).map(|evidence| format!("  evidence: {evidence}")));
     page.extend(symptom(report).map(|line| format!("  {line}")));
     page.extend(possible_causes(&report.run).iter().map(|cause| format!("  possible cause: {}", shortened(cause))));
     page.extend(other_warnings(&report.run).iter().map(|other| format!("  also seen: {}", shortened(other))));

@@ -36,7 +36,7 @@ pub(super) fn sweep(
     // The output of a job is shown once.
     let second_pass = Setting { shows_output: false, ..first_pass.clone() };
     let mut second_fail_fast = FailFast::default();
-    let mut requests = jobs.iter().map(|job| (job, Task::Seed)).peekable();
+    let mut requests = jobs.requests().peekable();
     while requests.peek().is_some() && interrupted().is_none() {
         let block = requests.by_ref().take(BLOCK_RUNS * setting.workers.max(1));
         let firsts = Pool::new(&first_pass).collect(block, fail_fast, &mut begins)?;

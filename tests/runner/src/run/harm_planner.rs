@@ -96,14 +96,23 @@ pub(super) struct HarmPlanner<'a> {
     registry: &'a Registry,
     /// The run with the violation whose harm is searched for.
     violating: Job,
+    /// New runs get the seeds after this seed.
+    seeds_after: u64,
     sources: Vec<Source>,
     targets: Vec<Target>,
     aimed: Cost,
 }
 
 impl<'a> HarmPlanner<'a> {
-    /// Plans a search for the harm of `violation`, which the run `violating` has. It uses only the tests of `parts`.
-    pub(super) fn new(registry: &'a Registry, parts: &[Part], violating: Job, violation: &Finding) -> Self {
+    /// Plans a search for the harm of `violation`, which the run `violating` has. It uses only the tests of `parts`,
+    /// and new runs get the seeds after `seeds_after`.
+    pub(super) fn new(
+        registry: &'a Registry,
+        parts: &[Part],
+        violating: Job,
+        violation: &Finding,
+        seeds_after: u64,
+    ) -> Self {
         let is_drawn = |test: &&LabTest| test.setup.drawn.is_some() && test.is_expected() && parts.contains(&test.part);
         let mut cases = vec![violating.case];
         for test in registry.all().filter(is_drawn) {
@@ -116,7 +125,7 @@ impl<'a> HarmPlanner<'a> {
         }
         let sources = cases.into_iter().map(|case| Source { case, cost: Cost::default(), score: 0 }).collect();
         let targets = vec![Target { job: violating, violation: violation.clone(), steps: UNTRIED_STEPS, attempts: 0 }];
-        Self { registry, violating, sources, targets, aimed: Cost::default() }
+        Self { registry, violating, seeds_after, sources, targets, aimed: Cost::default() }
     }
 
     /// Chooses the next runs.
@@ -131,7 +140,7 @@ impl<'a> HarmPlanner<'a> {
     fn next_seed(&mut self) -> Job {
         let source = self.sources.iter_mut().min_by_key(|source| source.load()).expect("the failed test is a source");
         source.cost.chosen += 1;
-        Job { case: source.case, seed: self.violating.seed.wrapping_add(source.cost.chosen), ..self.violating }
+        Job { case: source.case, seed: self.seeds_after.wrapping_add(source.cost.chosen), ..self.violating }
     }
 
     /// Returns a run with faults that are aimed at the next target, or `None` if no faults can be aimed at that target.

@@ -3,20 +3,23 @@
 //! Each run of the search goes on past its violations ([`Strictness::UntilHarm`]). The search first makes the runs that
 //! the user has named, up to the first violation. Then it spends its budget on the runs that `harm_planner.rs` chooses.
 //!
+//! `lab run --harm` searches with the tests of all finished parts. A graded run searches each part with its own tests.
+//!
 //! The budget is counted in simulator steps, and runs are chosen in batches of a fixed size. So the result depends neither
 //! on the machine nor on the number of workers.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use grading::check::{Finding, Harm, Kind};
+use grading::check::{Code, Finding, Harm, Kind};
 use grading::suites::{LabTest, Part, Registry};
 use grading::watch::Strictness;
 
 use super::harm_planner::{HarmPlanner, aimed_file, violations};
 use super::interrupt::interrupted;
 use super::job::{Job, TestCase};
+use super::part_search::PartSearch;
 use super::pool::protocol::Task;
 use super::pool::{FailFast, Pool};
 use super::result::{Report, Run};
@@ -29,6 +32,8 @@ use super::shrink::{CALL_STEPS, overhead};
 const STOPPED_STEPS: u64 = 8_000_000;
 /// After this many runs of a test had to be ended by force, the search for a first violation leaves the test out.
 const STOPPED_MAX: u32 = 3;
+/// How far from its first violation's seed a part's search draws new seeds. The graded runs have tried the nearer seeds.
+const GRADED_SEEDS_MAX: u64 = 1_000_000;
 
 /// The result of a search for harm.
 #[derive(Debug, Default)]
@@ -78,8 +83,11 @@ pub(crate) fn first_violation(run: &Run) -> Option<&Finding> {
     violations(run).next()
 }
 
-fn harm_of(run: &Run) -> Option<Harm> {
-    run.finding().and_then(Harm::of)
+/// Returns the harm of a run that goes on past its violations.
+pub(super) fn harm_of(run: &Run) -> Option<Harm> {
+    let holds = |finding: &&Finding| run.job.case.file.is_none() || !finding.code.relies_on_own_faults();
+    let end = run.finding().filter(holds)?;
+    violations(run).filter(holds).find_map(|violation| Harm::after(violation, end))
 }
 
 fn until_harm(job: Job) -> Job {
@@ -162,34 +170,76 @@ impl<'a> HarmSearcher<'a> {
     /// If no worker process starts.
     pub fn finish(mut self, shrinks: bool) -> Result<HarmSearch, String> {
         if let HarmSearch { violating: Some(job), violation: Some(violation), harmful: None, .. } = &self.result {
-            self.search(*job, &violation.clone())?;
+            let job = *job;
+            let violation = violation.clone();
+            let parts = self.finished_parts(job.case.test.part)?;
+            let planner = HarmPlanner::new(self.registry, &parts, job, &violation, job.seed);
+            self.search(planner, Some(&violation), None)?;
         }
         if let Some(Report { run, .. }) = self.result.harmful.take_if(|report| report.saved.is_none()) {
             let shrunk = shrinks.then(|| self.pool.shrink(&run)).flatten();
             self.result.cpu += shrunk.as_ref().map_or(Duration::ZERO, |shrunk| shrunk.cpu);
+            // A panic is harm only after its violation, and shrinking keeps only the panic.
+            let shrunk = shrunk.filter(|shrunk| harm_of(&shrunk.report.run).is_some());
             self.result.harmful = Some(shrunk.map_or_else(|| self.pool.explain(run), |shrunk| shrunk.report));
         }
         Ok(self.result)
     }
 
-    /// Spends the budget on further runs, up to the first run that ends in harm.
-    fn search(&mut self, violating: Job, violation: &Finding) -> Result<(), String> {
-        let parts = self.finished_parts(violating.case.test.part)?;
-        let mut planner = HarmPlanner::new(self.registry, &parts, violating, violation);
-        let (budget, mut limit) = (self.budget, self.budget);
-        while self.result.steps < limit && interrupted().is_none() {
+    /// Searches the tests of a part for harm, from the run `first`, which breaks a safety rule. If that run is of a step,
+    /// only the step is searched, since the rest of its part may not be written yet. The search ends at `deadline`.
+    ///
+    /// # Errors
+    ///
+    /// If no worker process starts.
+    pub fn search_part(mut self, first: Job, deadline: Option<Instant>) -> Result<PartSearch, String> {
+        let test = first.case.test;
+        self.find_violation(&[first.case], Some(SeedRange::only(first.seed)))?;
+        if self.result.harmful.is_none() {
+            // A program that is not deterministic may not repeat its violation.
+            let violation = self.result.violation.clone().unwrap_or_else(|| Finding::new(Code::TestFindsViolation));
+            let parts = Vec::from_iter(test.handout_step().is_none().then_some(test.part));
+            let seeds_after = first.seed.wrapping_add(GRADED_SEEDS_MAX) % (u64::MAX / 2);
+            let planner = HarmPlanner::new(self.registry, &parts, until_harm(first), &violation, seeds_after);
+            self.search(planner, None, deadline)?;
+        }
+        let harm = self.result.harm();
+        Ok(PartSearch {
+            part: test.part.name.to_owned(),
+            from: first.to_string(),
+            runs: self.result.all_runs(),
+            steps: self.result.steps,
+            harm,
+            harmful: self.result.harmful.as_ref().map(|report| report.run.job.to_string()),
+            is_complete: harm.is_some() || self.result.steps >= self.budget,
+        })
+    }
+
+    /// Spends the budget on the runs that `planner` chooses, up to the first run that ends in harm. If `preferred` is
+    /// given, a run that begins with a violation of the same rule is worth a little more search.
+    fn search(
+        &mut self,
+        mut planner: HarmPlanner<'_>,
+        preferred: Option<&Finding>,
+        deadline: Option<Instant>,
+    ) -> Result<(), String> {
+        let budget = self.budget;
+        let mut limit = budget;
+        let is_late = || deadline.is_some_and(|deadline| deadline <= Instant::now());
+        while self.result.steps < limit && interrupted().is_none() && !is_late() {
             self.execute(planner.next_batch().into_iter(), |result, run| {
                 planner.learn(&run, cost_of(&run));
                 result.steps += cost_of(&run);
                 if harm_of(&run).is_some() {
                     // Harm after another rule may come from another mistake. It is kept if no better run comes soon.
-                    let is_of_rule = first_violation(&run).is_some_and(|first| first.rule == violation.rule);
+                    let rule = first_violation(&run).and_then(|first| first.rule);
+                    let is_of_rule = preferred.is_none_or(|preferred| preferred.rule == rule);
                     limit = limit.min(result.steps + if is_of_rule { 0 } else { budget / 10 });
                     if is_of_rule || result.harmful.is_none() {
                         result.harmful = Some(run.into());
                     }
                 }
-                result.steps >= limit
+                result.steps >= limit || is_late()
             })?;
         }
         // The commands in the report name the scenario files of these runs.

@@ -7,6 +7,7 @@ use grading::watch::Strictness;
 use scenario_file::Script;
 use serde::{Deserialize, Serialize};
 
+use super::pool::protocol::Task;
 use super::scenario::{ScenarioFile, path_in};
 use super::seeds::SeedRange;
 use super::sources::quoted;
@@ -170,12 +171,14 @@ pub struct Jobs {
     ranges: Vec<(u64, TestCase, SeedRange)>,
     /// Which warnings fail a run, for all jobs in the list.
     pub(crate) strictness: Strictness,
+    /// True if a run that breaks a safety rule of Raft goes on for its points.
+    pub(crate) is_graded: bool,
 }
 
 impl Jobs {
     /// Lists the seeds of each test case, in the given order.
     pub fn new(ranges: impl IntoIterator<Item = (TestCase, SeedRange)>, strictness: Strictness) -> Self {
-        let mut jobs = Self { ranges: Vec::new(), strictness };
+        let mut jobs = Self { ranges: Vec::new(), strictness, is_graded: false };
         for (case, seeds) in ranges.into_iter().filter(|(_, seeds)| !seeds.is_empty()) {
             jobs.ranges.push((jobs.len(), case, seeds));
         }
@@ -198,6 +201,11 @@ impl Jobs {
         let (before, case, seeds) = self.ranges[next.checked_sub(1)?];
         let offset = index - before;
         (offset < seeds.len()).then(|| Job { case, seed: seeds.first + offset, strictness: self.strictness })
+    }
+
+    /// Iterates over the jobs in order, each with what a worker is to do with it.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (Job, Task)> {
+        self.iter().map(|job| (job, if self.is_graded { Task::Graded } else { Task::Seed }))
     }
 
     /// Iterates over the jobs in order.

@@ -7,6 +7,7 @@
 //! Boundary: runs tests and returns their results. It formats no report.
 
 mod captured_output;
+mod continuation;
 mod determinism;
 pub(crate) mod hand_in;
 mod harm_planner;
@@ -17,6 +18,7 @@ pub(crate) mod logger;
 pub(crate) mod logger_detection;
 mod machine_delay;
 pub(crate) mod once;
+mod part_search;
 pub(crate) mod paths;
 pub(crate) mod pool;
 pub(crate) mod printed_lines;
@@ -32,10 +34,12 @@ mod swarm_scenario;
 pub(crate) mod trace_diff;
 
 pub use self::captured_output::Output;
+pub use self::continuation::Continuation;
 pub(crate) use self::harm_search::first_violation;
 pub use self::harm_search::{HarmSearch, HarmSearcher};
 pub use self::interrupt::{interrupted, note_signals};
 pub use self::job::{Job, Jobs, Mode, TestCase};
+pub use self::part_search::PartSearch;
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
 pub(crate) use self::result::FailureSignature;
 pub use self::result::{CausedBy, Failure, Original, Outcome, ProcessState, Report, Run, Stats};

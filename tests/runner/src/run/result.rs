@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use story::Story;
 
 use super::captured_output::Output;
+use super::continuation::Continuation;
 use super::job::Job;
 use super::saved::Saved;
 use super::sources::quoted;
@@ -40,6 +41,9 @@ pub struct Run<J = Job> {
     /// The faults, preemptions and other random decisions that the run took. It is filled in only during shrinking, and
     /// in the replay of a `.run` file.
     pub decisions: Taken,
+    /// How the run ends if it goes on past its violation. Only a graded run that breaks a safety rule of Raft has this.
+    #[serde(skip)]
+    pub continuation: Option<Continuation>,
     /// What the run printed in a worker process, unless that was shown at once.
     #[serde(skip)]
     pub output: Output,
@@ -188,8 +192,8 @@ pub(crate) struct FailureSignature {
 
 impl<J> Run<J> {
     fn with_job<K>(self, job: K) -> Run<K> {
-        let Self { job: _, outcome, stats, process, warnings, remarks, faults, decisions, output } = self;
-        Run { job, outcome, stats, process, warnings, remarks, faults, decisions, output }
+        let Self { job: _, outcome, stats, process, warnings, remarks, faults, decisions, continuation, output } = self;
+        Run { job, outcome, stats, process, warnings, remarks, faults, decisions, continuation, output }
     }
 }
 

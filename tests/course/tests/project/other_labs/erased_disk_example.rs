@@ -4,7 +4,7 @@
 use labsim::disk::Image;
 use labsim::node::Node;
 use tests::harness::{ELECTION_TIME, Lab, Retry, command};
-use tests::suites::{LabTest, PART_2D, Setup};
+use tests::suites::{LabTest, PART_2A, PART_2B, PART_2D, Setup};
 
 use super::two_groups_example;
 
@@ -42,6 +42,20 @@ pub(crate) const ERASED_AND_PANICS: LabTest = LabTest {
     },
     ..ERASED_DISK
 };
+
+/// The only test of a part. It ends right after its violation, so no harm can follow.
+pub(crate) const HARMLESS_PART: LabTest = LabTest {
+    name: "harmless_2a",
+    part: PART_2A,
+    points: 20,
+    body: |lab| {
+        erase_a_copy(lab);
+    },
+    ..ERASED_DISK
+};
+
+/// The only test of another part, with harm under one seed in four.
+pub(crate) const HARMFUL_PART: LabTest = LabTest { name: "harmful_2b", part: PART_2B, points: 20, ..ERASED_DISK };
 
 /// The adversary of a later part, which the student has not written yet.
 pub(crate) const UNWRITTEN: LabTest = LabTest {

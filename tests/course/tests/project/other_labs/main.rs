@@ -18,10 +18,18 @@ fn main() -> std::process::ExitCode {
         &erased_disk_example::ERASED_AND_IDLE,
         &erased_disk_example::ERASED_AND_PANICS,
         &erased_disk_example::UNWRITTEN,
+        &erased_disk_example::HARMLESS_PART,
+        &erased_disk_example::HARMFUL_PART,
     ];
     tests.extend(&output_examples::TESTS);
     tests::cli::main_with(&Registry {
-        parts: &[ticket_server_example::TEST.part, two_groups_example::TEST.part, erased_disk_example::UNWRITTEN.part],
+        parts: &[
+            ticket_server_example::TEST.part,
+            erased_disk_example::HARMLESS_PART.part,
+            erased_disk_example::HARMFUL_PART.part,
+            two_groups_example::TEST.part,
+            erased_disk_example::UNWRITTEN.part,
+        ],
         tests,
     })
 }

@@ -3,7 +3,7 @@
 //!
 //! The first line lists the planned runs, and a digest of the sources. When a run is over, its line is added, as in
 //! `--json` with a little more. So the record of a sweep that was killed is complete up to its last run, and the report
-//! card can be made again from it.
+//! card can be made again from it. Each search for harm that settles a part adds a line after the runs.
 //!
 //! The records of earlier releases begin with the names of tests, and a digest of the executable. They can be read as
 //! well, and so can the output of `--json`, which begins with a run and ends with a summary.
@@ -24,13 +24,15 @@ pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
 pub(super) use self::writer::RecordWriter;
 use crate::report::{Card, Mistakes, RunLine, RunSummary, ShardLabel, Verdict};
-use crate::run::{FailFast, Mode, SeedRange, strictness};
+use crate::run::{FailFast, Mode, PartSearch, SeedRange, strictness};
 use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
 use grading::watch::Strictness;
 
 /// The version of the results file's format. It rises when an older program would misread what a newer one writes.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
+/// The first version whose runs have their coverage goals.
+const VERSION_WITH_GOALS: u32 = 2;
 /// The maximum length of a line in a results file. It is large because the plan for `--failed` lists each seed.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
@@ -80,6 +82,12 @@ impl SweepPlan {
         serde_json::from_slice(&line).ok()
     }
 
+    /// Returns true if this sweep makes the searches for harm that its points depend on. A shard lacks the first violation
+    /// of the whole sweep, `--failed` lacks the runs that passed, and no seed repeats a run on OS threads.
+    pub(super) fn makes_searches(&self) -> bool {
+        self.shard.is_none() && !self.have_failed && self.mode != Mode::Real
+    }
+
     /// Returns true if the user has asked for exactly one run, as is done to examine a failure. A `--failed` that
     /// repeats only one run does not count.
     fn is_single(&self) -> bool {
@@ -123,8 +131,27 @@ struct SummaryLine {
     course: Option<String>,
     runs: Option<u64>,
     strict: Option<String>,
+    #[serde(default)]
+    parts: Vec<PartLine>,
     #[serde(flatten)]
     shard: Option<ShardLabel>,
+}
+
+/// A part in the summary line, with only its search for harm.
+#[derive(Deserialize)]
+struct PartLine {
+    search: Option<PartSearch>,
+}
+
+/// The line of a results file that has a search for harm.
+#[derive(Serialize, Deserialize)]
+struct SearchLine {
+    search: PartSearch,
+}
+
+/// Formats a search for harm as a line of a results file.
+pub(super) fn search_line(search: &PartSearch) -> String {
+    serde_json::to_string(&SearchLine { search: search.clone() }).expect("names and numbers are valid JSON")
 }
 
 /// The results of the runs that a `lab run` has finished, and their totals.
@@ -247,12 +274,17 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             *file.shards.last_mut().filter(|_| is_in_shard).map_or(&mut unlabelled_runs, |(_, runs)| runs) += 1;
             swept_us = swept_us.max(run.swept_us);
             results.add(&run, file.plan.as_ref());
-        } else if let Ok(SummaryLine { sources, course, runs, strict, shard, .. }) = serde_json::from_slice(&line) {
+        } else if let Ok(SummaryLine { sources, course, runs, strict, parts, shard, .. }) =
+            serde_json::from_slice(&line)
+        {
+            parts.into_iter().filter_map(|part| part.search).for_each(|search| results.card.add_search(search));
             let printed = std::mem::take(&mut unlabelled_runs);
             file.shards.extend(shard.map(|label| (label, printed)));
             file.strictness = strictness::parse(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
             (file.sources, file.course) = (file.sources.or(sources), file.course.or(course));
             file.summed = Some(file.summed.unwrap_or(0) + runs.unwrap_or(0));
+        } else if let Ok(SearchLine { search }) = serde_json::from_slice(&line) {
+            results.card.add_search(search);
         } else if let Some(plan) = first_line(&line, registry).map_err(|why| format!("{name}: {why}"))? {
             is_in_shard = plan.shard.is_some();
             file.shards.extend(plan.shard.map(|label| (label, 0)));
@@ -272,7 +304,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     if file.end == 0 {
         return Err(format!("{name} is empty, and has no runs"));
     }
-    if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION) {
+    if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
         results.card.lacks_sights();
     }
     // Without the duration of the sweep, the durations of its runs are used.
@@ -472,7 +504,7 @@ mod tests {
         let rows = [
             (vec![""], "has no runs"),
             (vec!["once upon a time\n"], "is no record of a sweep"),
-            (vec![r#"{"version":3,"sources":"5","new":1}"#], "a later release"),
+            (vec![r#"{"version":4,"sources":"5","new":1}"#], "a later release"),
             (
                 vec![&first, &first, r#"{"version":2,"sources":"6","mode":"simulated","runs":{}}"#],
                 "line 3: a sweep begins",

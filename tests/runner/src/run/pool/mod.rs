@@ -152,7 +152,7 @@ impl Pool {
         if self.launcher.setting.mode == Mode::Twice && !self.is_in_process() {
             return determinism::sweep(&self.launcher.setting, jobs, fail_fast, begins, each);
         }
-        self.execute(jobs.iter().map(|job| (job, Task::Seed)), fail_fast, begins, each)
+        self.execute(jobs.requests(), fail_fast, begins, each)
     }
 
     /// Replays a `.run` file in a new process. The report has the steps to the failure and an HTML page. Returns `None`

@@ -65,6 +65,9 @@ pub(crate) enum Task {
     /// Runs the test once under its seed, with no fault or preemption left out. The pool's `Mode` says how, for example
     /// simulated or on OS threads.
     Seed,
+    /// Runs the test as `Seed` does. If the run breaks a safety rule of Raft, the pool then has it made once more, to go on
+    /// past that violation.
+    Graded,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
     /// Runs the test under its seed, and writes its trace (the scheduler's thread switches) to the temporary file of

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::process::Process;
 use super::protocol::Task;
 use super::{Assignment, Executor, Setting, WorkerEvent};
-use crate::run::{Job, Report, interrupted, once};
+use crate::run::{Continuation, Job, Mode, Report, Run, interrupted, once};
 
 /// How many processes in a row may die before they begin a run, until the worker gives up starting new ones.
 const FALSE_STARTS_MAX: u32 = 3;
@@ -17,6 +17,7 @@ const FALSE_STARTS_MAX: u32 = 3;
 const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
 
 /// The kind of worker that executes the jobs of a pool.
+#[derive(Clone)]
 pub(super) enum WorkerKind {
     /// A process of the `lab` command.
     Command,
@@ -27,6 +28,7 @@ pub(super) enum WorkerKind {
 }
 
 /// The settings that all workers of a pool share.
+#[derive(Clone)]
 pub(super) struct Launcher {
     pub(super) setting: Setting,
     pub(super) kind: WorkerKind,
@@ -51,14 +53,50 @@ impl WorkerSlot {
     ) {
         let is_cancelled = || cancel.load(Ordering::Relaxed) || interrupted().is_some();
         for assignment in assignments {
-            let event =
-                match once::until_known(|| self.attempt(launcher, assignment.job, &assignment.task, &is_cancelled)) {
-                    Ok(report) => WorkerEvent::Finished { worker, number: assignment.number, report: Box::new(report) },
-                    Err(_) if is_cancelled() => continue,
-                    Err(reason) => WorkerEvent::Lost(Box::new(assignment), reason),
-                };
+            let event = match self.carry_out(launcher, assignment.job, &assignment.task, &is_cancelled) {
+                Ok(report) => WorkerEvent::Finished { worker, number: assignment.number, report: Box::new(report) },
+                Err(_) if is_cancelled() => continue,
+                Err(reason) => WorkerEvent::Lost(Box::new(assignment), reason),
+            };
             let _ = launcher.events.send(event);
         }
+    }
+
+    /// Makes the run of an assignment, and its continuation if it needs one.
+    fn carry_out(
+        &mut self,
+        launcher: &Launcher,
+        job: Job,
+        task: &Task,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Report, String> {
+        let mut report = once::until_known(|| self.attempt(launcher, job, task, is_cancelled))?;
+        if matches!(task, Task::Graded) {
+            self.go_on(launcher, &mut report.run, is_cancelled)?;
+        }
+        Ok(report)
+    }
+
+    /// Adds its continuation to a run that has broken a safety rule of Raft.
+    fn go_on(&mut self, launcher: &Launcher, red: &mut Run, is_cancelled: &dyn Fn() -> bool) -> Result<(), String> {
+        let Some(job) = Continuation::job_after(red) else { return Ok(()) };
+        // No seed repeats a run on OS threads, and a debugger would stop at each breakpoint a second time.
+        if launcher.setting.mode == Mode::Real || matches!(launcher.kind, WorkerKind::InProcess(_)) {
+            red.continuation = Some(Continuation::default());
+            return Ok(());
+        }
+        let continued = if launcher.setting.shows_output {
+            // The student reads the output of the red run, and not that of a second run.
+            let mut silent = launcher.clone();
+            silent.setting.shows_output = false;
+            let mut slot = Self::default();
+            once::until_known(|| slot.attempt(&silent, job, &Task::Seed, is_cancelled))?
+        } else {
+            once::until_known(|| self.attempt(launcher, job, &Task::Seed, is_cancelled))?
+        };
+        red.stats.cpu += continued.run.stats.cpu;
+        red.continuation = Some(Continuation::of(red, &continued.run));
+        Ok(())
     }
 
     /// Runs a job in this worker's process. If that process dies before the run begins, a new one is started. Returns

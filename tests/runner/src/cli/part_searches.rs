@@ -1,0 +1,64 @@
+//! Searches the parts of a graded run for harm, one after the other, and shows the progress of each search.
+
+use std::time::Instant;
+
+use grading::suites::{Registry, Scoring};
+
+use super::progress::Progress;
+use crate::report::Card;
+use crate::run::{HarmSearch, HarmSearcher, PartSearch, Pool, Setting, interrupted};
+
+/// The limits of the searches for harm of one command.
+#[derive(Clone, Copy, Default)]
+pub(super) struct SearchLimits {
+    /// The budget of each search in simulator steps, if the command line sets one in place of the course's.
+    pub(super) steps: Option<u64>,
+    /// The time at which all searches have to end.
+    pub(super) deadline: Option<Instant>,
+}
+
+/// Makes the searches that the points on `card` depend on, and adds their results to the card. `store` gets each result
+/// that settles a part. `is_quiet` turns off the lines that show progress in a pipe.
+///
+/// # Errors
+///
+/// If no worker process starts.
+pub(super) fn search_parts(
+    card: &mut Card,
+    registry: &Registry,
+    scoring: Scoring,
+    setting: &Setting,
+    limits: SearchLimits,
+    is_quiet: bool,
+    mut store: impl FnMut(&PartSearch),
+) -> Result<(), String> {
+    let Scoring::ByHarm(weights) = scoring else { return Ok(()) };
+    let budget = limits.steps.unwrap_or(weights.harm_search_steps);
+    let is_too_short = budget < weights.harm_search_steps;
+    let mut pool = Pool::new(setting);
+    for first in card.due_searches(registry) {
+        let is_late = limits.deadline.is_some_and(|deadline| deadline <= Instant::now());
+        if is_late || interrupted().is_some() {
+            break;
+        }
+        let part = first.case.test.part.name;
+        let progress = Progress::new(100, is_quiet);
+        progress.announce(&format!("{part}: a safety rule is broken; searching for harm (Ctrl-C ends the search)"));
+        let on_progress = |search: &HarmSearch| {
+            let percent = (search.steps / (budget / 100).max(1)).min(100);
+            let text = format!("searching {part} for harm; {} runs", search.all_runs());
+            progress.bar.set_position(percent);
+            progress.bar.set_message(text.clone());
+            progress.remind(|| format!("{text}, {percent} % of the budget"));
+        };
+        let searched = HarmSearcher::new(&mut pool, registry, budget, &on_progress).search_part(first, limits.deadline);
+        progress.bar.finish_and_clear();
+        let mut search = searched?;
+        search.is_complete &= search.harm.is_some() || !is_too_short;
+        if search.is_complete {
+            store(&search);
+        }
+        card.add_search(search);
+    }
+    Ok(())
+}

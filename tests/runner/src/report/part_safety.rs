@@ -1,0 +1,123 @@
+//! Sums up what the runs of a test and of a part have shown of their safety, and words that for the report card.
+//!
+//! A broken rule of Raft costs a share of the part. Only harm limits the part, and so do the safety rules of other labs.
+
+use grading::check::{Class, Harm};
+use grading::watch::Strictness;
+
+use super::points::PartPoints;
+use super::run_json::RunSummary;
+use crate::run::{Job, PartSearch, TestCase};
+
+/// What the runs of one test have shown of its safety.
+#[derive(Debug, Default)]
+pub(super) struct TestSafety {
+    /// The lowest seed that has broken a safety rule of Raft and has gone on.
+    first_seed: Option<u64>,
+    /// The number of runs that have gone on past a violation.
+    continued_runs: u64,
+    /// The number of those runs that have then passed.
+    pub(super) kept_runs: u64,
+    /// True if a run has shown harm, or has broken a safety rule that needs no harm.
+    is_limited: bool,
+    /// The lowest seed that has shown harm, and that harm.
+    harm: Option<(u64, Harm)>,
+}
+
+impl TestSafety {
+    pub(super) fn note(&mut self, run: &RunSummary) {
+        let harm = match &run.continuation {
+            Some(continuation) => {
+                self.first_seed = Some(self.first_seed.map_or(run.seed, |first| first.min(run.seed)));
+                self.continued_runs += 1;
+                self.kept_runs += u64::from(continuation.passed);
+                self.is_limited |= continuation.limits_part;
+                continuation.harm
+            }
+            // So the line of an earlier release keeps its price too.
+            None => {
+                self.is_limited |= run.class() == Some(Class::Safety);
+                run.harm
+            }
+        };
+        if let Some(harm) = harm.filter(|_| self.harm.is_none_or(|(seed, _)| run.seed < seed)) {
+            self.harm = Some((run.seed, harm));
+        }
+    }
+}
+
+/// What the runs of a part, and its search for harm, have shown of its safety.
+#[derive(Clone, Debug, Default)]
+pub(super) struct PartSafety {
+    /// The first run, by test and seed, that has broken a safety rule of Raft and has gone on.
+    pub(super) first_violation: Option<Job>,
+    pub(super) continued_runs: u64,
+    pub(super) kept_runs: u64,
+    pub(super) is_limited: bool,
+    /// The first harm that was found, and the arguments of the run that shows it.
+    pub(super) harm: Option<(Harm, String)>,
+    pub(super) search: Option<PartSearch>,
+}
+
+impl PartSafety {
+    /// Adds the runs of the part's next test.
+    pub(super) fn add_test(&mut self, case: TestCase, test: &TestSafety) {
+        let job = |seed| Job { case, seed, strictness: Strictness::Lenient };
+        self.first_violation = self.first_violation.or(test.first_seed.map(job));
+        self.continued_runs += test.continued_runs;
+        self.kept_runs += test.kept_runs;
+        self.is_limited |= test.is_limited;
+        if self.harm.is_none() {
+            self.harm = test.harm.map(|(seed, harm)| (harm, job(seed).to_string()));
+        }
+    }
+
+    /// Adds the result of a search in this part. Any search may show harm, but only the search that begins at the
+    /// part's first violation can say that there is none to be found.
+    pub(super) fn add_search(&mut self, search: &PartSearch) {
+        let Some(first) = self.first_violation.filter(|_| !self.is_limited) else { return };
+        if let Some(harm) = search.harm {
+            self.is_limited = true;
+            self.harm = Some((harm, search.harmful.clone().unwrap_or_default()));
+            self.search = Some(search.clone());
+        } else if search.from == first.to_string() && self.unsettled().is_some() {
+            self.search = Some(search.clone());
+        }
+    }
+
+    /// Returns the run at which a search for harm has to begin, if the part's points depend on such a search.
+    pub(super) fn unsettled(&self) -> Option<Job> {
+        let is_settled = self.is_limited || self.search.as_ref().is_some_and(|search| search.is_complete);
+        self.first_violation.filter(|_| !is_settled)
+    }
+
+    /// Returns the number of runs in which no harm was found, if the part has a broken rule and is not limited.
+    pub(super) fn runs_without_harm(&self) -> Option<u64> {
+        let searched = self.search.as_ref().map_or(0, |search| search.runs);
+        (self.first_violation.is_some() && !self.is_limited).then_some(self.continued_runs + searched)
+    }
+
+    /// Returns the card's line about the part's broken rules of Raft: the harm that they have led to, or else their price.
+    pub(super) fn remark(&self, points: &PartPoints) -> Option<String> {
+        self.first_violation?;
+        let part = points.part.name;
+        if let Some((harm, arguments)) = &self.harm {
+            return Some(format!("{part}: {}: cargo lab run {arguments} --harm", harm.clause()));
+        }
+        let runs = match self.runs_without_harm()? {
+            1 => "1 run".to_owned(),
+            count => format!("{count} runs"),
+        };
+        let lost = points.lost_to_violations;
+        let kept = match self.kept_runs {
+            0 => String::new(),
+            1 => "; 1 red run passes when it goes on, and keeps its points".to_owned(),
+            count => format!("; {count} red runs pass when they go on, and keep their points"),
+        };
+        Some(format!(
+            "{part}: {}.{} points lost for broken safety rules; no harm was found in {runs}{kept}",
+            lost / 10,
+            lost % 10
+        ))
+    }
+}
