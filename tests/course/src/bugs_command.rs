@@ -214,7 +214,8 @@ impl Bugs {
             block.shrunk = detection.and_then(|detection| {
                 Shrunk::of(&program, Job { test: registry.find(detection.test)?, seed: detection.seed })
             });
-            block.harm = self.harm.then(|| Harm::of(&program, &tests, first_seed, workers)).transpose()?;
+            block.harm =
+                self.harm.then(|| Harm::of(&program, &copy.root(), &tests, first_seed, workers)).transpose()?;
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));
             }

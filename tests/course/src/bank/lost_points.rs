@@ -1,20 +1,20 @@
 //! Measures how many points a planted bug loses in grading, and checks that the loss matches its severity.
 //!
-//! A bug with a safety violation has to lose half of its part's points. The tests treat any other bug as harmless, so
-//! the randomized adversary tests get many more runs to refute that.
+//! A bug with a safety violation has to lose the share of a broken rule, and half of its part if its harm is found. The
+//! tests treat any other bug as harmless, so the randomized adversary tests get many more runs to refute that.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::process::Command;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::detection_trial::{in_order, setting};
+use super::detection_trial::setting;
 use ::tests::check::{Class, Code};
-use ::tests::report::{Card, RunSummary};
-use ::tests::run::{Job, Jobs, Run, supervise_runs};
-use ::tests::suites::{self, LabTest, Registry, Scoring, Weights};
+use ::tests::run::{Job, Jobs, supervise_runs};
+use ::tests::suites::{self, LabTest, Weights};
 use ::tests::watch::Strictness;
 
 /// How many extra runs of the random-fault tests search for a safety violation, if grading a planted bug found none.
@@ -31,47 +31,112 @@ pub struct Harm {
     codes: BTreeSet<Code>,
     points: f64,
     of: u64,
+    /// True if the part is limited, for harm or for a rule that needs no harm.
+    is_limited: bool,
+    /// The number of runs of the part's search for harm, if there was a search.
+    search_runs: Option<u64>,
+    /// The simulator steps of that search.
+    search_steps: Option<u64>,
     /// The number of extra runs of the random-fault tests that searched for a safety violation after grading.
     adversary_runs: u64,
     /// The safety violation that an extra run found although grading had found none, with its test and seed.
     refuted_by: Option<String>,
 }
 
+/// A line of `lab run --json`.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Line {
+    Summary { parts: Vec<PartLine> },
+    Run { code: Option<Code>, warnings: Vec<WarningLine> },
+}
+
+#[derive(Deserialize)]
+struct WarningLine {
+    code: Code,
+}
+
+#[derive(Deserialize)]
+struct PartLine {
+    points: f64,
+    of: u64,
+    limited: bool,
+    search: Option<runner::run::PartSearch>,
+}
+
+/// Grades `tests` with the `lab` binary `program`, which was built in the workspace `root`. Returns the points of their
+/// part, and the codes of all findings.
+fn grade(
+    program: &Path,
+    root: &Path,
+    tests: &[&'static LabTest],
+    first_seed: u64,
+    workers: usize,
+) -> Result<(PartLine, BTreeSet<Code>), String> {
+    let mut command = Command::new(program);
+    command.current_dir(root).env_remove("LAB_STRICT").arg("run").args(tests.iter().map(|test| test.name));
+    command.args(["--json", &format!("--seeds={first_seed}.."), &format!("--jobs={workers}")]);
+    let output = command.output().map_err(|error| format!("{} cannot be started: {error}", program.display()))?;
+    let mut codes = BTreeSet::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
+            Line::Run { code, warnings } => codes.extend(warnings.iter().map(|warning| warning.code).chain(code)),
+            Line::Summary { mut parts } => return Ok((parts.pop().ok_or("no run was made")?, codes)),
+        }
+    }
+    Err(format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr)))
+}
+
 impl Harm {
-    /// Grades the `lab` binary `program`, which has a planted bug, with `tests` and the seeds from `first_seed` on. If
-    /// grading finds no safety violation, extra runs of the random-fault (adversary) tests search for one.
-    pub fn of(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Self, String> {
-        let run_all = |jobs: Jobs, each: &mut dyn FnMut(Run) -> ControlFlow<()>| {
-            supervise_runs(&jobs, &setting(program, workers), Strictness::Lenient, |_, _| {}, each)
-        };
-        let (mut card, mut codes) = (Card::default(), BTreeSet::new());
-        run_all(in_order(tests, first_seed).collect(), &mut |run| {
-            card.count(&RunSummary::of(&run));
-            codes.extend(run.finding.iter().chain(&run.warnings).map(|finding| finding.code));
-            ControlFlow::Continue(())
-        })?;
+    /// Grades the `lab` binary `program`, which was built with a planted bug in the workspace `root`, with `tests` and the
+    /// seeds from `first_seed` on. If grading finds no safety violation, extra runs of the adversary tests search for one.
+    pub fn of(
+        program: &Path,
+        root: &Path,
+        tests: &[&'static LabTest],
+        first_seed: u64,
+        workers: usize,
+    ) -> Result<Self, String> {
+        let (part, mut codes) = grade(program, root, tests, first_seed, workers)?;
         let class = codes.iter().map(|code| code.class()).min();
         codes.retain(|code| Some(code.class()) == class);
-        let part =
-            card.points(&Registry::labs(), Scoring::ByHarm(Weights::default())).pop().ok_or("no run was made")?;
-        let mut harm = Self { class, codes, points: part.tenths as f64 / 10.0, of: part.of, ..Self::default() };
+        let mut harm = Self {
+            class,
+            codes,
+            points: part.points,
+            of: part.of,
+            is_limited: part.limited,
+            search_runs: part.search.as_ref().map(|search| search.runs),
+            search_steps: part.search.as_ref().map(|search| search.steps),
+            ..Self::default()
+        };
         if class != Some(Class::Safety) {
-            run_all(adversary_jobs(part.part.name, first_seed + super::block_seeds(tests)), &mut |run| {
-                harm.adversary_runs += 1;
-                let violation = run.finding.as_ref().filter(|finding| finding.class() == Class::Safety);
-                harm.refuted_by = violation.map(|finding| format!("{} in {}", finding.code, run.result.arguments()));
-                if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-            })?;
+            let jobs = adversary_jobs(tests[0].part.name, first_seed + super::block_seeds(tests));
+            supervise_runs(
+                &jobs,
+                &setting(program, workers),
+                Strictness::Lenient,
+                |_, _| {},
+                |run| {
+                    harm.adversary_runs += 1;
+                    let violation = run.finding.as_ref().filter(|finding| finding.class() == Class::Safety);
+                    harm.refuted_by =
+                        violation.map(|finding| format!("{} in {}", finding.code, run.result.arguments()));
+                    if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+                },
+            )?;
         }
         Ok(harm)
     }
 
-    /// Returns whether grading treated the planted bug as severely as it deserves. If grading found a safety violation,
-    /// the points must not exceed the cap for such violations. If it found none, the extra adversary runs made
-    /// afterwards must have found none either.
+    /// Returns whether grading treated the planted bug as severely as it deserves. A safety violation has to cost the
+    /// share of a broken rule, and a part that is limited must not exceed its cap. If grading found no safety violation,
+    /// the extra adversary runs made afterwards must have found none either.
     pub fn holds(&self) -> bool {
+        let Weights { safety_cap_percent, violations_percent, .. } = Weights::default();
+        let percent_max = if self.is_limited { safety_cap_percent } else { 100.0 - violations_percent };
         match self.class {
-            Some(Class::Safety) => 100.0 * self.points <= Weights::default().safety_cap_percent * self.of as f64,
+            Some(Class::Safety) => 100.0 * self.points <= percent_max * self.of as f64,
             _ => self.refuted_by.is_none(),
         }
     }
@@ -91,13 +156,19 @@ impl fmt::Display for Harm {
         let codes: Vec<_> = self.codes.iter().map(|code| code.name()).collect();
         let class = self.class.map_or("nothing", Class::name);
         write!(f, "{:.1} of {} points; {class}: {}", self.points, self.of, codes.join(", "))?;
+        if self.class == Some(Class::Safety) {
+            f.write_str(if self.is_limited { "; limited" } else { "; no harm" })?;
+        }
+        if let Some(runs) = self.search_runs {
+            write!(f, " after a search of {runs} runs")?;
+        }
         match &self.refuted_by {
             Some(violation) => write!(f, "; BUT FURTHER RUNS FIND {violation}"),
             None if self.adversary_runs > 0 => {
                 write!(f, "; no safety violation in {} further runs", self.adversary_runs)
             }
             None if self.holds() => Ok(()),
-            None => f.write_str("; MORE THAN HALF"),
+            None => f.write_str("; TOO MANY POINTS"),
         }
     }
 }
@@ -109,7 +180,9 @@ mod tests {
     #[test]
     fn a_class_holds_by_its_points_or_by_further_runs() {
         let unsafe_with = |points| Harm { class: Some(Class::Safety), points, of: 30, ..Harm::default() };
-        assert!(unsafe_with(15.0).holds() && !unsafe_with(15.1).holds());
+        assert!(unsafe_with(25.5).holds() && !unsafe_with(25.6).holds());
+        let harmful_with = |points| Harm { is_limited: true, ..unsafe_with(points) };
+        assert!(harmful_with(15.0).holds() && !harmful_with(15.1).holds());
         let harmless = Harm { class: Some(Class::Warning), points: 29.4, of: 30, ..Harm::default() };
         assert!(harmless.holds() && !Harm { refuted_by: Some("two-leaders".into()), ..harmless }.holds());
     }

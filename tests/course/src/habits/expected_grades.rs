@@ -7,6 +7,7 @@
 //! | all compatible habits | 85 % of the points, and no safety violation |
 //! | each of these three | no failed run of a step of the handouts |
 //! | a mistake, with those habits | the finding of its header |
+//! | a slip in the view | 70 % of the points, and no part that is limited for harm |
 //!
 //! `grade.rs` runs the program.
 
@@ -15,7 +16,7 @@ use std::fmt;
 use ::tests::check::Class;
 use ::tests::suites::handout_steps;
 
-use super::{Expectation, Grade, Grader, Habit, Program, Report};
+use super::{Effect, Expectation, Grade, Grader, Habit, Program, Report};
 
 /// The total number of seeds after which `lab habits` stops running the adversary tests in search of a warning or
 /// failure that it expects but has not yet seen.
@@ -45,34 +46,39 @@ enum Claim {
     Alone,
     Together,
     Mistake,
+    Slip,
 }
 
 impl<'a> Case<'a> {
     /// Returns all test cases of `lab habits` for `program`: one with no habit switched on, one for each habit alone,
-    /// one with all compatible habits together, and one for each deliberate mistake.
+    /// one with all compatible habits together, and one for each deliberate mistake or slip.
     pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
         let own = || habits.iter().filter(move |habit| habit.program == program);
-        let compatible = own().filter(|habit| habit.is_compatible && !habit.is_mistake);
+        let compatible = own().filter(|habit| habit.is_compatible && habit.effect == Effect::Quirk);
         let compatible: Vec<&str> = compatible.map(|habit| habit.name.as_str()).collect();
         let whole = |name, claim, habits| {
             let name = format!("{}-{name}", program.name);
             Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[], is_swarm: false }
         };
         let single = |habit: &'a Habit| {
-            let others = compatible.iter().copied().filter(|_| habit.is_mistake && habit.is_compatible);
+            let others = compatible.iter().copied().filter(|_| habit.effect == Effect::Mistake && habit.is_compatible);
             Self {
                 name: habit.name.clone(),
                 habits: others.chain([habit.name.as_str()]).collect(),
                 parts: habit.parts.iter().map(String::as_str).collect(),
-                claim: if habit.is_mistake { Claim::Mistake } else { Claim::Alone },
+                claim: match habit.effect {
+                    Effect::Quirk => Claim::Alone,
+                    Effect::Mistake => Claim::Mistake,
+                    Effect::Slip => Claim::Slip,
+                },
                 findings: &habit.findings,
                 is_swarm: false,
             }
         };
         let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
-        cases.extend(own().filter(|habit| !habit.is_mistake).map(single));
+        cases.extend(own().filter(|habit| habit.effect == Effect::Quirk).map(single));
         cases.push(whole("together", Claim::Together, compatible.clone()));
-        cases.extend(own().filter(|habit| habit.is_mistake).map(single));
+        cases.extend(own().filter(|habit| habit.effect != Effect::Quirk).map(single));
         cases
     }
 
@@ -105,10 +111,14 @@ impl<'a> Case<'a> {
         Ok(grade)
     }
 
-    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a mistake.
+    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a mistake
+    /// or a slip.
     pub fn steps(&self, program: Program) -> Vec<&'static str> {
         let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
-        steps.filter(|_| self.claim != Claim::Mistake && !self.is_swarm).map(|step| step.test.name).collect()
+        steps
+            .filter(|_| !matches!(self.claim, Claim::Mistake | Claim::Slip) && !self.is_swarm)
+            .map(|step| step.test.name)
+            .collect()
     }
 
     /// Runs this case's steps. Returns a message for each step that fails, and for each warning if no habit is on.
@@ -136,17 +146,21 @@ impl<'a> Case<'a> {
             Claim::Alone if self.is_swarm && grade.reports.keys().any(is_failure) => 90.0,
             Claim::Alone => 95.0,
             Claim::Together => 85.0,
+            Claim::Slip => 70.0,
             Claim::Mistake => 0.0,
         };
         let is_allowed = |report: &Report| match self.claim {
             Claim::Alone if is_failure(report) && !self.is_swarm => false,
             Claim::Plain | Claim::Alone => self.findings.iter().any(|expected| expected.allows(report)),
             Claim::Together => report.code.class() != Class::Safety,
-            Claim::Mistake => true,
+            Claim::Mistake | Claim::Slip => true,
         };
         let mut objections = Vec::new();
         if grade.points * 100.0 < grade.of * percent_min {
             objections.push(format!("it has less than {percent_min} % of the points"));
+        }
+        if self.claim == Claim::Slip && !grade.limited.is_empty() {
+            objections.push(format!("it is limited for harm in {}", grade.limited.join(", ")));
         }
         objections.extend(self.missing(grade).map(|Expectation { code, function, .. }| {
             format!("no run has reported {}", Report { code: *code, function: function.clone() })
@@ -182,15 +196,17 @@ mod tests {
     use ::tests::check::Code;
 
     fn habits() -> Vec<Habit> {
-        let habit = |(name, findings, together, is_mistake)| {
+        let habit = |(name, findings, together, effect)| {
             let text = format!(
                 "# {name}: x\n# Parts: 2a\n# Harm: x\n# Findings: {findings}\n# Together: {together}\n\
                  in tests/rafts/handout/lib.rs\nreplace a\nwith HABIT"
             );
-            Habit::parse(name, &text, is_mistake).unwrap()
+            Habit::parse(name, &text, effect).unwrap()
         };
-        let late = ("late", "first-heartbeat-late in ask, maybe thrift, maybe no-leader", "yes", false);
-        [late, ("odd", "none", "no, since x", false), ("twice", "second-vote", "yes", true)].map(habit).into()
+        let late = ("late", "first-heartbeat-late in ask, maybe thrift, maybe no-leader", "yes", Effect::Quirk);
+        [late, ("odd", "none", "no, since x", Effect::Quirk), ("twice", "second-vote", "yes", Effect::Mistake)]
+            .map(habit)
+            .into()
     }
 
     #[test]

@@ -13,6 +13,7 @@ use std::process::Command;
 use serde::Deserialize;
 
 use ::tests::check::Code;
+use ::tests::suites::Weights;
 
 use super::sample_programs::VARIABLE;
 
@@ -39,6 +40,8 @@ pub struct Grade {
     pub reports: BTreeMap<Report, String>,
     /// The tests that have failed, each with the seed and the code of its first failed run.
     pub failures: BTreeMap<String, String>,
+    /// The parts whose points are limited for harm.
+    pub limited: Vec<String>,
 }
 
 /// A warning or failure from a test run, identified by its code and the function that it points to.
@@ -56,6 +59,7 @@ enum Line {
     Summary {
         points: f64,
         of: f64,
+        parts: Vec<PartLine>,
     },
     Run {
         test: String,
@@ -64,6 +68,12 @@ enum Line {
         end: Finding,
         warnings: Vec<Finding>,
     },
+}
+
+#[derive(Deserialize)]
+struct PartLine {
+    part: String,
+    limited: bool,
 }
 
 /// A warning or failure in the JSON output of `lab run`. For a run that passed, `code` is `None`.
@@ -80,13 +90,15 @@ impl Grader {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
         command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
+        // The cases are many, and none of them depends on a rare harm.
+        command.arg(format!("--search-steps={}", Weights::default().harm_search_steps / 10));
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
         let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
 
         let (mut reports, mut failures, mut summary) = (BTreeMap::new(), BTreeMap::new(), None);
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
-                Line::Summary { points, of } => summary = Some((points, of)),
+                Line::Summary { points, of, parts } => summary = Some((points, of, parts)),
                 Line::Run { test, seed, end, warnings } => {
                     if let Some(code) = end.code {
                         failures.entry(test.clone()).or_insert_with(|| format!("{test} --seed {seed}, with {code}"));
@@ -100,8 +112,9 @@ impl Grader {
             }
         }
         let no_summary = || format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr));
-        let (points, of) = summary.ok_or_else(no_summary)?;
-        Ok(Grade { points, of, reports, failures })
+        let (points, of, parts) = summary.ok_or_else(no_summary)?;
+        let limited = parts.into_iter().filter(|part| part.limited).map(|part| part.part).collect();
+        Ok(Grade { points, of, reports, failures, limited })
     }
 
     /// Returns a `lab replay` shell command that has these `habits` switched on, to which the user adds a test and a

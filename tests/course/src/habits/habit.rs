@@ -1,5 +1,5 @@
-//! Parses the files in `tests/habits`. Each describes a harmless student quirk, or a bug that such quirks must not
-//! hide.
+//! Parses the files in `tests/habits`. Each describes a harmless student quirk, a bug that such quirks must not hide,
+//! or a slip in the view of a correct Raft.
 //!
 //! ```text
 //! # late-first-heartbeat: the first heartbeat comes one interval after the election
@@ -29,10 +29,21 @@ use ::tests::check::{Class, Code};
 use super::{FOLDER, PROGRAMS, Program};
 use crate::bank::{Edit, header_parser};
 
-/// A switchable edit of a student-like program: a harmless quirk (`.habit` file) or a safety bug (`.mistake` file).
+/// What an edit does to its program. The extension of its file says so.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// A harmless quirk, in a `.habit` file.
+    Quirk,
+    /// A bug that breaks safety, in a `.mistake` file.
+    Mistake,
+    /// A wrong view of a Raft that is correct, in a `.slip` file. It may get any finding, but no harm.
+    Slip,
+}
+
+/// A switchable edit of a student-like program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
-    /// The name of this habit or mistake, which is its file's name without the `.habit` or `.mistake` extension.
+    /// The name of this habit or mistake, which is its file's name without the extension.
     pub name: String,
     /// The sample student program (a Raft, a key-value service or a sharded store) whose source code this habit or mistake edits.
     pub program: Program,
@@ -43,8 +54,8 @@ pub struct Habit {
     pub findings: Vec<Expectation>,
     /// Whether this habit or mistake is also tested in combination with the program's other habits.
     pub is_compatible: bool,
-    /// True for a bug that breaks safety (`.mistake` file), and false for a harmless quirk (`.habit` file).
-    pub is_mistake: bool,
+    /// Whether this is a harmless quirk, a bug or a slip in the view.
+    pub effect: Effect,
     /// The search-and-replace edits that add this habit or mistake to the program's source. Parsing replaces the
     /// placeholder `HABIT` in them with a call that returns whether it is switched on at run time.
     pub edits: Vec<Edit>,
@@ -63,8 +74,9 @@ pub struct Expectation {
 }
 
 impl Habit {
-    /// Parses the text of the `.habit` or `.mistake` file with this name.
-    pub fn parse(name: &str, text: &str, is_mistake: bool) -> Result<Self, String> {
+    /// Parses the text of the file with this name.
+    pub fn parse(name: &str, text: &str, effect: Effect) -> Result<Self, String> {
+        let is_mistake = effect == Effect::Mistake;
         let (_, [parts, _, findings, together]) =
             header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
         let mut edits = Edit::parse(text, 1)?;
@@ -96,7 +108,7 @@ impl Habit {
         if !is_compatible && !together.starts_with("no, since ") {
             return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
         }
-        Ok(Self { name: name.to_owned(), program, parts, findings, is_compatible, is_mistake, edits })
+        Ok(Self { name: name.to_owned(), program, parts, findings, is_compatible, effect, edits })
     }
 }
 
@@ -110,15 +122,15 @@ impl Expectation {
     }
 }
 
-/// Reads all habits (`.habit` files) and then all deliberate mistakes (`.mistake` files) from `tests/habits`. They are
-/// returned in the order in which their source edits must be applied.
+/// Reads all habits, then all deliberate mistakes, and then all slips from `tests/habits`. They are returned in the order
+/// in which their source edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
-    let read = |extension, is_mistake| {
-        header_parser::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, is_mistake))
+    let read = |extension, effect| {
+        header_parser::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, effect))
     };
-    let (mut habits, mistakes) = (read("habit", false)?, read("mistake", true)?);
+    let mut habits = read("habit", Effect::Quirk)?;
     habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
-    Ok([habits, mistakes].concat())
+    Ok([habits, read("mistake", Effect::Mistake)?, read("slip", Effect::Slip)?].concat())
 }
 
 #[cfg(test)]
@@ -140,7 +152,7 @@ with     if HABIT { later } else { now }
 
     #[test]
     fn a_habit_is_read_with_its_switch() {
-        let habit = Habit::parse("late", TEXT, false).unwrap();
+        let habit = Habit::parse("late", TEXT, Effect::Quirk).unwrap();
         assert_eq!((habit.program, habit.parts.join(" "), habit.is_compatible), (PROGRAMS[0], "2a 2b".into(), true));
         let required = Expectation { code: Code::FirstHeartbeatLate, function: Some("ask".into()), is_required: true };
         let optional = Expectation { code: Code::HeartbeatLate, function: None, is_required: false };
@@ -159,9 +171,9 @@ with     if HABIT { later } else { now }
             ("HABIT", "true", "could not be switched off"),
             ("tests/rafts/handout", "raft/src", "not of a program that has habits"),
         ] {
-            let found = Habit::parse("late", &TEXT.replacen(from, to, 1), false).unwrap_err();
+            let found = Habit::parse("late", &TEXT.replacen(from, to, 1), Effect::Quirk).unwrap_err();
             assert!(found.contains(error), "{to:?}: {found}");
         }
-        assert!(Habit::parse("late", TEXT, true).unwrap_err().contains("is not safety"));
+        assert!(Habit::parse("late", TEXT, Effect::Mistake).unwrap_err().contains("is not safety"));
     }
 }

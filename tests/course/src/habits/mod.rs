@@ -16,7 +16,7 @@ mod sample_programs;
 
 pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
-pub use self::habit::{Expectation, Habit, load};
+pub use self::habit::{Effect, Expectation, Habit, load};
 pub use self::sample_programs::{PROGRAMS, Program};
 
 /// The folder with the `.habit` and `.mistake` files, relative to the workspace root.

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course::habits::{PROGRAMS, load};
+use course::habits::{Effect, PROGRAMS, load};
 use starter::Files;
 
 use super::root;
@@ -25,7 +25,7 @@ fn all_habits_of_a_program_find_their_places() {
         assert!(!files.contains_key(&of_solution), "nothing of the solution stays");
         files.retain(|path, _| path.starts_with(program.replaces));
         let sources = String::from_utf8(files.into_values().flatten().collect()).unwrap();
-        assert!(own.clone().any(|habit| habit.is_mistake), "{} has no mistake", program.name);
+        assert!(own.clone().any(|habit| habit.effect == Effect::Mistake), "{} has no mistake", program.name);
         for habit in own {
             assert!(sources.contains(&format!("has_habit({:?})", habit.name)), "{} has lost its switch", habit.name);
         }
