@@ -64,13 +64,25 @@ pub(crate) const LOCKS: [&str; 9] = [
 ];
 
 pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
+    find_items(tokens, names, &|item, is_call| {
+        let call = CALLS.iter().find(|(call, _)| is_call && *call == item).map(|(_, kind)| *kind);
+        call.or(is_of_lock(item).then_some(Kind::Lock))
+    })
+}
+
+/// Finds the items of other crates to which `kind_of` gives a kind. It gets an item's path, and whether that may be a call.
+pub(crate) fn find_items<K>(
+    tokens: &[Token],
+    names: &Names<'_>,
+    kind_of: &dyn Fn(&str, bool) -> Option<K>,
+) -> Vec<(K, Place)> {
     let (mut found, mut at) = (Vec::new(), 0);
     while let Some(token) = tokens.get(at) {
         if token.text == "use" {
             at = next(tokens, at, &[";"]);
             continue;
         }
-        found.extend(find(&token.inner, names));
+        found.extend(find_items(&token.inner, names, kind_of));
         let (mut path, end) = path(tokens, at);
         // As in `UNIX_EPOCH.elapsed()` and `<Instant>::now()`.
         match (text(tokens, end), text(tokens, end + 1)) {
@@ -83,8 +95,7 @@ pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
         let is_item = is_call || token.text.starts_with(char::is_uppercase);
         if token.is_word() && is_item && ![".", "fn"].contains(&before(tokens, at)) {
             let item = names.resolve(&path, token.scope);
-            let call = CALLS.iter().find(|(call, _)| is_call && *call == item).map(|(_, kind)| *kind);
-            found.extend(call.or(is_of_lock(&item).then_some(Kind::Lock)).map(|kind| (kind, token.place)));
+            found.extend(kind_of(&item, is_call).map(|kind| (kind, token.place)));
         }
         // A keyword is no part of the path after it, as in `return ::std::time::Instant::now()`.
         at = if token.is_word() && !is_keyword(&token.text) { end } else { at + 1 };

@@ -9,6 +9,7 @@
 //! | `tokens.rs` | reads the modules of a crate into one tree, without the code for its own tests |
 //! | `names.rs` | follows imports, aliases and globs |
 //! | `calls.rs` | finds calls and locks of std |
+//! | `access.rs` | finds the calls that a grader's sandbox refuses, for `lab submit` |
 //! | `hash_types.rs`, `hash_order.rs` | find the hash tables, and the places that depend on their order |
 //!
 //! There is no type checker here. A hash table is followed through the names of variables, fields and functions, and
@@ -16,6 +17,7 @@
 //!
 //! Boundary: text in, places out. Knows no test and no report.
 
+mod access;
 mod calls;
 mod hash_order;
 mod hash_types;
@@ -23,6 +25,8 @@ mod names;
 #[cfg(test)]
 mod tests;
 mod tokens;
+
+pub use self::access::{Access, find_accesses};
 
 /// A comment with this text exempts its line.
 pub const ALLOW: &str = "lab: allow";

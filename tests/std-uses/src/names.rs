@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::access::ACCESSES;
 use crate::calls::{CALLS, LOCKS};
 use crate::hash_types::{HASH_MAP, HASH_SET};
 use crate::tokens::{Token, Tree, before, between, list, next, next_in_type, path, text};
@@ -201,7 +202,8 @@ impl<'a> Scope<'a> {
 
 /// True if the search looks for this item or for an item within it. A glob of another crate imports only these.
 fn is_known(path: &str) -> bool {
-    let mut known = CALLS.iter().map(|(call, _)| *call).chain(LOCKS).chain([HASH_MAP, HASH_SET]);
+    let accesses = ACCESSES.iter().map(|(call, _)| *call);
+    let mut known = CALLS.iter().map(|(call, _)| *call).chain(LOCKS).chain(accesses).chain([HASH_MAP, HASH_SET]);
     known.any(|known| known.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
         || path.ends_with("collections::hash_map")
         || path.ends_with("collections::hash_set")

@@ -44,6 +44,10 @@ impl HandIn {
         self.0.contains_key(path)
     }
 
+    pub(crate) fn text(&self, path: &str) -> Option<String> {
+        self.0.get(path).map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+    }
+
     /// Writes the zip file into the workspace at `root`. An earlier file is replaced in one step.
     pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
         let (file, failed) = (root.join(ZIP_FILE), |error| format!("{ZIP_FILE} cannot be written: {error}"));

@@ -8,6 +8,7 @@
 //! | [`workspace`] | says which crates the student writes, and what the starter has given |
 //! | [`hand_in`] | reads the files of the hand-in, and writes the zip file |
 //! | [`manifest`], [`compiler`] | find what builds in this workspace and would not build for the grader |
+//! | [`sandbox`] | finds what runs here and would fail in the grader's sandbox |
 //! | [`lab`] | runs the workspace's `lab` |
 //! | [`trial`] | chooses the parts and the seeds, and says what the failures would cost |
 //!
@@ -17,6 +18,7 @@ mod compiler;
 mod hand_in;
 mod lab;
 mod manifest;
+mod sandbox;
 mod trial;
 mod workspace;
 
@@ -83,6 +85,7 @@ impl Submit {
         let program = check(&workspace, &hand_in, &mut errors)?;
         let Some(program) = program.filter(|_| errors.is_empty()) else {
             errors.iter().for_each(|error| eprintln!("error: {error}"));
+            eprint!("{}", sandbox::warnings(&workspace, &hand_in));
             print(&self.refusal(&workspace, &hand_in));
             return Ok(NOT_BUILT);
         };
@@ -93,6 +96,8 @@ impl Submit {
             seconds => Lab::new(program, &workspace.scratch())
                 .and_then(|lab| trial::run(lab, &workspace, named, Duration::from_secs(seconds.into()))),
         };
+        // The warnings come after the runs, whose success would otherwise be the last word.
+        eprint!("{}", sandbox::warnings(&workspace, &hand_in));
         let all_the_same =
             if code == Ok(0) { "" } else { " You can hand it in as it is, and again after a correction." };
         print(&format!("\n{}{all_the_same}\n", upload_advice(&workspace)));

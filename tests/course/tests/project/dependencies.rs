@@ -35,7 +35,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/page", &["labsim"]),
     ("tests/guide", &["course-config"]),
-    ("tests/submit", &["course-config"]),
+    ("tests/submit", &["course-config", "std-uses"]),
     ("tests/grader", &["course-config"]),
     (
         "tests/runner",

@@ -122,6 +122,7 @@ fn assert_says(output: Output, code: i32, phrases: &[&str]) -> String {
 fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
     let workspace = Workspace::new();
     let said = workspace.submit("--time 0", 0, &["has 2 files", "raft/src: lib.rs\n", "upload"]);
+    assert!(!said.contains("sandbox"), "{said}");
     assert!(!said.contains("warning: tests/") && !workspace.path("calls.txt").exists(), "{said}");
     let expected = [("raft/src/a b/é.rs", "// Mine."), ("raft/src/lib.rs", LIBRARY)];
     assert_eq!(workspace.hand_in(), expected.map(|(name, text)| (name.to_owned(), text.to_owned())));
@@ -236,4 +237,33 @@ fn ctrl_c_stops_the_runs_and_keeps_the_hand_in() {
     assert_eq!(workspace.hand_in().len(), 2);
     kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
     assert_says(submit.wait_with_output().unwrap(), 130, &["the card of 1 runs", "were stopped", "upload"]);
+}
+
+#[test]
+fn calls_that_the_sandbox_refuses_get_a_warning_and_are_packed() {
+    let workspace = Workspace::new();
+    let library = "use std::{fs::File as Log, net::*};
+        pub enum Command { Put }
+        impl Command { pub fn new() -> Self { Self::Put } }
+        pub fn start() {
+            let _ = Log::create(\"debug.log\");
+            let _ = std::fs::read(\"settings\");
+            let _ = UdpSocket::bind(\"127.0.0.1:0\");
+            let _ = std::process::Command::new(\"date\");
+            let _ = std::env::var(\"HOME\");
+            let _ = (Command::new(), \"std::fs::write\");
+            let _ = std::env::var(\"DEBUG\"); // lab: allow
+        }
+        #[test]
+        fn own() { std::fs::write(\"a\", \"\").unwrap(); }";
+    workspace.write("raft/src/lib.rs", library);
+    let warnings = [
+        "write no file: raft/src/lib.rs:5\n",
+        "outside of your hand-in: raft/src/lib.rs:6\n",
+        "open no socket: raft/src/lib.rs:7\n",
+        "start no process: raft/src/lib.rs:8\n",
+        "of the environment: raft/src/lib.rs:9\n",
+    ];
+    workspace.submit("--time 0", 0, &warnings);
+    assert_eq!(workspace.hand_in()[1].1, library);
 }
