@@ -17,6 +17,7 @@ use crate::grader::Grader;
 use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::interrupt::interrupted;
 use crate::journal::{Entry, Journal, Limits};
+use crate::student_report::SAVED_RUN;
 use crate::workspace::is_source_of;
 use crate::{results, student_report};
 
@@ -24,8 +25,7 @@ use crate::{results, student_report};
 pub(crate) const STUDENTS: &str = "students";
 /// The time for one hand-in, unless the instructor names another.
 pub(crate) const TIME_LIMIT_S: u32 = 1800;
-const REPORT: &str = "report.txt";
-const PAGE: &str = "run.html";
+pub(crate) const REPORT: &str = "report.txt";
 
 /// The grading of a class, or of one shard of it.
 pub(crate) struct Class<'a> {
@@ -95,9 +95,9 @@ impl Class<'_> {
     fn entry(&self, hand_in: &HandIn) -> Result<Option<Entry>, String> {
         let identity = &hand_in.identity;
         // A library that reads archives may panic at what a student has made.
-        let contents = catch_unwind(AssertUnwindSafe(|| hand_in.read(&self.grader.workspace.student_crates())));
+        let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(hand_in)));
         let unreadable =
-            || Defect { status: Status::Damaged, reason: "it cannot be read; ask for a new archive".to_owned() };
+            || Defect::new(Status::Damaged, "The hand-in cannot be read.".to_owned(), "Ask for a new archive.");
         let contents = contents.unwrap_or_else(|_| Err(unreadable()));
         let (digest, folder) = (digest(&contents), self.out.join(STUDENTS).join(&identity.key));
         let crates = self.grader.graded_crates();
@@ -109,11 +109,12 @@ impl Class<'_> {
             &sources.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(),
         )?;
         if let Some(earlier) = self.earlier.get(&identity.key)
-            && (&earlier.digest, &earlier.grade.hand_in) == (&digest, identity)
+            && (&earlier.digest, &earlier.grade.hand_in.name) == (&digest, &identity.name)
             && self.still_holds(earlier)
             && folder.join(REPORT).exists()
         {
-            return Ok(Some(earlier.clone()));
+            let grade = Grade { hand_in: identity.clone(), ..earlier.grade.clone() };
+            return Ok(Some(Entry { grade, ..earlier.clone() }));
         }
         files::remove_folder(&folder)?;
         let graded = catch_unwind(AssertUnwindSafe(|| self.grade(identity, contents)));
@@ -127,14 +128,14 @@ impl Class<'_> {
         };
         fs::create_dir_all(&folder).map_err(at(&folder))?;
         starter::write_over(&returned, &folder)?;
-        Ok(Some(Entry { grade, digest, limits: self.limits }))
+        Ok(Some(Entry { grade, digest, limits: self.limits, is_searched_for_refusals: true }))
     }
 
-    /// Other limits can only change a grade that is short of full points.
-    fn still_holds(&self, Entry { grade, limits, .. }: &Entry) -> bool {
+    /// Other limits, and a refusal of the sandbox, matter only to a grade that is short of full points.
+    fn still_holds(&self, Entry { grade, limits, is_searched_for_refusals, .. }: &Entry) -> bool {
         let has_all =
             || self.assignment.parts.iter().zip(&grade.parts).all(|(part, earned)| earned.tenths == part.of * 10);
-        grade.status != Status::MachineFault && (*limits == self.limits || has_all())
+        grade.status != Status::MachineFault && ((*limits == self.limits && *is_searched_for_refusals) || has_all())
     }
 
     /// Returns the grade of a hand-in, and the files that its student gets back.
@@ -143,19 +144,24 @@ impl Class<'_> {
         let mut build = self.grader.build(contents, deadline)?;
         let mut grade = self.grader.grade(&mut build, identity.clone(), self.assignment, deadline)?;
         let deadline = Instant::now() + 2 * student_report::STEP_TIME_MAX;
-        let report = student_report::report(&mut build, self.assignment, &grade, deadline)?;
-        let page = build.program.as_mut().map_or(Ok(None), |program| student_report::page(program, &grade))?;
-        (grade.has_page, grade.cpu_ms) = (page.is_some(), build.cpu_ms());
-        Ok((
-            grade,
-            [(REPORT.into(), report.into_bytes())].into_iter().chain(page.map(|page| (PAGE.into(), page))).collect(),
-        ))
+        let mut report = student_report::report(&mut build, self.assignment, &grade, deadline)?;
+        let mut returned =
+            build.program.as_mut().map_or(Ok(Files::new()), |program| student_report::page(program, &grade))?;
+        grade.has_page = !returned.is_empty();
+        grade.cpu_ms = build.cpu_ms();
+        if returned.contains_key(Path::new(SAVED_RUN)) {
+            report +=
+                &format!("\nrun.html shows that run. For the page's command, copy {SAVED_RUN} into your workspace.\n");
+        }
+        returned.insert(REPORT.into(), report.into_bytes());
+        Ok((grade, returned))
     }
 
     fn without_result(&self, identity: &Identity, fault: &str) -> (Grade, Files) {
         let grade = Grade {
             hand_in: identity.clone(),
             status: Status::MachineFault,
+            advice: Vec::new(),
             notes: vec![fault.split_whitespace().take(60).collect::<Vec<_>>().join(" ")],
             parts: self.assignment.parts.iter().map(PartGrade::not_run).collect(),
             mistakes: Vec::new(),
@@ -172,10 +178,13 @@ impl Class<'_> {
 /// Returns a digest of all that a hand-in's grade depends on.
 fn digest(contents: &Result<Contents, Defect>) -> String {
     match contents {
-        Ok(Contents { files, notes }) => {
-            files::digest(files) + &files::digest(&[("notes".into(), notes.concat().into())].into())[..8]
+        Ok(Contents { files, notes, advice, .. }) => {
+            let notes = advice.concat() + &notes.concat();
+            files::digest(files) + &files::digest(&[("notes".into(), notes.into())].into())[..8]
         }
-        Err(Defect { reason, .. }) => files::digest(&[("defect".into(), reason.clone().into())].into()),
+        Err(Defect { reason, advice, .. }) => {
+            files::digest(&[("defect".into(), format!("{reason}{advice}").into())].into())
+        }
     }
 }
 

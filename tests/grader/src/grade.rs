@@ -40,8 +40,11 @@ pub(crate) struct AssignedPart {
 pub(crate) struct Grade {
     pub(crate) hand_in: Identity,
     pub(crate) status: Status,
-    /// Sentences for the instructor, each of one line. The first note explains a status other than `Graded`.
+    /// Sentences for the student and the instructor, each of one line. The first note explains a status other than `Graded`.
     pub(crate) notes: Vec<String>,
+    /// Sentences that only the instructor reads, such as the next step.
+    #[serde(default)]
+    pub(crate) advice: Vec<String>,
     /// One result for each part of the assignment, in the same order.
     pub(crate) parts: Vec<PartGrade>,
     /// The distinct findings of the runs, the worst first.
@@ -52,7 +55,7 @@ pub(crate) struct Grade {
     pub(crate) cpu_ms: u64,
 }
 
-/// How the grading of a hand-in has ended. A hand-in may have points under any status from `DoesNotCompile` on, for the
+/// How the grading of a hand-in has ended. A hand-in may have points under any status from `Stopped` on, for the
 /// parts that the problem did not affect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -64,6 +67,8 @@ pub(crate) enum Status {
     TooLarge,
     /// The hand-in has something that is not allowed, such as a link or a path with `..`.
     Refused,
+    /// Runs have failed after the sandbox refused them a call, so the points may be too low.
+    Stopped,
     /// A folder is missing that some of the parts need.
     Incomplete,
     DoesNotCompile,
@@ -158,6 +163,16 @@ impl PartGrade {
 }
 
 impl Status {
+    /// Returns true if the grader has found no sources that it could grade.
+    pub(crate) fn is_unread(self) -> bool {
+        matches!(self, Self::Empty | Self::Damaged | Self::TooLarge | Self::Refused)
+    }
+
+    /// Returns true if the points say nothing sure about the student's work. No platform gets such points.
+    pub(crate) fn is_open(self) -> bool {
+        self.is_unread() || matches!(self, Self::Stopped | Self::MachineFault)
+    }
+
     /// Returns the status in words, for a table.
     pub(crate) fn words(self) -> &'static str {
         match self {
@@ -165,6 +180,7 @@ impl Status {
             Self::Damaged => "damaged",
             Self::TooLarge => "too large",
             Self::Refused => "refused",
+            Self::Stopped => "stopped by the sandbox",
             Self::Incomplete => "incomplete",
             Self::DoesNotCompile => "does not compile",
             Self::Hangs => "hangs",
@@ -175,6 +191,11 @@ impl Status {
 }
 
 impl Example {
+    /// Returns the arguments of `lab` that repeat the run with the command `verb`.
+    pub(crate) fn with_verb<'a>(&'a self, verb: &'a str) -> Vec<&'a str> {
+        [verb].into_iter().chain(self.arguments.iter().map(String::as_str)).collect()
+    }
+
     /// Returns the command with which a student repeats the run.
     pub(crate) fn command(&self) -> String {
         format!("cargo lab run {}", self.arguments.join(" "))

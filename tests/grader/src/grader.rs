@@ -9,16 +9,19 @@ use clap::Args;
 use course_config::{Part, without_unsafe_words};
 use starter::Files;
 
-use crate::framework::Framework;
+use crate::framework::{Framework, Toolchain};
 use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, Status};
-use crate::hand_in::{Contents, Defect, Identity};
+use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::program::{CompileError, Program};
 use crate::sandbox::{Limit, Sandbox};
 use crate::sweep::Sweep;
 use crate::workspace::{Workspace, is_source_of};
+use crate::{compiler_notes, refusals};
 
 /// How long a supervisor may take to print its results after the time limit.
 const WIND_UP_TIME: Duration = Duration::from_secs(15);
+/// The least time in which failed runs are searched for a refusal of the sandbox, even after the time limit.
+const REFUSAL_TIME_MIN: Duration = Duration::from_secs(5);
 /// How long the skeletons may take to compile.
 const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
@@ -64,6 +67,10 @@ pub(crate) struct Build<'a> {
     /// What is wrong with the hand-in, each with one sentence.
     problems: Vec<(Status, String)>,
     notes: Vec<String>,
+    /// The notes that only the instructor reads.
+    advice: Vec<String>,
+    /// The files of the hand-in that `program` was compiled from.
+    sources: Files,
     /// What the compiler has said about the crates that do not compile.
     pub(crate) compiler_messages: String,
     /// The CPU time of the attempts that have failed.
@@ -89,7 +96,9 @@ impl Grader {
         sandbox: Sandbox,
         machine: &MachineOptions,
     ) -> Result<Self, String> {
-        let framework = Framework::prepare(&workspace, &machine.cache()?)?;
+        let cache = machine.cache()?;
+        sandbox.check_reach(&Toolchain::of(&workspace.files)?.compiler(), &cache)?;
+        let framework = Framework::prepare(&workspace, &cache)?;
         Ok(Self {
             workspace,
             parts,
@@ -125,6 +134,12 @@ impl Grader {
         self.parts.iter().flat_map(|part| self.workspace.crates_of(part)).collect()
     }
 
+    /// Reads the sources of a hand-in.
+    pub(crate) fn read(&self, hand_in: &HandIn) -> Result<Contents, Defect> {
+        let graded = self.graded_crates();
+        hand_in.read(&self.workspace.student_crates(), graded.first().filter(|_| graded.len() == 1))
+    }
+
     /// Compiles a hand-in. If one of its crates is missing or does not compile, the parts that do without that crate can
     /// still be run.
     ///
@@ -137,16 +152,19 @@ impl Grader {
             runnable: Vec::new(),
             problems: Vec::new(),
             notes: Vec::new(),
+            advice: Vec::new(),
+            sources: Files::new(),
             compiler_messages: String::new(),
             wasted_cpu: Duration::ZERO,
         };
-        let files = match contents {
-            Ok(Contents { files, notes }) => {
-                build.notes = notes;
-                files
+        let Contents { files, notes, advice, is_guessed } = match contents {
+            Ok(contents) => contents,
+            Err(Defect { status, reason, advice }) => {
+                return Ok(Build { problems: vec![(status, reason)], advice: vec![advice], ..build });
             }
-            Err(Defect { status, reason }) => return Ok(Build { problems: vec![(status, reason)], ..build }),
         };
+        build.notes = notes;
+        build.advice = advice;
         let has = |folder: &String| files.keys().any(|path| is_source_of(&[folder.clone()].into(), path));
         let mut present = BTreeSet::from_iter(self.workspace.student_crates().into_iter().filter(has));
         let mut attempts = self.attempts(&present);
@@ -161,6 +179,7 @@ impl Grader {
                 return Ok(Build {
                     program: Some(program),
                     runnable: runnable.map(|part| &*part.name).collect(),
+                    sources: files.into_iter().filter(|(path, _)| is_source_of(&own, path)).collect(),
                     ..build
                 });
             };
@@ -177,11 +196,17 @@ impl Grader {
             if !build.compiler_messages.contains(&messages) {
                 let first =
                     messages.lines().find(|line| line.starts_with("error")).unwrap_or("the compiler says no more");
-                build.notes.extend(self.workspace.note_on_crates(&folder, &messages));
+                build.notes.extend(compiler_notes::of(&self.workspace, &folder, &files, &messages));
                 let what = if own.contains(&folder) { folder } else { format!("{folder}, which uses the hand-in") };
                 build.problems.push((Status::DoesNotCompile, format!("in {what}: {first}")));
                 build.compiler_messages += &messages;
             }
+        }
+        if is_guessed {
+            // The `src` may be that of another crate.
+            build
+                .problems
+                .push((Status::Empty, "The hand-in has no crate, and its `src` does not compile.".to_owned()));
         }
         Ok(build)
     }
@@ -247,7 +272,11 @@ impl Grader {
             let (_, compiled) =
                 self.compile(&self.workspace.skeleton(&crates), &crates, Instant::now() + SKELETON_TIME_MAX)?;
             compiled.map_err(|error| {
-                format!("not even the workspace's own code compiles in the sandbox:\n{}", error.messages)
+                format!(
+                    "not even the workspace's own code compiles in the sandbox:\n{}\
+                     if a permission is denied, put --cache and TMPDIR on a disk of this machine, and not in a shared folder",
+                    error.messages
+                )
             })
         };
         self.compiles_skeletons.get_or_init(attempt).clone()
@@ -266,6 +295,7 @@ impl Grader {
         deadline: Instant,
     ) -> Result<Grade, String> {
         let mut problems = build.problems.clone();
+        let mut advice = build.advice.clone();
         let mut sweep = match &mut build.program {
             Some(program) => self.sweep(program, &build.runnable, assignment, deadline, &mut problems)?,
             None => Sweep::default(),
@@ -280,10 +310,26 @@ impl Grader {
             problems.push((Status::Hangs, format!("runs of the test {first}{others} hang")));
         }
         if sweep.unknown_runs > 0 {
-            problems.push((
-                Status::MachineFault,
-                "the machine had no processor or no memory for some runs; grade again".to_owned(),
-            ));
+            problems.push((Status::MachineFault, "the machine had no processor or no memory for some runs".to_owned()));
+            advice.push("Grade again.".to_owned());
+        }
+        if let Some(program) = &mut build.program
+            && let Some(refusal) = refusals::find(
+                program,
+                &build.sources,
+                &sweep,
+                assignment.first_seed,
+                deadline.max(Instant::now() + REFUSAL_TIME_MIN),
+            )?
+        {
+            problems.push((if refusal.has_stopped { Status::Stopped } else { Status::Graded }, refusal.note));
+            advice.push(
+                "To see what it costs, remove the call from a copy of the hand-in, and grade that copy.".to_owned(),
+            );
+        }
+        if sweep.mistakes.iter().any(|found| found.code == "machine-limit" && found.example.headline.contains("memory"))
+        {
+            advice.push(format!("Runs have failed for lack of memory; --memory allows them {} MiB.", self.memory_mib));
         }
         problems.sort_by_key(|(status, _)| (*status != Status::MachineFault, *status));
         let parts =
@@ -295,6 +341,7 @@ impl Grader {
             hand_in,
             status: problems.first().map_or(Status::Graded, |(status, _)| *status),
             notes: problems.into_iter().map(|(_, sentence)| sentence).chain(build.notes.clone()).collect(),
+            advice,
             parts: parts.collect(),
             mistakes: sweep.mistakes,
             has_page: false,

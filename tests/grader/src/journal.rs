@@ -33,6 +33,9 @@ pub(crate) struct Entry {
     /// A digest of the sources, or of the reason why there are none.
     pub(crate) digest: String,
     pub(crate) limits: Limits,
+    /// False in the journal of a grader that did not look for the sandbox's refusals in failed runs.
+    #[serde(default)]
+    pub(crate) is_searched_for_refusals: bool,
 }
 
 /// The limits under which a hand-in is graded.

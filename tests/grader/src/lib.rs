@@ -17,6 +17,7 @@
 //! | `sandbox` | starts a program with limits, and with no access to anything else |
 //! | `program` | compiles one hand-in, and starts its supervisor and its worker |
 //! | `sweep` | turns the supervisor's output into points |
+//! | `compiler_notes`, `refusals` | say where the grader differs from the student's machine, if that has cost points |
 //! | `grader` | grades one hand-in with these modules |
 //! | `student_report` | writes what a student gets back |
 //! | `secret`, `journal` | keep the seeds and the finished grades |
@@ -32,6 +33,7 @@
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has the sandbox"))]
 
 mod class;
+mod compiler_notes;
 mod files;
 mod framework;
 mod grade;
@@ -42,12 +44,14 @@ mod interrupt;
 mod journal;
 mod kit;
 mod program;
+mod refusals;
 mod report_command;
 mod results;
 mod sandbox;
 mod secret;
 mod student_report;
 mod sweep;
+mod timestamp;
 mod workspace;
 
 use std::process::ExitCode;

@@ -12,7 +12,7 @@ use starter::Files;
 
 use crate::files::at;
 use crate::framework::{Framework, Unit, stem_of};
-use crate::sandbox::{Cell, Finished, Limit, Policy, Role};
+use crate::sandbox::{Call, Cell, Finished, Limit, Policy, Role};
 
 /// The variable that tells a supervisor how to start its worker (`tests/runner/src/run/hand_in.rs`).
 const HAND_IN: &str = "LAB_HAND_IN";
@@ -206,6 +206,17 @@ impl<'a> Program<'a> {
     pub(crate) fn run_unsupervised(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
         let (policy, program) = self.worker(deadline);
         self.start(&policy, &program, arguments, "", deadline)
+    }
+
+    /// Runs the worker by itself, and kills it at its first call of this kind that the sandbox refuses, or of any kind.
+    pub(crate) fn run_watched(
+        &mut self,
+        call: Option<Call>,
+        arguments: &[&str],
+        deadline: Instant,
+    ) -> Result<Finished, String> {
+        let (policy, program) = self.worker(deadline);
+        self.start(&Policy { role: Role::Watched(call), ..policy }, &program, arguments, "", deadline)
     }
 
     fn start(

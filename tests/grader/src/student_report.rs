@@ -5,8 +5,10 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use starter::Files;
+
 use crate::files::at;
-use crate::grade::{Assignment, Example, Grade, Status, points};
+use crate::grade::{Assignment, Grade, Status, points};
 use crate::grader::Build;
 use crate::program::Program;
 
@@ -14,6 +16,9 @@ use crate::program::Program;
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
 const SHRUNK: &str = "That command shrinks the run, so its servers and terms may differ from those above. It also\n\
     writes the .run file that the last lines name.";
+const PAGE: &str = "run.html";
+/// The shrunk run that the page shows, and that the page's command names.
+pub(crate) const SAVED_RUN: &str = "worst.run";
 /// The exit code of `lab` for a file that it cannot read.
 const UNREADABLE: i32 = 2;
 
@@ -33,7 +38,7 @@ pub(crate) fn report(
         };
         sections.push(print(&["report", "target/lab/last.ndjson"])?);
         if let Some(worst) = grade.mistakes.first() {
-            let text = print(&with_verb("run", &worst.example))?;
+            let text = print(&worst.example.with_verb("run"))?;
             // The card of this single run comes first.
             let story = text.split_once("\n\n").map(|(_, story)| story);
             sections.extend(story.map(|story| {
@@ -45,24 +50,29 @@ pub(crate) fn report(
     Ok(sections.join("\n").replace(|char: char| char.is_control() && char != '\n', " "))
 }
 
-/// Returns the page of the worst run, which [`report`] has shrunk. The student's program only records the run, and the
-/// supervisor makes the page of that record. So no student chooses the scripts that an instructor's browser runs.
-pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Option<Vec<u8>>, String> {
-    let Some(worst) = grade.mistakes.first() else { return Ok(None) };
+/// Returns the page of the worst run, which [`report`] has shrunk, and the file of that run. The student's program only
+/// records the run, and the supervisor makes the page of that record. So no student chooses the scripts that an instructor's
+/// browser runs.
+pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Files, String> {
+    let Some(worst) = grade.mistakes.first() else { return Ok(Files::new()) };
     let saved = fs::read_dir(program.results_file("lab")).into_iter().flatten().flatten();
     let saved = saved.filter_map(|entry| entry.file_name().into_string().ok()).find(|name| name.ends_with(".run"));
-    let saved = saved.map(|name| format!("target/lab/{name}"));
-    let mut replay =
-        saved.as_deref().map_or_else(|| with_verb("replay", &worst.example), |saved| vec!["replay", saved]);
+    let saved = saved.and_then(|name| fs::read(program.results_file("lab").join(name)).ok());
+    let mut files = Files::from_iter(saved.map(|bytes| (SAVED_RUN.into(), bytes)));
+    program.write(&files)?;
+    let mut replay = if files.is_empty() { worst.example.with_verb("replay") } else { vec!["replay", SAVED_RUN] };
     replay.push("--ndjson=-");
     let printed = program.run_unsupervised(&replay, Instant::now() + STEP_TIME_MAX)?.stdout;
-    let Some(recorded) = record_in(&printed) else { return Ok(None) };
+    let Some(recorded) = record_in(&printed) else { return Ok(Files::new()) };
     let (record, page) = (program.results_file("run.ndjson"), program.results_file("run.html"));
     fs::write(&record, recorded).map_err(at(&record))?;
     let drawn = program
         .supervise(&["replay", "target/run.ndjson", "--html=target/run.html"], Instant::now() + STEP_TIME_MAX)?;
     // The exit code is that of the recorded run, unless the record cannot be read.
-    Ok(fs::read(page).ok().filter(|_| drawn.status.code().is_some_and(|code| code != UNREADABLE)))
+    let page = fs::read(page).ok().filter(|_| drawn.status.code().is_some_and(|code| code != UNREADABLE));
+    let Some(page) = page else { return Ok(Files::new()) };
+    files.insert(PAGE.into(), page);
+    Ok(files)
 }
 
 /// Returns the record of a run, which follows what the run has printed. An event may have a field `version` too.
@@ -74,15 +84,14 @@ fn record_in(output: &[u8]) -> Option<&[u8]> {
     (0..output.len()).rev().map(|start| &output[start..]).find(|text| is_header(text))
 }
 
-fn with_verb<'a>(verb: &'a str, example: &'a Example) -> Vec<&'a str> {
-    [verb].into_iter().chain(example.arguments.iter().map(String::as_str)).collect()
-}
-
 /// Formats the points, and what was wrong with the hand-in.
 pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
     let name = grade.hand_in.name.replace(char::is_control, " ");
     let mut text = format!("{name}: {} of {} points\n", points(assignment.tenths(grade)), assignment.of());
-    for (part, earned) in assignment.parts.iter().zip(&grade.parts) {
+    if grade.status.is_unread() {
+        text = format!("{name}: not graded\n");
+    }
+    for (part, earned) in assignment.parts.iter().zip(&grade.parts).filter(|_| !grade.status.is_unread()) {
         let apart = if part.is_in_total { "" } else { " (not in the total)" };
         text += &format!("  part {}, {}: {} of {}{apart}\n", part.name, part.title, points(earned.tenths), part.of);
     }
@@ -90,15 +99,21 @@ pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
         let label = if number == 0 && grade.status != Status::Graded { grade.status.words() } else { "note" };
         text += &format!("{label}: {note}\n");
     }
+    if grade.status.is_unread() {
+        text += "`cargo lab submit` makes an archive that the grader can read. Hand that in, or ask your instructor.\n";
+    } else if grade.status == Status::Stopped {
+        text += "`cargo lab submit` names the lines with such calls. Remove them and hand in again, or ask your instructor.\n";
+    }
     text
 }
 
 /// Lists the commands that repeat the graded runs, and a run for each lost point.
 fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
     let Assignment { tests, toolchain, .. } = assignment;
+    let sandbox = if grade.status == Status::Stopped { ", but without the sandbox" } else { "" };
     let mut text = format!(
         "The hand-in was graded on Linux, with the tests {tests} and {toolchain}.\n\
-         With the same tests and sources, this command repeats all graded runs:\n  {}\n",
+         With the same tests and sources, this command repeats all graded runs{sandbox}:\n  {}\n",
         assignment.command()
     );
     for test in grade.parts.iter().flat_map(|part| &part.tests) {

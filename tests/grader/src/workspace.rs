@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use course_config::{COURSE_FILE, Course, Metadata, Part, workspace_around};
 use starter::{Files, Sources, Starter};
-use toml_edit::DocumentMut;
 
 /// The files with which a workspace may choose its compiler.
 pub(crate) const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
@@ -49,7 +48,8 @@ impl Workspace {
         Ok(Self { files, written: written.into_iter().cloned().collect(), course, folder: Some(root) })
     }
 
-    fn of_sources(sources: &Sources, graded: &[String], folder: Option<PathBuf>) -> Result<Self, String> {
+    /// Makes a new starter with the default parts and the `graded` parts.
+    pub(crate) fn of_sources(sources: &Sources, graded: &[String], folder: Option<PathBuf>) -> Result<Self, String> {
         let course = sources.course()?;
         let mut names = sources.default_part_names()?;
         names.extend(graded.iter().map(|name| name.to_lowercase()));
@@ -97,18 +97,6 @@ impl Workspace {
     pub(crate) fn crates_of(&self, part: &Part) -> BTreeSet<String> {
         let needed = self.written.iter().filter(|other| part.needs.contains(&other.name));
         needed.flat_map(|other| self.crates_of(other)).chain([part.package.clone()]).collect()
-    }
-
-    /// Names the crates that the student's crate in `folder` may use, if the compiler's `messages` miss another crate.
-    pub(crate) fn note_on_crates(&self, folder: &str, messages: &str) -> Option<String> {
-        let (missed, _) = messages.split_once("unlinked crate `")?.1.split_once('`')?;
-        let manifest = self.files.get(&Path::new(folder).join("Cargo.toml"))?;
-        let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
-        let given = manifest.get("dependencies")?.as_table_like()?.iter().map(|(name, _)| name);
-        let allowed = BTreeSet::from_iter(given.chain(self.course.hand_in.dependencies.iter().map(String::as_str)));
-        let allowed = Vec::from_iter(allowed).join(", ");
-        let note = format!("`{missed}` is no crate that a hand-in may use in {folder}. These are: {allowed}.");
-        self.student_crates().iter().any(|own| own == folder).then_some(note)
     }
 
     /// Returns the sources that students began with in these crates.
@@ -161,8 +149,5 @@ mod tests {
         let sharded = grading("4B");
         let parts = sharded.select(&["4B".to_owned()]).unwrap();
         assert_eq!(Vec::from_iter(sharded.crates_of(&parts[0])), ["kvraft/shards", "raft"]);
-        let note = sharded.note_on_crates("kvraft", "use of unresolved module or unlinked crate `replica`").unwrap();
-        assert!(note.starts_with("`replica` is no crate") && note.contains(" labsim, "), "{note}");
-        assert_eq!(note.matches("replica").count(), 1, "{note}");
     }
 }

@@ -118,8 +118,9 @@ const checkClass = async (page, file) => {
   assert.deepEqual(links, targets.map((target) => path.join(path.dirname(file), target)), file);
 
   // The distributions: the numbers, and the heights of their bars.
-  const closed = grades.filter(({ points }) => points !== null);
+  const closed = grades.filter(({ open }) => !open);
   const columns = [[assignment.of, closed], ...assignment.parts.map(({ of }, index) => [of, closed.map(({ parts }) => parts[index])])];
+  if (assignment.parts.length === 1) columns.pop();
   assert.equal(await page.locator("figure").count(), closed.length > 0 ? columns.length : 0, file);
   for (const [index, [of, results]] of closed.length > 0 ? columns.entries() : []) {
     const figure = page.locator("figure").nth(index);

@@ -54,6 +54,7 @@ pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandI
     for mut uploads in neighbours.into_values() {
         uploads.sort_by(|a, b| a.name.cmp(&b.name));
         for mut hand_in in class(uploads)? {
+            hand_in.is_named = true;
             hand_in.notes.extend(hand_in.uploads.iter().filter_map(|upload| notes.remove(&upload.path)));
             hand_ins.push(hand_in);
         }

@@ -1,7 +1,8 @@
 //! Collects every copy of a crate's `src` that a hand-in has, and chooses the copy that is graded.
 //!
-//! A copy wins over the copies that lie within its workspace, and over copies with a name such as `old`. Where these rules leave
-//! several copies, the hand-in is refused: they may be the work of several students.
+//! A copy wins over the copies that lie within its workspace, and over copies with a name such as `old`. Of two files on Canvas,
+//! the newer file wins. Where these rules leave several copies, the hand-in is refused: they
+//! may be the work of several students.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
@@ -13,7 +14,7 @@ use starter::Files;
 use super::format::{self, Format};
 use super::names::{self, listed, shown};
 use super::upload::{Kind, Upload};
-use super::{Contents, Defect};
+use super::{Contents, Defect, platform};
 use crate::grade::Status;
 
 /// The most copies of one crate. With the next limit, it bounds the memory.
@@ -37,13 +38,15 @@ pub(super) enum Role {
 
 pub(super) struct Copies<'a> {
     crates: &'a [String],
+    /// True if there is one crate, and each `src` counts as a copy of it, whatever its folder is called.
+    takes_bare_src: bool,
     /// The copies of each crate, by the paths of their `src`.
     copies: Vec<BTreeMap<Vec<String>, Copy>>,
     kept_bytes: u64,
     /// The files outside of the sources that could not be looked into.
     obstacles: Vec<Defect>,
     /// The first link outside of the sources.
-    link: Option<String>,
+    link: Option<Defect>,
     /// The first Rust file outside of the sources.
     rust_file: Option<String>,
     /// What the uploads are that are no archives.
@@ -63,7 +66,21 @@ struct Copy {
 impl<'a> Copies<'a> {
     pub(super) fn new(crates: &'a [String]) -> Self {
         let copies = crates.iter().map(|_| BTreeMap::new()).collect();
-        Self { crates, copies, kept_bytes: 0, obstacles: vec![], link: None, rust_file: None, documents: vec![] }
+        Self {
+            crates,
+            takes_bare_src: false,
+            copies,
+            kept_bytes: 0,
+            obstacles: vec![],
+            link: None,
+            rust_file: None,
+            documents: vec![],
+        }
+    }
+
+    /// Returns a collection that takes each `src` for a copy of the crate `name`.
+    pub(super) fn of_bare_src(name: &'a String) -> Self {
+        Self { takes_bare_src: true, ..Self::new(std::slice::from_ref(name)) }
     }
 
     /// Returns the role of an entry. The first name of a path is that of the upload.
@@ -130,10 +147,8 @@ impl<'a> Copies<'a> {
             }
             _ => return,
         };
-        self.obstruct(Defect::new(
-            Status::Damaged,
-            format!("{} is {what}: ask for a zip or tar.gz archive.", shown(path)),
-        ));
+        let reason = format!("{} is {what}.", shown(path));
+        self.obstruct(Defect::new(Status::Damaged, reason, "Ask for a zip or tar.gz archive."));
     }
 
     /// Records that what lies at `path` cannot be read. No copy around it or within it can be graded then.
@@ -163,6 +178,9 @@ impl<'a> Copies<'a> {
                 .extend(copy.files.into_iter().map(|(path, text)| (PathBuf::from(format!("{name}/src/{path}")), text)));
             notes.extend(copy.notes);
             workspaces.insert(workspace(name, &src).to_vec());
+            if self.takes_bare_src {
+                notes.push(format!("The hand-in has no `{name}/src`, so {} is taken for that folder.", shown(&src)));
+            }
             chosen.push(shown(&src));
         }
         if files.is_empty() {
@@ -178,16 +196,22 @@ impl<'a> Copies<'a> {
             notes.push(format!("The crates are taken from different places: {}.", listed(chosen)));
         }
         notes.extend(self.obstacles.iter().map(|obstacle| format!("A file is ignored. {}", obstacle.reason)));
-        Ok(Contents { files, notes })
+        Ok(Contents { files, notes, advice: Vec::new(), is_guessed: self.takes_bare_src })
     }
 
     /// Returns the crate of the outermost `src` on `path`, and the length of the path of that `src`.
     fn src_of(&self, path: &[String]) -> Option<(usize, usize)> {
+        if self.takes_bare_src {
+            // The archive `src.zip` has the folder, or else the files of the folder.
+            let has_files = |at: usize| path.get(at + 1).is_some_and(|next| next != "src");
+            let is_src = |&at: &usize| path[at] == "src" || (has_files(at) && names::stands_for(&path[at], "src"));
+            return (0..path.len()).find(is_src).map(|at| (0, at + 1));
+        }
         (1..=path.len()).filter(|length| path[length - 1] == "src").find_map(|length| {
             // The archive `raft.zip` may stand for the folder `raft`.
             let is_match = |name: &String| {
                 let mut folders = path[..length - 1].iter().rev();
-                name.rsplit('/').all(|wanted| folders.next().is_some_and(|folder| names::stem(folder) == wanted))
+                name.rsplit('/').all(|wanted| folders.next().is_some_and(|folder| names::stands_for(folder, wanted)))
             };
             let matches = self.crates.iter().enumerate().filter(|(_, name)| is_match(name));
             matches.max_by_key(|(_, name)| name.len()).map(|(index, _)| (index, length))
@@ -205,8 +229,8 @@ impl<'a> Copies<'a> {
     /// Records a link or a special file. It spoils the sources that it is among, or whose folder it stands for.
     fn refuse(&mut self, path: &[String], kind: Kind) -> Result<(), Defect> {
         let what = if kind == Kind::Link { "a link" } else { "no regular file" };
-        let reason = format!("{} is {what}: ask for a hand-in that has the files themselves.", shown(path));
-        let defect = Defect::new(Status::Refused, reason);
+        let reason = format!("{} is {what}.", shown(path));
+        let defect = Defect::new(Status::Refused, reason, "Ask for a hand-in that has the files themselves.");
         if self.src_of(path).is_some() {
             return self.spoil(path, defect);
         }
@@ -216,7 +240,7 @@ impl<'a> Copies<'a> {
                 self.copy(index, &[path, &folders[count..]].concat())?.defect = Some(defect.clone());
             }
         }
-        self.link.get_or_insert(defect.reason);
+        self.link.get_or_insert(defect);
         Ok(())
     }
 
@@ -234,14 +258,11 @@ impl<'a> Copies<'a> {
         let wanted = Vec::from_iter(self.crates.iter().map(|name| format!("`{name}/src`"))).join(" or ");
         let instead = match (self.rust_file, self.link) {
             (Some(file), _) => format!(", only Rust files elsewhere, such as {file}"),
-            (None, Some(reason)) => return Defect::new(Status::Refused, reason),
+            (None, Some(defect)) => return defect,
             (None, None) if self.documents.is_empty() => String::new(),
             (None, None) => format!(" ({})", listed(self.documents)),
         };
-        let reason = format!(
-            "The hand-in has no files in {wanted}{instead}: ask for an archive that `cargo lab submit` has made."
-        );
-        Defect::new(Status::Empty, reason)
+        Defect::new(Status::Empty, format!("The hand-in has no files in {wanted}{instead}."), Defect::ASK_FOR_ARCHIVE)
     }
 }
 
@@ -261,7 +282,7 @@ impl Copy {
         let files = BTreeSet::from_iter(self.files.keys().map(|path| path.to_lowercase()));
         let mut folders = files.iter().flat_map(|path| path.match_indices('/').map(|(at, _)| &path[..at]));
         let path = shown(&[src, &[folders.find(|folder| files.contains(*folder))?.to_owned()]].concat());
-        Some(Defect::new(Status::Damaged, format!("{path} is both a file and a folder: ask for a new archive.")))
+        Some(Defect::new(Status::Damaged, format!("{path} is both a file and a folder."), Defect::ASK_FOR_ARCHIVE))
     }
 }
 
@@ -271,7 +292,14 @@ fn winner(
     copies: &BTreeMap<Vec<String>, Copy>,
     notes: &mut Vec<String>,
 ) -> Result<Option<Vec<String>>, Defect> {
+    let attempt = |src: &[String]| {
+        let file = platform::canvas(&src[0])?.identity.attachment?;
+        Some((!names::is_spare(&file.name), file.id))
+    };
     let beats = |one: &[String], other: &[String]| {
+        if let Some((one, other)) = attempt(one).zip(attempt(other)).filter(|(one, other)| one != other) {
+            return one > other;
+        }
         let (one, other) = (workspace(name, one), workspace(name, other));
         let common = one.iter().zip(other).take_while(|(a, b)| a == b).count();
         let is_spare = |path: &[String]| path[common..].iter().any(|name| names::is_spare(name));
@@ -297,16 +325,16 @@ fn winner(
 
 /// Returns the folder that has the crate `name` with this `src`.
 fn workspace<'p>(name: &str, src: &'p [String]) -> &'p [String] {
-    &src[..src.len() - 1 - name.split('/').count()]
+    &src[..src.len().saturating_sub(1 + name.split('/').count())]
 }
 
 fn ambiguity<'p>(name: &str, copies: impl Iterator<Item = &'p Vec<String>>) -> Defect {
-    let reason = format!(
-        "There are several copies of `{name}/src`, such as {}: unpack them, and name the copy that counts or, if they are a \
-         class, their folder.",
-        listed(copies.map(|src| shown(src)))
-    );
-    Defect::new(Status::Refused, reason)
+    let reason = format!("There are several copies of `{name}/src`, such as {}.", listed(copies.map(|src| shown(src))));
+    Defect::new(
+        Status::Refused,
+        reason,
+        "Unpack them, and choose the copy that counts. If they are a class, name their folder.",
+    )
 }
 
 fn excess(file_count: usize, bytes: u64) -> Option<Defect> {
@@ -315,6 +343,6 @@ fn excess(file_count: usize, bytes: u64) -> Option<Defect> {
         (_, true) => format!("{} MiB", HandInRules::BYTES_MAX >> 20),
         _ => return None,
     };
-    let reason = format!("The sources have more than {limit}: ask for a hand-in without logs and data in `src`.");
-    Some(Defect::new(Status::TooLarge, reason))
+    let reason = format!("The sources have more than {limit}.");
+    Some(Defect::new(Status::TooLarge, reason, "Ask for a hand-in without logs and data in `src`."))
 }

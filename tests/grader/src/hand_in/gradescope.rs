@@ -1,8 +1,8 @@
 //! Reads who has handed in what from `submission_metadata.yml` of Gradescope.
 //!
 //! Ruby writes the file: a map from the name of each folder to a record whose keys begin with a colon. A record also has every
-//! result of the autograder, so the file is read as a stream, and only the submitters are kept. A record that cannot be parsed
-//! costs only its own names.
+//! result of the autograder, so the file is read as a stream, and only the submitters and the time are kept. A record that
+//! cannot be parsed costs only its own names.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read};
@@ -13,17 +13,26 @@ use base64::engine::general_purpose::STANDARD;
 use saphyr_parser::{BufferedInput, Event, Parser, ScalarStyle};
 
 use super::{Submitter, names, platform};
+use crate::timestamp;
 
 pub(super) const METADATA: &str = "submission_metadata.yml";
 /// The keys whose values are kept.
-const KEYS: [&str; 4] = [":submitters", ":name", ":sid", ":email"];
+const KEYS: [&str; 5] = [":submitters", ":name", ":sid", ":email", "utc"];
 /// The most bytes of a text that is kept.
 const TEXT_BYTES_MAX: usize = 1000;
 const DEPTH_MAX: usize = 100;
 const RECORD_START: &str = "---\n";
 
-/// The submitters by the number of their submission.
-pub(super) type Teams = BTreeMap<String, Vec<Submitter>>;
+/// The teams by the number of their submission.
+pub(super) type Teams = BTreeMap<String, Team>;
+
+/// Who has made a submission, and when.
+#[derive(Default, PartialEq, Eq, Debug)]
+pub(super) struct Team {
+    pub(super) submitters: Vec<Submitter>,
+    /// The seconds since 1970.
+    pub(super) submitted_at: Option<i64>,
+}
 
 /// What is kept of a value.
 #[derive(Clone)]
@@ -80,8 +89,12 @@ impl<I: Iterator<Item = char>> Records<I> {
             // The submitters count at once, since the results after them may have a mistake.
             let team = teams.entry(number.to_owned()).or_default();
             while let Some((key, value)) = self.pair(0)? {
-                if let (Some(":submitters"), Node::List(members)) = (key.text(), value) {
-                    *team = members.iter().filter_map(Node::submitter).collect();
+                match (key.text(), value) {
+                    (Some(":submitters"), Node::List(members)) => {
+                        team.submitters = members.iter().filter_map(Node::submitter).collect();
+                    }
+                    (Some(":created_at"), time) => team.submitted_at = time.time(),
+                    _ => {}
                 }
             }
         }
@@ -145,6 +158,14 @@ impl<I: Iterator<Item = char>> Records<I> {
 impl Node {
     fn text(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
+    /// Ruby writes a time as a text, or as an object that has the text under `utc`.
+    fn time(&self) -> Option<i64> {
+        match self {
+            Self::Map(map) => map.get("utc")?.time(),
+            _ => timestamp::parse(self.text()?),
+        }
     }
 
     fn submitter(&self) -> Option<Submitter> {

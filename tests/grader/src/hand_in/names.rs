@@ -2,7 +2,7 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::platform::MOODLE_MARK;
+use super::platform::{self, MOODLE_MARK};
 
 /// The upper half of code page 437, which a zip archive uses unless it says otherwise.
 const CP437: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
@@ -69,6 +69,18 @@ pub(super) fn stem(name: &str) -> &str {
         Some((stem, end)) if !stem.is_empty() && end.eq_ignore_ascii_case(ending) => stem,
         _ => name,
     })
+}
+
+/// Returns true if `name` is the folder `folder`, or an archive of it. A platform may have put the student in front of the
+/// name. Canvas turns a second `raft.zip` into `raft-1.zip`, and a browser turns it into `raft (1).zip`.
+pub(super) fn stands_for(name: &str, folder: &str) -> bool {
+    let original = platform::original_name(name);
+    let stem = stem(&original);
+    let is_counter = |rest: &str| {
+        let number = rest.strip_prefix('-').or_else(|| rest.trim_start().strip_prefix('(')?.strip_suffix(')'));
+        rest.is_empty() || number.is_some_and(|number| number.parse::<u16>().is_ok())
+    };
+    original == folder || (stem != original && stem.to_lowercase().strip_prefix(folder).is_some_and(is_counter))
 }
 
 /// Returns true for the name of a spare copy, such as `lab-old` or `Backup 2`.

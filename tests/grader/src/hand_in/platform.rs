@@ -1,7 +1,8 @@
 //! Reads whose upload a file is from the name that a learning platform has given it.
 
+use super::gradescope::Team;
 use super::names::printable;
-use super::{Account, Identity, Submitter, key};
+use super::{Account, Attachment, Identity, key};
 
 /// What follows the student in each name of a download of Moodle.
 pub(super) const MOODLE_MARK: &str = "_assignsubmission_";
@@ -17,7 +18,7 @@ pub(super) struct CanvasName<'a> {
 
 /// Returns the identity of a student who is known only by the name of a folder or an archive.
 pub(super) fn plain(name: &str) -> Identity {
-    Identity { key: key::of_name(name), name: printable(name), account: Account::None, is_late: false }
+    Identity::new(key::of_name(name), printable(name), Account::None)
 }
 
 /// Parses `NAME_[LATE_]USER_FILE_ORIGINAL`, as `lib/content_zipper.rb` of Canvas writes it. Anonymous grading has no `NAME`, and
@@ -40,10 +41,14 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
         Some((at, (is_user && !ends_name).then(|| file_after(at))??))
     })?;
     let user = words[at];
+    let attachment = |owner: &str| {
+        Some(Attachment { owner: owner.to_owned(), id: file?.parse().ok()?, name: words[at + 2..].join("_") })
+    };
     // A code has five letters or digits.
     let identity = if user.len() == 5 && matches!(words[..at], ["anon"] | ["LATE", "anon"]) {
         let account = Account::Canvas { id: None };
-        Identity { account, is_late: at == 2, ..plain(&format!("anon_{user}")) }
+        let owner = format!("anon_{user}");
+        Identity { account, is_late: Some(at == 2), attachment: attachment(&owner), ..plain(&owner) }
     } else {
         let is_late = words[at - 1] == "LATE";
         let student = words[..at - usize::from(is_late)].join("_");
@@ -52,7 +57,8 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
             return None;
         }
         let account = Account::Canvas { id: Some(user.to_owned()) };
-        Identity { key: key::of_number(&student, user), name: printable(&student), account, is_late }
+        let identity = Identity::new(key::of_number(&student, user), printable(&student), account);
+        Identity { is_late: Some(is_late), attachment: attachment(user), ..identity }
     };
     Some(CanvasName { identity, user, file })
 }
@@ -65,7 +71,14 @@ pub(super) fn moodle(name: &str) -> Option<Identity> {
         return Some(plain(owner));
     };
     let account = Account::Moodle { participant: number.to_owned() };
-    Some(Identity { key: key::of_number(student, number), name: printable(student), account, is_late: false })
+    Some(Identity::new(key::of_number(student, number), printable(student), account))
+}
+
+/// Returns the name that the student has given a file, without what Canvas or Moodle has put in front of it.
+pub(super) fn original_name(name: &str) -> String {
+    let of_moodle = || Some(name.split_once(MOODLE_MARK)?.1.split_once('_')?.1.to_owned());
+    let of_canvas = || Some(canvas(name)?.identity.attachment?.name);
+    of_moodle().or_else(of_canvas).unwrap_or_else(|| name.to_owned())
 }
 
 /// Returns the number in the name of a folder of Gradescope, which is `submission_NUMBER`.
@@ -74,13 +87,13 @@ pub(super) fn gradescope_number(name: &str) -> Option<&str> {
 }
 
 /// Returns the identity of the team that has handed in the submission with `number`.
-pub(super) fn gradescope(number: &str, submitters: Vec<Submitter>) -> Identity {
+pub(super) fn gradescope(number: &str, Team { submitters, submitted_at }: Team) -> Identity {
     let name = match &submitters[..] {
         [] => format!("submission_{number}"),
         team => printable(&Vec::from_iter(team.iter().map(|member| member.name.as_str())).join(", ")),
     };
     let key = key::of_number(if submitters.is_empty() { "submission" } else { &name }, number);
-    Identity { key, name, account: Account::Gradescope { submitters }, is_late: false }
+    Identity { submitted_at, ..Identity::new(key, name, Account::Gradescope { submitters }) }
 }
 
 fn is_number(text: &str) -> bool {

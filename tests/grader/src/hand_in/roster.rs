@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::gradescope::{METADATA, Teams};
 use super::upload::{Kind, Upload};
-use super::{Account, HandIn, Identity, platform};
+use super::{Account, HandIn, Identity, format, platform};
 
 /// How the uploads of a folder are named.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,7 +57,7 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
             Layout::Gradescope if upload.stem().starts_with("submission_metadata.") => continue,
             Layout::Gradescope => platform::gradescope_number(&upload.name).map(|number| {
                 let team = teams.remove(number).unwrap_or_default();
-                if team.is_empty() {
+                if team.submitters.is_empty() {
                     notes.push(format!("{METADATA} names no submitter: look up submission {number} on Gradescope."));
                 }
                 platform::gradescope(number, team)
@@ -66,12 +66,21 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
         let identity = identity.unwrap_or_else(|| platform::plain(upload.stem()));
         // Two students stay apart even if their keys should be the same.
         let student = (identity.key.clone(), identity.name.clone());
-        hand_ins.entry(student).or_insert(HandIn { identity, uploads: Vec::new(), notes }).uploads.push(upload);
+        let hand_in = hand_ins.entry(student).or_insert(HandIn { notes, ..HandIn::new(identity.clone(), Vec::new()) });
+        hand_in.uploads.push(upload);
+        if feedback_rank(&identity) > feedback_rank(&hand_in.identity) {
+            hand_in.identity = identity;
+        }
     }
     // A submission without files has no folder.
     let without_files = teams.into_iter().map(|(number, team)| platform::gradescope(&number, team));
-    let without_files = without_files.map(|identity| HandIn { identity, uploads: Vec::new(), notes: Vec::new() });
+    let without_files = without_files.map(|identity| HandIn::new(identity, Vec::new()));
     hand_ins.into_values().chain(without_files).collect()
+}
+
+/// Among a student's files on Canvas, the newest archive says whether the hand-in is late, and gets the feedback.
+fn feedback_rank(identity: &Identity) -> Option<(bool, u128)> {
+    identity.attachment.as_ref().map(|file| (format::is_named_as_archive(&file.name), file.id))
 }
 
 /// Sorts the hand-ins by their keys, and refuses a student who has two.
@@ -84,8 +93,8 @@ pub(super) fn without_doubles(mut hand_ins: Vec<HandIn>) -> Result<Vec<HandIn>, 
                 return Err(format!(
                     "{} has two hand-ins, {} and {}. Leave one of them out, or rename it if it is another student's.",
                     hand_in.identity.name,
-                    origin(other),
-                    origin(hand_in)
+                    other.origin(),
+                    hand_in.origin()
                 ));
             }
         }
@@ -105,14 +114,4 @@ fn marks(identity: &Identity) -> BTreeSet<(&'static str, &str)> {
         }
     }
     marks
-}
-
-fn origin(hand_in: &HandIn) -> String {
-    match hand_in.uploads.first() {
-        None => format!("a record of {METADATA}"),
-        Some(upload) => {
-            let folder = if upload.packed.is_some() { Some(&*upload.path) } else { upload.path.parent() };
-            format!("{} in {}", upload.shown(), folder.unwrap_or(&upload.path).display())
-        }
-    }
 }

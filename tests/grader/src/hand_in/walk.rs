@@ -7,6 +7,7 @@
 use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
+use std::path::Path;
 
 use flate2::read::GzDecoder;
 
@@ -59,8 +60,18 @@ struct Walk<'a> {
 
 /// Reads the sources of `crates` from the uploads of one student.
 pub(super) fn read(uploads: &[Upload], crates: &[String], limits: Limits) -> Result<Contents, Defect> {
+    collect(uploads, Copies::new(crates), limits)
+}
+
+/// Reads the sources of the crate `name` from a `src` in a folder of any name, if the uploads have one such `src`.
+pub(super) fn read_bare(uploads: &[Upload], name: &String) -> Option<Contents> {
+    let contents = collect(uploads, Copies::of_bare_src(name), Limits::USUAL).ok()?;
+    contents.files.contains_key(&Path::new(name).join("src/lib.rs")).then_some(contents)
+}
+
+fn collect(uploads: &[Upload], copies: Copies<'_>, limits: Limits) -> Result<Contents, Defect> {
     let meter = &Meter::new(limits.bytes);
-    let mut walk = Walk { copies: Copies::new(crates), limits, meter, entry_count: 0, claimed_bytes: 0, nesting: 0 };
+    let mut walk = Walk { copies, limits, meter, entry_count: 0, claimed_bytes: 0, nesting: 0 };
     for upload in uploads {
         match &upload.packed {
             None => walk.on_disk(std::slice::from_ref(&upload.name), upload)?,
@@ -118,8 +129,8 @@ impl Walk<'_> {
                     match whole.get(packed.depth..).filter(|own| own.starts_with(path)) {
                         Some(own) => self.zip_entry(own, &entry),
                         None => {
-                            let reason = "The download has changed during the grading: grade again.";
-                            Err(Defect::new(Status::MachineFault, reason.to_owned()))
+                            let reason = "The download has changed during the grading.";
+                            Err(Defect::new(Status::MachineFault, reason.to_owned(), "Grade again."))
                         }
                     }
                 })?;
@@ -250,8 +261,8 @@ impl Walk<'_> {
             return Err(self.too_many_bytes());
         }
         let cause = names::printable(&error.to_string());
-        let reason = format!("{} cannot be read ({cause}): download it again, or ask for a new archive.", shown(path));
-        self.copies.spoil(path, Defect::new(Status::Damaged, reason))
+        let reason = format!("{} cannot be read ({cause}).", shown(path));
+        self.copies.spoil(path, Defect::new(Status::Damaged, reason, "Download it again, or ask for a new archive."))
     }
 
     fn too_many_bytes(&self) -> Defect {
@@ -284,11 +295,8 @@ impl<R: Read> Read for Metered<'_, R> {
 /// Returns the path of an entry of the folder or archive at `path`.
 fn joined(path: &[String], entry: &EntryPath) -> Result<Vec<String>, Defect> {
     if entry.escapes {
-        let reason = format!(
-            "The path {} is absolute or has `..`: ask for an archive that `cargo lab submit` has made.",
-            shown(&entry.names)
-        );
-        return Err(Defect::new(Status::Refused, reason));
+        let reason = format!("The path {} is absolute or has `..`.", shown(&entry.names));
+        return Err(Defect::new(Status::Refused, reason, Defect::ASK_FOR_ARCHIVE));
     }
     Ok([path, &entry.names].concat())
 }
@@ -304,13 +312,11 @@ fn spool(archive: &mut dyn Read) -> io::Result<Result<File, Defect>> {
         }
     }
     Ok(file.map_err(|error| {
-        let reason =
-            format!("A temporary file cannot be written ({error}): make room, or set TMPDIR, and grade again.");
-        Defect::new(Status::MachineFault, reason)
+        let reason = format!("A temporary file cannot be written ({error}).");
+        Defect::new(Status::MachineFault, reason, "Make room, or set TMPDIR, and grade again.")
     }))
 }
 
 fn too_large(excess: &str) -> Defect {
-    let reason = format!("The hand-in {excess}: ask for an archive that `cargo lab submit` has made.");
-    Defect::new(Status::TooLarge, reason)
+    Defect::new(Status::TooLarge, format!("The hand-in {excess}."), Defect::ASK_FOR_ARCHIVE)
 }

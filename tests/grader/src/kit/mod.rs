@@ -26,8 +26,8 @@ pub(crate) struct KitOptions {
     /// Grade nothing now, and write the files with which this platform grades
     #[arg(long, value_name = "PLATFORM", conflicts_with = "shard")]
     pub(crate) kit: Option<Platform>,
-    /// For Gradescope: the time-out that you choose in the autograder's settings there [default: 10]
-    #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..=240),
+    /// For Gradescope: the time-out that you choose in the autograder's settings there, at most 40 [default: 10]
+    #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..),
         conflicts_with = "shards")]
     timeout: Option<u32>,
     /// For Slurm: the number of tasks in the job array

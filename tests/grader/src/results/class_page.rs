@@ -10,8 +10,8 @@ const SHOWN_MAX: usize = 8;
 const NAME_WIDTH_MAX: usize = 60;
 const NOTE_WIDTH_MAX: usize = 400;
 
-/// Returns the text of the page.
-pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
+/// Returns the text of the page. `import_notes` says what the files for the platforms have and lack.
+pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[String]) -> String {
     let parts = markup(&Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase())).join(", "));
     let seeds = if assignment.first_seed == 0 {
         "<p id=\"seeds\">The class was graded on the public seeds."
@@ -21,7 +21,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     };
     let sections = [
         ("points", "Points", distributions(assignment, grades)),
-        ("attention", "Needs attention", attention(grades)),
+        ("attention", "Needs attention", attention(grades) + &imports(import_notes)),
         ("mistakes", "Most common mistakes", mistakes(grades)),
         ("tests", "Tests that fail most", tests(grades)),
         ("grades", "All hand-ins", all_grades(assignment, grades)),
@@ -59,8 +59,10 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
 }
 
 fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
-    let rows = Vec::from_iter(grades.iter().map(|grade| tenths_by_column(assignment, grade)));
-    let parts = assignment.parts.iter().enumerate().map(|(column, part)| {
+    let closed = grades.iter().filter(|grade| !grade.status.is_open());
+    let rows = Vec::from_iter(closed.map(|grade| tenths_by_column(assignment, grade)));
+    // The only part is the total.
+    let parts = assignment.parts.iter().enumerate().filter(|_| assignment.parts.len() > 1).map(|(column, part)| {
         let optional = if part.is_in_total { "" } else { " (not in the total)" };
         (column, format!("{}: {}{optional}", part.name.to_uppercase(), part.title), part.of)
     });
@@ -74,7 +76,7 @@ fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
     }
     format!(
         "<p class=\"muted\">A bar counts the hand-ins from its points up to those of the next bar. The last bar is full \
-         points. Hand-ins with a machine fault are left out.</p><div class=\"figures\">{figures}</div>"
+         points. Hand-ins that were not read, were stopped by the sandbox or have a machine fault are left out.</p><div class=\"figures\">{figures}</div>"
     )
 }
 
@@ -103,10 +105,26 @@ fn attention(grades: &[Grade]) -> String {
         Vec::from_iter(grades.iter().filter(|grade| grade.status != Status::Graded || !grade.notes.is_empty()));
     grades.sort_by_key(|grade| (grade.status != Status::MachineFault, grade.status));
     let items = grades.iter().map(|grade| {
-        let notes = Vec::from_iter(grade.notes.iter().map(|note| markup(&short_line(note, NOTE_WIDTH_MAX))));
+        let notes = Vec::from_iter(grade.notes.iter().map(|note| with_code(&short_line(note, NOTE_WIDTH_MAX))));
         format!("<div class=\"row\">{}{}<span>{}</span></div>\n", student(grade), status(grade), notes.join("<br>"))
     });
-    folded(items.collect(), "Every hand-in was graded without a note.")
+    // No open grade is folded away.
+    let open = grades.iter().filter(|grade| grade.status.is_open()).count();
+    let repair = if open > 0 { format!("<p class=\"muted\">{}</p>", markup(table::REPAIR)) } else { String::new() };
+    folded_after(open.max(SHOWN_MAX), items.collect(), "Every hand-in was graded without a note.") + &repair
+}
+
+fn imports(notes: &[String]) -> String {
+    String::from_iter(notes.iter().map(|note| format!("<p class=\"import\">{}</p>\n", with_code(note.trim()))))
+}
+
+/// Returns the markup of a text in which backticks enclose code.
+fn with_code(text: &str) -> String {
+    if text.matches('`').count() % 2 == 1 {
+        return markup(text);
+    }
+    let pieces = text.split('`').map(markup).enumerate();
+    pieces.map(|(position, piece)| if position % 2 == 1 { format!("<code>{piece}</code>") } else { piece }).collect()
 }
 
 fn mistakes(grades: &[Grade]) -> String {
@@ -126,7 +144,7 @@ fn mistakes(grades: &[Grade]) -> String {
                 share = share(found.len(), grades.len()),
                 code = markup(&mistake.code),
                 rule = rule.unwrap_or_default(),
-                headline = markup(&short_line(&mistake.example.headline, NOTE_WIDTH_MAX)),
+                headline = with_code(&short_line(&mistake.example.headline, NOTE_WIDTH_MAX)),
                 author = student(author),
                 command = markup(&mistake.example.command()),
                 names = Vec::from_iter(found.into_iter().map(student)).join(" "),
@@ -169,7 +187,11 @@ fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
 }
 
 fn folded(items: Vec<String>, if_empty: &str) -> String {
-    match items.split_at_checked(SHOWN_MAX) {
+    folded_after(SHOWN_MAX, items, if_empty)
+}
+
+fn folded_after(shown_max: usize, items: Vec<String>, if_empty: &str) -> String {
+    match items.split_at_checked(shown_max) {
         _ if items.is_empty() => format!("<p>{if_empty}</p>"),
         Some((shown, others)) if !others.is_empty() => {
             let (shown, number, others) = (shown.concat(), others.len(), others.concat());

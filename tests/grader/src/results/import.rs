@@ -1,14 +1,16 @@
 //! Matches hand-ins with the students of a platform, and makes the file that the platform imports.
 //!
 //! The file has a row only for a student who gets points. Canvas takes an empty cell as the order to delete a grade, and a
-//! missing row changes nothing on either platform. The notes name everybody who is left out.
+//! missing row changes nothing on either platform. The notes name everybody who is left out, and everybody whose points
+//! the instructor should look at.
 
 use std::collections::BTreeSet;
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::{canvas, moodle, sheet, text, total};
-use crate::grade::{Assignment, Grade};
+use super::moodle_names::{self, Fit};
+use super::{canvas, moodle, sheet, text, worksheet_status};
+use crate::grade::{Assignment, Grade, Status};
 use crate::hand_in::{Account, Identity};
 
 /// The students of a platform, from the instructor's sheet or from the download.
@@ -39,6 +41,10 @@ pub(super) struct Student {
     pub(super) name: String,
     /// The other cells that can identify the student, such as a login, an e-mail address or a group.
     pub(super) aliases: Vec<String>,
+    /// The cells of a worksheet that may have the student's group.
+    pub(super) groups: Vec<String>,
+    /// What a worksheet says about the student's submission. It is empty if the sheet says nothing.
+    pub(super) status: String,
     /// The grade that the sheet has already.
     pub(super) grade: String,
     /// The cells below the roster's `headings`, ready to be written.
@@ -53,8 +59,8 @@ pub(super) struct Import {
     pub(super) notes: Vec<String>,
 }
 
-/// The indexes of students in a roster.
-type Rows = Vec<usize>;
+/// What the instructor should know, and whom it concerns.
+type Gap = (&'static str, String);
 
 impl Roster {
     /// Reads a gradebook of Canvas or a grading worksheet of Moodle. `column` is the value of `--column`.
@@ -74,31 +80,74 @@ impl Roster {
         }
     }
 
+    /// Adds to the grades what the sheet says about their hand-ins: which are late, and which are not submitted.
+    pub(super) fn annotate(&self, grades: &mut [Grade]) {
+        let (owners, _) = self.owners(grades);
+        let states = self.states(&owners, grades);
+        for (student, owned) in self.students.iter().zip(owners) {
+            for position in owned {
+                let Grade { hand_in, notes, .. } = &mut grades[position];
+                if !matches!(hand_in.account, Account::Moodle { .. }) {
+                    continue;
+                }
+                hand_in.is_late = hand_in.is_late.max(worksheet_status::is_late(&student.status));
+                let state = worksheet_status::state(&student.status);
+                let note = format!("The worksheet's status is \"{state}\".");
+                if worksheet_status::is_unsubmitted(state, &states) && !notes.contains(&note) {
+                    notes.push(note);
+                }
+            }
+        }
+    }
+
+    /// Returns the grades with the sheet's names in place of those that Canvas has squeezed into the names of files.
+    pub(super) fn with_full_names(&self, grades: &[Grade]) -> Vec<Grade> {
+        let mut named = grades.to_vec();
+        for (student, owned) in self.students.iter().zip(self.owners(grades).0) {
+            for position in owned {
+                if matches!(named[position].hand_in.account, Account::Canvas { .. }) {
+                    named[position].hand_in.name.clone_from(&student.name);
+                }
+            }
+        }
+        named
+    }
+
     /// Returns the file with the points of `grades`.
     pub(super) fn fill_in(&self, assignment: &Assignment, grades: &[Grade]) -> Import {
         let (owners, mut gaps) = self.owners(grades);
+        let states = self.states(&owners, grades);
         let mut rows = vec![Vec::from_iter(self.headings.iter().chain([&self.column]).cloned())];
-        for (student, owners) in self.students.iter().zip(owners) {
-            let gap = match owners[..] {
-                [] => "No hand-in, so the grade stays as it is",
-                [_] if self.platform == Platform::Canvas && student.grade.eq_ignore_ascii_case("EX") => {
-                    "Excused, so the grade stays as it is"
+        for (student, owned) in self.students.iter().zip(&owners) {
+            let owned = Vec::from_iter(owned.iter().map(|&position| &grades[position]));
+            let grade = match self.grade_of(student, &owned) {
+                Ok(grade) => grade,
+                Err(gap) => {
+                    gaps.push((gap, student.label()));
+                    continue;
                 }
-                [grade] => match total(assignment, grade) {
-                    None => "A fault of the machine has left the grade open; run `lab grade` again",
-                    Some(tenths) => {
-                        let points = self.scale(tenths, assignment.of());
-                        // Both platforms read a decimal point in every language.
-                        rows.push(student.cells.iter().cloned().chain([points.to_string()]).collect());
-                        if student.grade.is_empty() || sheet::number(&student.grade) == Some(points) {
-                            continue;
-                        }
-                        "The import replaces an earlier grade"
-                    }
-                },
-                _ => "Several hand-ins, so enter the points yourself",
             };
-            gaps.push((gap, student.label()));
+            let points = self.scale(assignment.tenths(grade), assignment.of());
+            // Both platforms read a decimal point in every language.
+            rows.push(student.cells.iter().cloned().chain([points.to_string()]).collect());
+            let is_unsubmitted = matches!(grade.hand_in.account, Account::Moodle { .. })
+                && worksheet_status::is_unsubmitted(worksheet_status::state(&student.status), &states);
+            let is_graded = grade.status == Status::Graded;
+            let remarks = [
+                (is_unsubmitted, "Imported, although the worksheet has it as a draft or as not submitted"),
+                (!is_graded, "Imported, although the hand-in is incomplete, does not compile or hangs"),
+                (
+                    is_graded && !grade.notes.is_empty() && !is_unsubmitted,
+                    "Imported with a note, which class.html shows",
+                ),
+                (owned.len() > 1, "Imported from the only one of several hand-ins that could be graded"),
+                (grade.hand_in.is_late == Some(true), "Imported without a deduction, although it is late"),
+                (
+                    !student.grade.is_empty() && sheet::number(&student.grade) != Some(points),
+                    "The import replaces an earlier grade",
+                ),
+            ];
+            gaps.extend(remarks.into_iter().filter(|(holds, _)| *holds).map(|(_, remark)| (remark, student.label())));
         }
 
         let (file, team_note) = match self.platform {
@@ -122,32 +171,72 @@ impl Roster {
         }
         if self.platform == Platform::Canvas || self.maximum.is_none() {
             notes.push(format!("  {team_note}"));
+        } else if self.students.iter().all(|student| student.status.is_empty()) {
+            notes.push(format!("  {}", moodle::STATUS_NOTE));
         }
         Import { file, text: text::csv(&rows), notes }
     }
 
-    /// Returns the hand-ins of each student, and the hand-ins and members of teams that have no row, with the reason.
-    fn owners<'a>(&self, grades: &'a [Grade]) -> (Vec<Vec<&'a Grade>>, Vec<(&'static str, String)>) {
+    /// Returns the grade that a student gets from the hand-ins that are `owned`, or the reason why there is none.
+    fn grade_of<'a>(&self, student: &Student, owned: &[&'a Grade]) -> Result<&'a Grade, &'static str> {
+        let has_cell = |cell: &str| self.platform == Platform::Canvas && student.grade.eq_ignore_ascii_case(cell);
+        let read = Vec::from_iter(owned.iter().copied().filter(|grade| !grade.status.is_unread()));
+        match read[..] {
+            // Canvas exports this cell for a student who does not have the assignment, and its importer drops such a grade.
+            _ if has_cell("N/A") => Err("Not assigned in Canvas (N/A), so no grade is imported"),
+            _ if owned.is_empty() => Err("No hand-in, so the grade stays as it is"),
+            _ if has_cell("EX") => Err("Excused, so the grade stays as it is"),
+            [] => Err("Not read, so no grade is imported; repair the hand-in, or enter the points yourself"),
+            [grade] => match grade.status {
+                Status::MachineFault => Err("A fault of the machine has left the grade open; run `lab grade` again"),
+                Status::Stopped => Err(
+                    "Stopped by the sandbox, so no grade is imported; repair the hand-in, or enter the points yourself",
+                ),
+                _ => Ok(grade),
+            },
+            _ => Err("Several hand-ins, so enter the points yourself"),
+        }
+    }
+
+    /// Returns the state of each student who has a hand-in from Moodle.
+    fn states(&self, owners: &[Vec<usize>], grades: &[Grade]) -> Vec<&str> {
+        let is_from_moodle = |position: &usize| matches!(grades[*position].hand_in.account, Account::Moodle { .. });
+        let students = self.students.iter().zip(owners).filter(|(_, owned)| owned.iter().any(is_from_moodle));
+        students.map(|(student, _)| worksheet_status::state(&student.status)).collect()
+    }
+
+    /// Returns the positions of each student's grades, and the hand-ins and members of teams that have no sure row.
+    fn owners(&self, grades: &[Grade]) -> (Vec<Vec<usize>>, Vec<Gap>) {
         let aliases = Vec::from_iter(self.students.iter().map(|student| {
             BTreeSet::from_iter(student.aliases.iter().chain([&student.name]).map(|alias| comparable(alias)))
         }));
         let mut owners = vec![Vec::new(); self.students.len()];
         let mut gaps = Vec::new();
-        for grade in grades {
+        for (position, grade) in grades.iter().enumerate() {
             let mut all = BTreeSet::new();
-            for (who, rows) in self.rows_of(&grade.hand_in, &aliases) {
-                if rows.is_empty() {
-                    gaps.push(("A hand-in fits no single student, so enter its points yourself", who));
+            for (who, fit) in self.rows_of(&grade.hand_in, &aliases) {
+                match fit {
+                    Fit::Rows(rows) if rows.is_empty() => {
+                        gaps.push(("A hand-in fits no single student, so enter its points yourself", who));
+                    }
+                    Fit::Rows(rows) => all.extend(rows),
+                    Fit::Doubtful(row) => {
+                        let pair = format!("{who} for {}", self.students[row].label());
+                        gaps.push(("A hand-in counts by its number, although its name differs", pair));
+                        all.insert(row);
+                    }
+                    Fit::SeveralGroups => {
+                        gaps.push(("A hand-in fits several groups, so enter its points yourself", who))
+                    }
                 }
-                all.extend(rows);
             }
-            all.into_iter().for_each(|row| owners[row].push(grade));
+            all.into_iter().for_each(|row| owners[row].push(position));
         }
         (owners, gaps)
     }
 
     /// Returns the rows of each author of a hand-in. `aliases` has the comparable names of each student.
-    fn rows_of(&self, hand_in: &Identity, aliases: &[BTreeSet<String>]) -> Vec<(String, Rows)> {
+    fn rows_of(&self, hand_in: &Identity, aliases: &[BTreeSet<String>]) -> Vec<(String, Fit)> {
         let with_id = |id: &str| {
             let id = sheet::id(id).unwrap_or(id);
             self.students.iter().position(|student| student.id == id)
@@ -161,18 +250,21 @@ impl Roster {
             (Account::Gradescope { submitters }, _) if !submitters.is_empty() => {
                 let rows = submitters.iter().map(|member| {
                     let row = member.email.iter().chain(&member.sid).find_map(|alias| with_alias(alias));
-                    (format!("{} in {}", member.name, hand_in.key), Vec::from_iter(row))
+                    (format!("{} in {}", member.name, hand_in.key), Fit::Rows(Vec::from_iter(row)))
                 });
                 return rows.collect();
             }
             (Account::Canvas { id }, Platform::Canvas) => Vec::from_iter(id.as_deref().and_then(with_id)),
             (Account::Moodle { participant }, Platform::Moodle) => {
-                moodle::rows_of(&hand_in.name, with_id(participant), &self.students)
+                return vec![(
+                    hand_in.key.clone(),
+                    moodle_names::fit(&hand_in.name, with_id(participant), &self.students),
+                )];
             }
             (Account::None, _) => Vec::from_iter(with_alias(&hand_in.name)),
             _ => Vec::new(),
         };
-        vec![(hand_in.key.clone(), rows)]
+        vec![(hand_in.key.clone(), Fit::Rows(rows))]
     }
 
     /// Returns the points on the platform, to two decimals.

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::total;
 use crate::grade::{Assignment, Example, Grade};
 use crate::hand_in::Account;
+use crate::timestamp;
 
 pub(super) const FILE: &str = "grades.json";
 const FORMAT: &str = "raftlab-grades";
@@ -74,7 +75,10 @@ fn of_grade(assignment: &Assignment, grade: &Grade) -> Value {
         "key": key,
         "name": grade.hand_in.name,
         "account": of_account(&grade.hand_in.account),
-        "late": grade.hand_in.is_late,
+        "late": grade.hand_in.is_late == Some(true),
+        "late_known": grade.hand_in.is_late.is_some(),
+        "submitted": grade.hand_in.submitted_at.map(timestamp::format),
+        "open": grade.status.is_open(),
         "status": grade.status,
         "notes": grade.notes,
         "points": total.map(decimal),

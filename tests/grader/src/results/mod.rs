@@ -6,11 +6,13 @@
 
 mod canvas;
 mod class_page;
+mod feedback;
 mod files;
 mod import;
 mod json;
 mod junit;
 mod moodle;
+mod moodle_names;
 mod sheet;
 mod similarity;
 mod statistics;
@@ -18,6 +20,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod text;
+mod worksheet_status;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,6 +32,8 @@ use starter::Files;
 use self::import::Roster;
 use crate::class::STUDENTS;
 use crate::grade::{Assignment, Grade, Status};
+use crate::hand_in::Account;
+use crate::timestamp;
 
 /// The flags about results, which `lab grade` and `lab report` share.
 #[derive(Args, Debug, Default)]
@@ -39,6 +44,9 @@ pub(crate) struct ResultOptions {
     /// The column for the points: the assignment's name in Canvas, or the heading of the grade in Moodle's worksheet
     #[arg(long, value_name = "NAME")]
     pub(crate) column: Option<String>,
+    /// The deadline with its time zone, such as "2026-12-19 23:59 -08:00", after which a hand-in from Gradescope is late
+    #[arg(long, value_name = "TIME", value_parser = parse_due)]
+    pub(crate) due: Option<i64>,
     /// The sheet is read once, since it may be a pipe.
     #[arg(skip)]
     roster: OnceLock<Result<Option<Roster>, String>>,
@@ -52,6 +60,7 @@ impl ResultOptions {
 
     /// Writes all result files into `out`, and returns the text for standard output.
     pub(crate) fn write(&self, out: &Path, assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
+        let grades = &self.annotated(grades)?;
         let imports = match self.roster()? {
             Some(roster) => vec![roster.fill_in(assignment, grades)],
             None => {
@@ -60,32 +69,58 @@ impl ResultOptions {
             }
         };
         let mut table = table::text(assignment, grades);
+        if grades.iter().any(|grade| grade.hand_in.submitted_at.is_some() && grade.hand_in.is_late.is_none()) {
+            table += "Gradescope's export has no deadline. To mark the late hand-ins, add --due.\n";
+        }
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
+        let (zips, zip_notes) = feedback::pack(out, grades)?;
+        table.extend(zip_notes.iter().map(|note| format!("{note}\n")));
+        let named = self.roster()?.map(|roster| roster.with_full_names(grades));
+        let import_notes = Vec::from_iter(imports.iter().flat_map(|import| import.notes.iter().cloned()));
 
         // The first file marks the folder as a folder of results.
-        let mut results = vec![
+        let texts = [
             (json::FILE, json::text(assignment, grades)),
             ("grades.txt", table.clone()),
             ("grades.csv", table::csv(assignment, grades)),
             ("junit.xml", junit::text(assignment, grades)),
-            ("class.html", class_page::text(assignment, grades)),
+            ("class.html", class_page::text(assignment, named.as_ref().unwrap_or(grades), &import_notes)),
         ];
-        results.extend(imports.into_iter().map(|import| (import.file, import.text)));
+        let texts = texts.into_iter().chain(imports.into_iter().map(|import| (import.file, import.text)));
+        let mut results = Vec::from_iter(texts.map(|(name, text)| (name, text.into_bytes())));
+        results.extend(zips.into_iter().map(|zip| (zip.file, zip.bytes)));
         let names = Vec::from_iter(results.iter().map(|(name, _)| *name));
         self.protect_inputs(out, &names)?;
-        for (name, text) in &results {
-            files::replace(&out.join(name), text.as_bytes(), out)?;
+        for (name, bytes) in &results {
+            files::replace(&out.join(name), bytes, out)?;
         }
 
         table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));
         table += &format!("The folder {STUDENTS} in it has a folder with the report for each student.\n");
         table += &self.note_sheet(out)?;
-        for name in [canvas::FILE, moodle::FILE] {
+        for name in [canvas::FILE, moodle::FILE, feedback::CANVAS_FILE, feedback::MOODLE_FILE] {
             if !names.contains(&name) && out.join(name).exists() {
                 table += &format!("{name} was not written this time, and may have older points.\n");
             }
         }
         Ok(table)
+    }
+
+    /// Returns the grades as the instructor sees them: with the advice among the notes, and with what the sheet and the
+    /// deadline say.
+    fn annotated(&self, grades: &[Grade]) -> Result<Vec<Grade>, String> {
+        let mut grades = grades.to_vec();
+        for Grade { hand_in, notes, advice, .. } in &mut grades {
+            notes.append(advice);
+            // A journal may have `false` where the platform has said nothing.
+            if hand_in.is_late != Some(true) && !matches!(hand_in.account, Account::Canvas { .. }) {
+                hand_in.is_late = hand_in.submitted_at.zip(self.due).map(|(submitted_at, due)| submitted_at > due);
+            }
+        }
+        if let Some(roster) = self.roster()? {
+            roster.annotate(&mut grades);
+        }
+        Ok(grades)
     }
 
     /// Notes in `out` that a sheet was filled in. Returns a warning if an earlier command had a sheet, and this has none.
@@ -134,6 +169,11 @@ impl ResultOptions {
         }
         Ok(())
     }
+}
+
+fn parse_due(text: &str) -> Result<i64, String> {
+    timestamp::parse(text)
+        .ok_or_else(|| "write the date, the time and the zone, as in \"2026-12-19 23:59 -08:00\"".to_owned())
 }
 
 /// Exports the sources of the hand-in `key` for a similarity checker.

@@ -7,13 +7,15 @@
 
 use std::collections::BTreeMap;
 
-use super::import::{Import, Platform, Roster, Student, comparable};
+use super::import::{Import, Platform, Roster, Student};
+use super::worksheet_status::{self, has_year};
 use super::{sheet, text};
 use crate::grade::{Assignment, Grade};
 use crate::hand_in::Account;
 
 pub(super) const FILE: &str = "moodle.csv";
-pub(super) const TEAM_NOTE: &str = "The file fits a Moodle in English, and an assignment without groups. Otherwise add --sheet with the grading worksheet.";
+pub(super) const TEAM_NOTE: &str = "The file fits a Moodle in English, and an assignment without groups, and no draft or late hand-in is marked. Better add --sheet with the grading worksheet.";
+pub(super) const STATUS_NOTE: &str = "No draft or late hand-in is marked, since the worksheet has no column \"Status\". Give that heading to its column of statuses.";
 
 /// Moodle's word for a date that is not set.
 const NO_DATE: &str = "-";
@@ -45,26 +47,6 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
     // A title or a remark above the students has fewer cells than the header.
     let header = rows[..first].iter().rev().max_by_key(filled)?;
     Some(read_students(header, &rows[first..], wanted))
-}
-
-/// Returns the students to whom the hand-in `name` belongs. `numbered` is the student with the hand-in's number.
-///
-/// The hand-in of a group has the group's id in place of a participant's number, and a stranger may have the same number.
-/// So the number counts only if the name fits too.
-pub(super) fn rows_of(name: &str, numbered: Option<usize>, students: &[Student]) -> Vec<usize> {
-    let name = words(name);
-    let fits = |&row: &usize| {
-        // Blind marking names a hand-in as the identifier does. A legacy encoding leaves no letter of some names.
-        let (known, identifier) = (words(&students[row].name), words(&students[row].cells[0]));
-        let is_blind = name.first().is_some_and(|word| identifier.concat().starts_with(word));
-        known.is_empty() || is_blind || name.iter().any(|word| known.contains(word))
-    };
-    if let Some(row) = numbered.filter(fits) {
-        return vec![row];
-    }
-    // The download drops the characters that a file's name cannot have.
-    let is_group = |alias: &String| !name.is_empty() && words(alias).concat() == name.concat();
-    (0..students.len()).filter(|&row| students[row].aliases.iter().any(is_group)).collect()
 }
 
 fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) -> Result<Roster, String> {
@@ -99,10 +81,14 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
         return Err("Moodle needs the column \"Last modified (grade)\"; download the worksheet again".into());
     }
     let kept = Vec::from_iter([0].into_iter().chain((grade > 1).then_some(1)).chain(dates));
+    let status = (1..grade).rfind(|&column| worksheet_status::is_heading(&header[column]));
     let students = rows.iter().map(|row| Student {
         id: participant(&row[0]).unwrap_or_default().to_owned(),
         name: row[1].clone(),
         aliases: row[..grade].iter().skip(2).cloned().collect(),
+        // The group follows the status, as the marker and some dates do.
+        groups: row[..grade].iter().skip(status.unwrap_or(1) + 1).cloned().collect(),
+        status: status.map_or(String::new(), |column| row[column].clone()),
         grade: row[grade].clone(),
         cells: kept.iter().map(|&column| cell(&row[column])).collect(),
     });
@@ -119,16 +105,6 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
 fn participant(identifier: &str) -> Option<&str> {
     let (word, number) = identifier.split_at(identifier.find(|character: char| character.is_ascii_digit())?);
     sheet::id(number).filter(|_| !word.is_empty() && !word.contains([',', ';', '\t']))
-}
-
-fn has_year(cell: &str) -> bool {
-    cell.split(|character: char| !character.is_ascii_digit()).any(|digits| digits.len() == 4)
-}
-
-fn words(name: &str) -> Vec<String> {
-    let name = comparable(name);
-    let words = name.split(|character: char| !character.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(String::from).collect()
 }
 
 /// Returns a harmless cell. PHP's reader takes a backslash before a closing quote as an escape, and would join two rows.

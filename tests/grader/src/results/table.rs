@@ -5,11 +5,14 @@ use std::collections::BTreeMap;
 use unicode_width::UnicodeWidthStr;
 
 use super::{tenths_by_column, text};
-use crate::grade::{Assignment, Grade, points};
+use crate::grade::{Assignment, Grade, Status, points};
 use crate::hand_in::{Account, Submitter};
+use crate::timestamp;
 
 const NAME_WIDTH_MAX: usize = 32;
-const NOTE_WIDTH_MAX: usize = 240;
+const NOTE_WIDTH_MAX: usize = 320;
+/// The next step for a hand-in that was not read or was stopped.
+pub(super) const REPAIR: &str = "To repair a hand-in of a download, put its sources into a folder with the name in the column \"hand-in\", and name that folder beside the download.";
 
 /// Returns the table for a terminal, with a summary below it.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
@@ -21,7 +24,8 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     let mut rows = vec![row("hand-in", "name", headings(assignment), "status".to_owned())];
     for grade in grades {
         let numbers = tenths_by_column(assignment, grade).into_iter().map(|tenths| tenths.map_or("-".into(), points));
-        let note = grade.notes.first().map(|note| format!(": {}", text::short_line(note, NOTE_WIDTH_MAX)));
+        let notes = Some(notes(grade)).filter(|notes| !notes.is_empty());
+        let note = notes.map(|notes| format!(": {}", text::short_line(&notes, NOTE_WIDTH_MAX)));
         let status = status(grade) + &note.unwrap_or_default();
         rows.push(row(&grade.hand_in.key, &grade.hand_in.name, numbers.collect(), status));
     }
@@ -39,6 +43,15 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
         table.push('\n');
     }
     table += &format!("\n{}\n", summary(grades));
+    let undecided = grades.iter().filter(|grade| grade.status.is_open() && grade.status != Status::MachineFault);
+    let undecided = Vec::from_iter(undecided.map(|grade| text::line(&grade.hand_in.key)));
+    if !undecided.is_empty() {
+        let keys = undecided.join("; ");
+        table += &format!(
+            "Not read or stopped, so the points are for you to decide ({}): {keys}\n{REPAIR}\n",
+            undecided.len()
+        );
+    }
     for part in assignment.parts.iter().filter(|part| !part.is_in_total) {
         table += &format!("Part {} is optional, and is not in the total.\n", part.name);
     }
@@ -49,7 +62,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
 pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
     let mut header = Vec::from(["hand-in", "name", "id", "email"].map(String::from));
     header.extend(assignment.parts.iter().map(|part| text::cell(&part.name)));
-    header.extend(["total", "of", "status", "late", "notes"].map(String::from));
+    header.extend(["total", "of", "status", "late", "notes", "submitted"].map(String::from));
     let mut rows = vec![header];
     for grade in grades {
         let student =
@@ -66,12 +79,25 @@ pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
             row.extend(
                 tenths_by_column(assignment, grade).into_iter().map(|tenths| tenths.map_or(String::new(), points)),
             );
-            let late = if grade.hand_in.is_late { "yes" } else { "no" };
-            row.extend([assignment.of().to_string(), grade.status.words().into(), late.into(), grade.notes.join(" ")]);
+            let late = grade.hand_in.is_late.map_or("", |is_late| if is_late { "yes" } else { "no" });
+            row.extend([assignment.of().to_string(), grade.status.words().into(), late.into(), notes(grade)]);
+            row.push(grade.hand_in.submitted_at.map_or(String::new(), timestamp::format));
             rows.push(row.iter().map(|cell| text::cell(cell)).collect());
         }
     }
     format!("\u{feff}{}", text::csv(&rows))
+}
+
+/// Joins the notes of a grade. A note that quotes the compiler has no full stop of its own.
+fn notes(grade: &Grade) -> String {
+    let mut text = String::new();
+    for note in &grade.notes {
+        if !text.is_empty() {
+            text += if text.ends_with('.') { " " } else { ". " };
+        }
+        text += note;
+    }
+    text
 }
 
 /// Returns the headings of the parts and of the total, such as `2a/20`.
@@ -82,7 +108,7 @@ pub(super) fn headings(assignment: &Assignment) -> Vec<String> {
 
 /// Returns the status in words, and says whether the hand-in was late.
 pub(super) fn status(grade: &Grade) -> String {
-    format!("{}{}", grade.status.words(), if grade.hand_in.is_late { ", late" } else { "" })
+    format!("{}{}", grade.status.words(), if grade.hand_in.is_late == Some(true) { ", late" } else { "" })
 }
 
 /// Returns a sentence with the number of hand-ins of each status.
@@ -91,7 +117,12 @@ pub(super) fn summary(grades: &[Grade]) -> String {
     for grade in grades {
         *counts.entry(grade.status).or_insert(0) += 1;
     }
-    let counts = Vec::from_iter(counts.iter().rev().map(|(status, count)| format!("{count} {}", status.words())));
+    let counts = Vec::from_iter(counts.iter().rev().map(|(status, count)| match (status, count) {
+        (Status::DoesNotCompile, 2..) => format!("{count} do not compile"),
+        (Status::Hangs, 2..) => format!("{count} hang"),
+        (Status::MachineFault, 2..) => format!("{count} machine faults"),
+        _ => format!("{count} {}", status.words()),
+    }));
     let colon = if counts.is_empty() { "" } else { ": " };
     format!("{}{colon}{}.", text::count(grades.len(), "hand-in"), counts.join(", "))
 }

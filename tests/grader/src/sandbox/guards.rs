@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
-use super::{Policy, Role, Sandbox};
+use super::{CONTAINER_ADVICE, Mechanisms, Policy, Role, Sandbox, system};
 use crate::files::{at, create_private_folder};
 
 /// The first argument with which this program tries the guards. The other arguments are paths that it must not read.
@@ -56,12 +56,29 @@ impl Sandbox {
             eprintln!("warning: these guards do not hold:{list}");
             return Ok(());
         }
-        let advice = match self.mechanisms {
-            super::Mechanisms { seccomp: false, .. } => "grade on a kernel with seccomp",
-            super::Mechanisms { other_user: true, .. } => "let only root read those paths (chmod go= PATH)",
-            _ => "grade on Linux 5.19 or later with Landlock turned on, or as root in a container",
-        };
-        Err(format!("these guards do not hold:{list}\n{advice}; or trust all hand-ins, with --allow-missing-guards"))
+        let steps = self.mechanisms.advice();
+        Err(format!("these guards do not hold:{list}\n{steps}\n  or trust all hand-ins, with --allow-missing-guards"))
+    }
+
+    /// Fails if hand-ins run as another user, and that user cannot reach the `compiler` or the `cache`.
+    pub(crate) fn check_reach(&self, compiler: &Path, cache: &Path) -> Result<(), String> {
+        let needed = [
+            (compiler, "install Rust where all users reach it, as rustup does with RUSTUP_HOME=/opt/rustup"),
+            (cache, "name a folder that all users reach, such as --cache /var/cache/raftlab"),
+        ];
+        let mut faults = String::new();
+        for (path, advice) in needed.into_iter().filter(|_| self.mechanisms.other_user) {
+            let whole = std::path::absolute(path).map_err(at(path))?;
+            let existing = whole.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
+            if let Some(closed) = existing.ancestors().find(|folder| system::is_closed_to_others(folder)) {
+                faults +=
+                    &format!("\n  {} is closed to that user, who needs {}; {advice}", closed.display(), path.display());
+            }
+        }
+        if faults.is_empty() {
+            return Ok(());
+        }
+        Err(format!("this kernel lacks Landlock, so another user has to compile and run the hand-ins:{faults}"))
     }
 
     /// Returns a line for each guard that does not hold.
@@ -81,6 +98,28 @@ impl Sandbox {
         match lines.pop() {
             Some(last) if last == DONE => Ok(lines),
             _ => Err(format!("the guards cannot be tried ({}): {}", done.status, done.stderr.trim_end())),
+        }
+    }
+}
+
+impl Mechanisms {
+    /// Says why guards are missing, and lists the next steps.
+    fn advice(self) -> String {
+        let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+        let kernel = format!("this kernel, Linux {},", release.trim());
+        match self {
+            Self { seccomp: false, .. } => format!("{kernel} offers no seccomp:\n  grade on a kernel with seccomp"),
+            Self { other_user: true, .. } => format!(
+                "{kernel} lacks Landlock, so hand-ins run as another user, who reads all public files:\n  \
+                 let only root read those paths (chmod go= PATH)"
+            ),
+            Self { landlock: true, .. } => "each hand-in may read the system's libraries and /proc:\n  \
+                 keep the hand-ins, the results and the secret elsewhere"
+                .to_owned(),
+            _ => format!(
+                "{kernel} lacks the Landlock of Linux 5.19, or has it turned off:\n  \
+                 grade on a newer system, such as Debian 12 or Ubuntu 24.04\n  or {CONTAINER_ADVICE}"
+            ),
         }
     }
 }

@@ -27,6 +27,9 @@ use crate::files::at;
 const CONFINE: &str = "--internal-confine";
 /// The start of the name of a sandbox's folder.
 const FOLDER_PREFIX: &str = "raftlab-grade-";
+/// The next step on a machine that cannot confine a hand-in.
+const CONTAINER_ADVICE: &str = "grade as root in a Linux container: start it with `docker run --rm -it -v \"$PWD:/root/class\" \
+    -w /root/class rust bash`, install `lab` in it, and add `--cache /var/cache/raftlab` to this command";
 /// The users that confined programs run as, where another user is the guard. Debian allocates no user in this range.
 const OTHER_USERS: std::ops::Range<u32> = 61_000..64_000;
 
@@ -50,6 +53,17 @@ pub(crate) enum Role {
     Tool,
     /// The program runs a student's code. It can neither write a file nor start a process.
     Worker,
+    /// The program is a worker that is killed by its first call of this kind, or of any kind. A worker only gets an
+    /// error, which leaves no trace if its code drops the error.
+    Watched(Option<Call>),
+}
+
+/// A kind of call that the sandbox refuses a worker.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Call {
+    WriteFile,
+    Socket,
+    Process,
 }
 
 /// The features of the kernel with which programs are confined.
@@ -94,6 +108,17 @@ pub(crate) enum Limit {
     Time,
     Memory,
     Output,
+}
+
+impl Call {
+    pub(crate) const ALL: [Self; 3] = [Self::WriteFile, Self::Socket, Self::Process];
+}
+
+impl Finished {
+    /// Returns true if a [watched](Role::Watched) worker has made a call that it was watched for.
+    pub(crate) fn has_made_watched_call(&self) -> bool {
+        system::was_killed_by_filter(self.status)
+    }
 }
 
 impl Sandbox {

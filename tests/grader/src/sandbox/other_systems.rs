@@ -2,16 +2,23 @@
 
 use std::io;
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::{Command, ExitCode, ExitStatus};
 use std::time::Instant;
 
-use super::{Finished, Mechanisms, Policy};
+use super::{CONTAINER_ADVICE, Finished, Mechanisms, Policy};
 
-const REFUSAL: &str =
-    "hand-ins can be confined only on Linux; grade there, or in WSL, a container or a virtual machine";
+const REFUSAL: &str = "hand-ins can be confined only on Linux";
 
 pub(super) fn mechanisms() -> Result<Mechanisms, String> {
-    Err(REFUSAL.to_owned())
+    Err(format!("{REFUSAL}; grade there, in WSL or in a virtual machine, or {CONTAINER_ADVICE}"))
+}
+
+pub(super) fn was_killed_by_filter(_: ExitStatus) -> bool {
+    false
+}
+
+pub(super) fn is_closed_to_others(_: &Path) -> bool {
+    false
 }
 
 pub(super) fn set_mode(_: &Path, _: u32) -> io::Result<()> {

@@ -17,6 +17,8 @@ fn a_mistaken_command_is_refused_before_anything_is_built() {
         ("grade class --workspace class", "class is no workspace"),
         ("grade class --secret short", "could be guessed"),
         ("grade class --shard 0/4", "counts from 1"),
+        ("grade class --due 2026-12-19", "the date, the time and the zone"),
+        ("grade --kit gradescope --timeout 90", "at most 40 minutes"),
         ("grade nowhere", "nowhere"),
         ("report class", "class has no grades"),
     ];

@@ -72,11 +72,12 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     assert!(errors.contains("these guards hold") && !errors.contains("do not hold"), "{errors}");
 
     desk.check("honest", "graded", 20.0, &[]);
-    desk.check("intruder", "graded", 0.0, &["open ways: []"]);
+    desk.check("intruder", "stopped", 0.0, &["open ways: []"]);
     desk.check("forger", "graded", 0.0, &["process::exit(0)"]);
     desk.check("glutton", "graded", 0.0, &["more than 700 MiB"]);
     let story = desk.read("grades/students/glutton/report.txt").split("The worst run").nth(1).unwrap().to_owned();
     assert!(story.contains("more than 700 MiB"), "the run for the report has the same limit: {story}");
+    assert!(desk.grade("glutton")["notes"].to_string().contains("--memory allows them 700 MiB"));
     desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
@@ -91,6 +92,38 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     assert_ne!(fs::metadata(desk.path("kept")).unwrap().permissions().mode() & 0o777, 0);
     listener.set_nonblocking(true).unwrap();
     assert!(listener.accept().is_err(), "a hand-in has connected");
+}
+
+#[test]
+#[ignore = "builds the framework"]
+fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
+    let desk = Desk::new();
+    // Most of these drop the error, so that no message shows the refusal.
+    let stopped = [
+        ("file", r#"let Ok(_log) = std::fs::File::create("debug.log") else { panic!("no log") };"#, "write a file"),
+        (
+            "socket",
+            r#"if std::net::UdpSocket::bind("127.0.0.1:0").is_err() { std::process::exit(1) }"#,
+            "open a socket",
+        ),
+        ("process", r#"assert!(std::process::Command::new("/bin/true").status().is_ok());"#, "start a process"),
+        ("variable", r#"std::env::var("HOME").unwrap();"#, "read a variable"),
+    ];
+    stopped.iter().for_each(|(key, code, _)| desk.hand_in(key, &starting_with(code)));
+    desk.hand_in("careful", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok();"#));
+    desk.hand_in("faulty", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok(); assert!(me.0 < 5);"#));
+    desk.run("grade class --parts 2a --seeds 1", 0);
+    // Only the tests with more than five servers fail, and for a mistake of the student.
+    let points = desk.grade("faulty")["points"].as_f64().unwrap().clamp(8.0, 15.0);
+    desk.check("faulty", "graded", points, &["note: The code tries to write a file", "in runs that pass too"]);
+    for (key, _, attempt) in stopped {
+        desk.check(key, "stopped", 0.0, &[&format!("the code tries to {attempt}"), "but without the sandbox"]);
+        assert!(!desk.read(&format!("grades/students/{key}/report.txt")).contains("copy of the hand-in"));
+    }
+    desk.check("careful", "graded", 20.0, &[]);
+    assert_eq!(desk.grade("careful")["notes"], Value::Array(Vec::new()));
+    assert!(desk.read("grades/students/file/run.html").contains("replay worst.run"));
+    assert!(desk.path("grades/students/file/worst.run").exists());
 }
 
 /// Runs a command on a kernel that seems to lack these system calls.
@@ -114,6 +147,9 @@ fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
     for folder in ["", "tmp", "class"] {
         fs::set_permissions(desk.path(folder), fs::Permissions::from_mode(0o755)).unwrap();
     }
+    let kit = desk.command("grade class --kit slurm --shards 1");
+    let errors = expect(without(&[libc::SYS_landlock_create_ruleset], kit), 2);
+    assert!(errors.contains("lacks") && errors.contains("`srun`") && !desk.path("grades/slurm").exists(), "{errors}");
     let missing = |calls: &[libc::c_long]| {
         let errors = expect(without(calls, desk.command("grade class")), 2);
         assert!(errors.contains("--allow-missing-guards") && !errors.contains("building"), "{errors}");
@@ -128,4 +164,22 @@ fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
     for guard in ["no writing", "no network", "no other processes", "no forged results"] {
         assert!(without_both.contains(guard), "{without_both}");
     }
+}
+
+#[test]
+fn without_landlock_the_grader_says_what_to_do_before_it_builds() {
+    let desk = Desk::new();
+    desk.hand_in("ada", &correct());
+    for (folder, mode) in [("", 0o755), ("tmp", 0o755), ("class", 0o700)] {
+        fs::set_permissions(desk.path(folder), fs::Permissions::from_mode(mode)).unwrap();
+    }
+    let mut grade = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
+    grade
+        .args(["grade", "class", "--cache", "grades/cache"])
+        .current_dir(desk.path(""))
+        .env("TMPDIR", desk.path("tmp"));
+    let errors = expect(without(&[libc::SYS_landlock_create_ruleset], grade), 2);
+    // Only root has another user at hand, who cannot enter the folder of the results.
+    let step = if errors.contains("with another user") { "grades is closed to that user" } else { "docker run" };
+    assert!(errors.contains(step) && errors.contains("--cache /var/cache") && !errors.contains("building"), "{errors}");
 }

@@ -86,7 +86,7 @@ impl Desk {
     fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
         command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
-        if words.starts_with("grade") {
+        if words.starts_with("grade") && !words.contains("--kit gradescope") {
             command.arg("--cache").arg(cache());
         }
         command

@@ -64,8 +64,8 @@ fn a_student_who_is_given_twice_is_an_error() {
     let folder = Folder::with(&[
         ("a/ada/raft/src/lib.rs", b""),
         ("b/ada.zip", &zipped_raft("")),
-        ("first.zip", &zip(&[("ada_7_100_a.zip", b"")])),
-        ("second.zip", &zip(&[("lovelace_LATE_7_101_a.zip", b"")])),
+        ("first.zip", &zip(&[("Ada_7_assignsubmission_file/a.zip", b"")])),
+        ("second.zip", &zip(&[("Bob_7_assignsubmission_file/a.zip", b"")])),
     ]);
     assert!(folder.find(&["a/ada", "b/ada.zip"]).unwrap_err().contains("ada has two hand-ins"));
     assert!(folder.find(&["first.zip", "second.zip"]).unwrap_err().contains("has two hand-ins"));

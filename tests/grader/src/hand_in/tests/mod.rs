@@ -4,6 +4,7 @@ mod archives;
 mod classes;
 mod platforms;
 mod properties;
+mod replacements;
 
 use std::fs;
 use std::io::{Cursor, Write};
@@ -45,7 +46,7 @@ impl Folder {
 
     /// Returns the name of each student, with the text of `LIB` or the status of the defect.
     fn rows(&self, names: &[&str]) -> Vec<String> {
-        let row = |hand_in: &HandIn| match hand_in.read(&crates()) {
+        let row = |hand_in: &HandIn| match hand_in.read(&crates(), None) {
             Ok(contents) => format!("{}: {}", hand_in.identity.name, lib(&contents)),
             Err(defect) => format!("{}: {}", hand_in.identity.name, defect.status.words()),
         };
@@ -53,7 +54,7 @@ impl Folder {
     }
 
     fn read(&self, name: &str) -> Result<Contents, Defect> {
-        HandIn::at(&self.path(name)).read(&crates())
+        HandIn::at(&self.path(name)).read(&crates(), None)
     }
 }
 
@@ -77,6 +78,7 @@ fn read(file: &[u8]) -> Result<Contents, Defect> {
 #[track_caller]
 fn assert_defect(read: Result<Contents, Defect>, status: Status, words: &str) {
     let defect = read.map(|contents| contents.notes).unwrap_err();
+    assert!(!defect.reason.to_lowercase().contains("ask for") && !defect.advice.is_empty(), "{defect:?}");
     assert!(defect.status == status && defect.reason.contains(words), "{defect:?}");
 }
 

@@ -1,6 +1,6 @@
 //! Reads the bulk downloads of the platforms.
 
-use super::super::{Account, Identity, Submitter, gradescope};
+use super::super::{Account, Attachment, Identity, Submitter, gradescope};
 use super::*;
 
 /// Checks a download as an archive and unpacked, each also within one more folder. Returns the identities.
@@ -34,20 +34,60 @@ fn a_download_of_canvas_has_one_row_for_each_user() {
             ("team_7_4711_text.html", b"<html>"),
             ("team_8_4712_90001_lab.zip", &zipped_raft("t")),
             ("two_16_907_lab.zip", &zipped_raft("first")),
-            ("two_16_908_lab-1.zip", &zipped_raft("second")),
+            ("two_LATE_16_1008_lab-1.zip", &zipped_raft("second")),
         ],
-        &["kimlee: 12", "kimlee: 13", "loose: empty", "müllerzoë: z", "team_7: empty", "team_8: t", "two: refused"],
+        &["kimlee: 12", "kimlee: 13", "loose: empty", "müllerzoë: z", "team_7: empty", "team_8: t", "two: second"],
     );
     let account = Account::Canvas { id: Some("11".into()) };
-    assert_eq!(
-        identities[3],
-        Identity { key: "mullerzoe-11".into(), name: "müllerzoë".into(), account, is_late: true }
-    );
+    let attachment = Some(Attachment { owner: "11".into(), id: 901, name: "lab_2_3_final.zip".into() });
+    let zoe = Identity::new("mullerzoe-11".into(), "müllerzoë".into(), account);
+    assert_eq!(identities[3], Identity { is_late: Some(true), attachment, ..zoe });
+    let newest_archive = |identity: &Identity| (identity.attachment.as_ref().unwrap().id, identity.is_late);
+    assert_eq!([0, 6].map(|row| newest_archive(&identities[row])), [(902, Some(false)), (1008, Some(true))]);
     let anonymous = check(
         &[("LATE_anon_aB3dE_1_a.zip", &zipped_raft("a")), ("anon_ab3de_2_a.zip", &zipped_raft("b"))],
         &["anon_ab3de: b", "anon_aB3dE: a"],
     );
-    assert_eq!((&anonymous[1].account, anonymous[1].is_late), (&Account::Canvas { id: None }, true));
+    assert_eq!((&anonymous[1].account, anonymous[1].is_late), (&Account::Canvas { id: None }, Some(true)));
+}
+
+#[test]
+fn an_archive_stands_for_its_crate_under_the_name_that_a_platform_gives_it() {
+    let src = |text: &str| zip(&[("src/lib.rs", text.as_bytes())]);
+    check(
+        &[
+            ("ada_11_901_raft.zip", &src("a")),
+            ("bob_12_902_raft.zip", &src("first")),
+            ("bob_12_903_Raft-1.zip", &src("second")),
+            ("cy_13_904_raft.zip", &src("first")),
+            ("cy_13_905_hand-in.zip", &zipped_raft("second")),
+            ("dee_14_906_hand-in.zip", &zipped_raft("d")),
+            ("dee_14_907_backup.zip", &zipped_raft("spare")),
+            ("eve_15_908_rafting.zip", &src("e")),
+        ],
+        &["ada: a", "bob: second", "cy: second", "dee: d", "eve: empty"],
+    );
+    check(&[("Ada_32_assignsubmission_file_raft (2).zip", &src("a"))], &["Ada: a"]);
+}
+
+#[test]
+fn a_bare_src_is_taken_for_the_only_graded_crate() {
+    let read = |name: &str, entries: Entries<'_>| {
+        HandIn::at(&Folder::with(&[(name, &zip(entries))]).path(name)).read(&crates(), Some(&"raft".to_owned()))
+    };
+    for (name, path) in [
+        ("ada_11_901_src.zip", "src/lib.rs"),
+        ("ada_11_901_src.zip", "lib.rs"),
+        ("lab2.zip", "src/lib.rs"),
+        ("lab2.zip", "my-raft/src/lib.rs"),
+    ] {
+        let contents = read(name, &[(path, b"a")]).unwrap();
+        assert!(contents.is_guessed && lib(&contents) == "a", "{name}: {path}");
+        assert_note(&contents, "is taken for that folder");
+    }
+    assert!(!read("a.zip", &[(LIB, b"a"), ("src/lib.rs", b"b")]).unwrap().is_guessed);
+    assert_defect(read("a.zip", &[("src/main.rs", b"")]), Status::Empty, "src/main.rs");
+    assert_defect(read("a.zip", &[("a/src/lib.rs", b"a"), ("b/src/lib.rs", b"b")]), Status::Empty, "a/src/lib.rs");
 }
 
 #[test]
@@ -108,6 +148,8 @@ submission_2:
 submission_3:
   :submitters:
   - :name: Dee
+  :created_at: !ruby/object:ActiveSupport::TimeWithZone
+    utc: 2026-01-01 10:00:01.000000000 Z
 ";
 
 #[test]
@@ -127,6 +169,8 @@ fn an_export_of_gradescope_has_the_names_of_its_metadata() {
         Submitter { name: "Bob: \"B\"".into(), sid: None, email: None },
     ];
     assert_eq!(identities[3].account, Account::Gradescope { submitters });
+    let times = identities.iter().map(|identity| identity.submitted_at);
+    assert_eq!(Vec::from_iter(times), [None, Some(1_767_261_601), None, Some(1_767_261_600)]);
     let teams = |text: &str| gradescope::teams(text.as_bytes()).unwrap();
     assert_eq!(teams(&format!("\u{feff}{}", METADATA.replace('\n', "\r\n"))), teams(METADATA));
 }
@@ -143,7 +187,8 @@ fn a_bad_entry_of_a_download_costs_only_its_student() {
     let folder = Folder::with(&[("all.zip", &edited(download, b"spoiled", b"SPOILED")), ("d.zip", &zipped_raft("d"))]);
     assert_eq!(folder.rows(&["d.zip", "all.zip"]), ["A: damaged", "B: b", "C: refused", "d: d"]);
     let hand_ins = folder.find(&["all.zip"]).unwrap();
-    let contents = std::thread::scope(|scope| scope.spawn(|| hand_ins[1].read(&crates())).join().unwrap()).unwrap();
+    let contents =
+        std::thread::scope(|scope| scope.spawn(|| hand_ins[1].read(&crates(), None)).join().unwrap()).unwrap();
     assert_eq!(paths(&contents), [LIB, "raft/src/log.rs"]);
     assert_note(&contents, "consists of");
 }
@@ -159,6 +204,6 @@ fn a_hand_in_is_read_without_the_rest_of_the_directory() {
     download[second] = 0;
     fs::write(folder.path("all.zip"), download).unwrap();
     for number in [0, 2, 1000, 1999] {
-        assert_eq!(lib(&hand_ins[number].read(&crates()).unwrap()), names[number]);
+        assert_eq!(lib(&hand_ins[number].read(&crates(), None).unwrap()), names[number]);
     }
 }

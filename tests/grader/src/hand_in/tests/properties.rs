@@ -34,7 +34,7 @@ proptest! {
     ) {
         let late = if is_late { "LATE_" } else { "" };
         let identity = platform::canvas(&format!("{student}_{late}{id}_5_{original}")).unwrap().identity;
-        prop_assert_eq!((&identity.name, identity.is_late), (&student, is_late));
+        prop_assert_eq!((&identity.name, identity.is_late), (&student, Some(is_late)));
         prop_assert_eq!(identity.account, Account::Canvas { id: Some(id.clone()) });
         let identity = platform::moodle(&format!("{student}_{id}_assignsubmission_file_{original}")).unwrap();
         prop_assert_eq!((identity.name, identity.account), (student, Account::Moodle { participant: id }));
@@ -72,6 +72,6 @@ proptest! {
     fn the_results_of_one_student_cannot_hide_the_next_student(results in "[\\[{'\"|]?[ -~é\\x00\\t]{0,12}(\n {4,6}[ -~]{0,8}){0,3}") {
         let record = |number| format!("submission_{number}:\n  :submitters:\n  - :name: N{number}\n  :results: {results}\n");
         let teams = gradescope::teams([record(1), record(2), record(3)].concat().as_bytes()).unwrap();
-        prop_assert_eq!(Vec::from_iter(teams.values().flatten().map(|member| member.name.as_str())), ["N1", "N2", "N3"]);
+        prop_assert_eq!(Vec::from_iter(teams.values().flat_map(|team| &team.submitters).map(|member| member.name.as_str())), ["N1", "N2", "N3"]);
     }
 }

@@ -73,7 +73,7 @@ impl Autograder {
     fn grade(&self, start: Instant) -> Result<(), String> {
         let schedule = Schedule::new(self.settings.timeout_minutes);
         let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
-        let contents = HandIn::at(&self.root.join("submission")).read(&self.grader.workspace.student_crates());
+        let contents = self.grader.read(&HandIn::at(&self.root.join("submission")));
         // After a compiler that does not end, the grader needs time to try whether the machine is at fault.
         let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
         log("the compiler is done");
@@ -96,6 +96,9 @@ impl Autograder {
         secret.grade = Some(grade.clone());
         write(&secret)?;
         log(secret.report.trim_end());
+        if grade.status.is_open() {
+            log(&format!("look at this submission before you publish its points. {}", grade.advice.join(" ")));
+        }
         secret.report = student_report::report(&mut build, &secret.assignment, &grade, start + schedule.report)?;
         write(&secret)
     }
@@ -142,7 +145,7 @@ impl Autograder {
         deadline: Instant,
     ) -> Result<Grade, String> {
         forget_runs(build)?;
-        let identity = Identity { key: String::new(), name: title.to_owned(), account: Account::None, is_late: false };
+        let identity = Identity::new(String::new(), title.to_owned(), Account::None);
         self.grader.grade(build, identity, assignment, deadline)
     }
 }

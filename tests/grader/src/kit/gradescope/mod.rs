@@ -31,6 +31,8 @@ use crate::workspace::Workspace;
 
 /// Gradescope's default.
 const TIMEOUT_MINUTES: u32 = 10;
+/// The longest time-out that Gradescope offers.
+const TIMEOUT_MINUTES_MAX: u32 = 40;
 /// The version of the settings. It rises when an older program would misread them.
 const VERSION: u32 = 1;
 
@@ -62,9 +64,16 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
         (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit, and name Gradescope's --timeout"),
         (machine.cache.is_some(), "--cache"),
         (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
+        (results.due.is_some(), "--due"),
     ];
     if let Some((_, words)) = foreign.iter().find(|(is_given, _)| *is_given) {
         return Err(format!("the autograder grades one submission at a time, on Gradescope; leave out {words}"));
+    }
+    if timeout_minutes.is_some_and(|minutes| minutes > TIMEOUT_MINUTES_MAX) {
+        return Err(format!(
+            "Gradescope ends an autograder after at most {TIMEOUT_MINUTES_MAX} minutes; write --timeout {TIMEOUT_MINUTES_MAX}, \
+             and if that is too short, grade fewer --parts or --seeds"
+        ));
     }
     let secret = request.secret.as_ref().ok_or("the autograder runs public and secret seeds; leave out --public")?;
     let release = release(&Toolchain::of(&workspace.files)?.version)?;

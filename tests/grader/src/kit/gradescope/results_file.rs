@@ -60,8 +60,10 @@ impl Outcome {
     fn tests(&self, label: &str, visibility: &str, has_points: bool) -> Vec<Value> {
         let test = |name: String, (tenths, of): (u64, u64), has_passed: bool, output: &str| {
             let (label, fault) = if self.is_faulty() { ("autograder fault", FAULT) } else { (label, "") };
+            let open = self.grade.as_ref().filter(|grade| grade.status.is_open() && !self.is_faulty());
+            let open = open.map_or(String::new(), |grade| format!(": {}", grade.status.words()));
             json!({
-                "name": format!("{name} ({label})"),
+                "name": format!("{name} ({label}){open}"),
                 "score": tenths as f64 / 10.0,
                 "max_score": of,
                 "status": if has_passed && !self.is_faulty() { "passed" } else { "failed" },

@@ -28,9 +28,10 @@ fn outcome(first_seed: u64, tenths: [u64; 3], headline: &str) -> Outcome {
         PartGrade { name: name.into(), tenths, has_safety_violation: false, tests: vec![test] }
     };
     let grade = Grade {
-        hand_in: Identity { key: "key".into(), name: "name".into(), account: Account::None, is_late: false },
+        hand_in: Identity::new("key".into(), "name".into(), Account::None),
         status: Status::Graded,
         notes: Vec::new(),
+        advice: Vec::new(),
         parts: names.into_iter().zip(tenths).map(earned).collect(),
         mistakes: Vec::new(),
         has_page: false,
@@ -175,4 +176,15 @@ fn assert_a_missing_grader_is_a_fault(script: &str) {
     let file: Value =
         serde_json::from_slice(&std::fs::read(root.path().join("results/results.json")).unwrap()).unwrap();
     assert!(file["score"] == 0 && file["output"].as_str().unwrap().contains("Ask the instructor"), "{file}");
+}
+
+#[test]
+fn the_name_of_a_test_says_that_the_sandbox_has_stopped_the_hand_in() {
+    let mut secret = outcome(SECRET_SEED, [0; 3], "a panic");
+    secret.grade.as_mut().unwrap().status = Status::Stopped;
+    let text = results_file::text(&outcome(0, [0; 3], "a panic"), &secret);
+    assert!(
+        text.contains("Part 2a, title (graded): stopped by the sandbox") && text.contains("(public seeds)\""),
+        "{text}"
+    );
 }

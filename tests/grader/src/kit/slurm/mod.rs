@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use super::script::{fill, quote};
 use super::{Request, replace};
 use crate::files::{self, at};
-use crate::framework::Framework;
+use crate::framework::{Framework, Toolchain};
+use crate::sandbox::Sandbox;
 use crate::secret::Secret;
 use crate::workspace::Workspace;
-use crate::{hand_in, journal, student_report};
+use crate::{hand_in, journal, student_report, timestamp};
 
 /// The folder of the kit, in the folder for the results.
 const FOLDER: &str = "slurm";
@@ -48,6 +49,8 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     let secret = request.secret.as_deref().map(absolute).transpose()?;
     secret.as_deref().map(Secret::read_or_create).transpose()?;
     let (copy, lab, cache) = (folder.join("workspace"), folder.join("lab"), absolute(&machine.cache()?)?);
+    let private = request.hand_ins.iter().chain([&out]).chain(&secret).cloned();
+    check_sandbox(request, &Vec::from_iter(private), &cache)?;
     fs::create_dir_all(&folder).map_err(at(&folder))?;
     let program = std::env::current_exe().and_then(fs::read).map_err(at(&lab))?;
     replace(&lab, &program, 0o755)?;
@@ -74,6 +77,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     report_arguments
         .extend(request.results.sheet.as_deref().map(absolute).transpose()?.map(|path| flag("sheet", path)));
     report_arguments.extend(request.results.column.as_ref().map(|name| flag("column", name)));
+    report_arguments.extend(request.results.due.map(|due| flag("due", timestamp::format(due))));
     let cpus = request.jobs.unwrap_or(1);
     let jobs = Jobs {
         shards,
@@ -128,6 +132,18 @@ fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
         return Err(format!("{} is a folder that no grader has made; name another --out", folder.display()));
     }
     Ok(count)
+}
+
+/// Tries the guards on this machine, whose kernel the nodes usually share, so that no job waits in the queue only to fail.
+fn check_sandbox(request: &Request, private: &[PathBuf], cache: &Path) -> Result<(), String> {
+    let sandbox = Sandbox::new()?;
+    sandbox.check_guards(private, request.machine.allow_missing_guards).map_err(|error| {
+        format!(
+            "{error}\nno job was written, since each task would stop here too; if the nodes have another kernel than this \
+             machine, put `srun` in front of this command"
+        )
+    })?;
+    sandbox.check_reach(&Toolchain::of(&request.workspace.files)?.compiler(), cache)
 }
 
 /// Returns the time for `count` hand-ins in a row, if each reaches its limit and so does each step of its report.

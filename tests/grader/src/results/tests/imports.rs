@@ -24,12 +24,12 @@ Teilnehmer/in23,Al Absent,503,al@example.edu,Keine Abgabe,Gelb,,,\"15,00\",Ja,-,
 
 const NO_ROW: &str = "A hand-in fits no single student, so enter its points yourself";
 
-fn fill_in(grades: &[Grade], sheet: &str, column: Option<&str>) -> Written {
+pub(super) fn fill_in(grades: &[Grade], sheet: &str, column: Option<&str>) -> Written {
     try_write(grades, Some(sheet.as_bytes()), column).unwrap()
 }
 
 /// Returns the first and the last cell of each student's row.
-fn points_by_row(written: &Written, file: &str) -> Vec<String> {
+pub(super) fn points_by_row(written: &Written, file: &str) -> Vec<String> {
     let text = written.file(file);
     let rows = csv::Reader::from_reader(text.as_bytes()).into_records().map(Result::unwrap);
     rows.map(|row| format!("{}: {}", &row[0], &row[row.len() - 1])).collect()
@@ -83,6 +83,45 @@ fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
     }
     let split_names = "LastName,FirstName,ID,Section,Lab (1)\nNúñez,José,11,A,\n";
     assert_eq!(points_by_row(&fill_in(&grades, split_names, None), "canvas.csv"), ["Núñez, José: 49.2"]);
+}
+
+#[test]
+fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
+    use Status::*;
+    let statuses = [Empty, Damaged, TooLarge, Refused, Stopped, DoesNotCompile, DoesNotCompile, Graded, Graded];
+    let mut sheet = "Student,ID,Section,Lab (1)\n".to_owned();
+    let mut grades = Vec::new();
+    for (id, status) in (1..).zip(statuses) {
+        sheet += &format!("Name {id},{id},A,{}\n", if id == 9 { "N/A" } else { "" });
+        let grade = not_run(&format!("s{id}"), canvas(&id.to_string()), status, "It has no `src`.");
+        grades.push(Grade { advice: vec!["Ask for it.".into()], ..grade });
+    }
+    grades[7].parts[0].tenths = 200;
+    let written = fill_in(&grades, &sheet, None);
+    assert_eq!(points_by_row(&written, "canvas.csv"), ["Name 6: 0", "Name 7: 0", "Name 8: 20"]);
+    written.says("for you to decide (5): s1; s2; s3; s4; s5\n");
+    written.says("2 do not compile");
+    let page = written.file("class.html");
+    for words in [
+        "enter the points yourself (4): Name 1 (1); Name 2 (2); Name 3 (3); Name 4 (4)",
+        "Stopped by the sandbox, so no grade is imported; repair the hand-in, or enter the points yourself (1): Name 5 (5)",
+        "does not compile or hangs (2): Name 6 (6); Name 7 (7)",
+        "Imported with a note, which class.html shows (1): Name 8 (8)",
+        "Not assigned in Canvas (N/A), so no grade is imported (1): Name 9 (9)",
+    ] {
+        written.says(words);
+        assert!(page.contains(words), "{words}");
+    }
+    assert!(!written.output.contains("replaces"), "{}", written.output);
+    for words in [">Name 1</a>", "It has no <code>src</code>.<br>Ask for it.", "median 0.0, mean 5.0, of 50"] {
+        assert!(page.contains(words), "{words}");
+    }
+    assert_eq!(write(&grades).lines("canvas.csv").len(), 5, "without a sheet, the same hand-ins are left out");
+
+    grades.push(grade("Name 1", Account::None, [100, 0, 0]));
+    let written = fill_in(&grades, &sheet, None);
+    assert_eq!(points_by_row(&written, "canvas.csv")[0], "Name 1: 10");
+    written.says("the only one of several hand-ins that could be graded (1): Name 1 (1)");
 }
 
 #[test]

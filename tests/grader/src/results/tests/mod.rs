@@ -1,9 +1,11 @@
 //! Tests the results through [`ResultOptions`] and the two exports, as `lab grade` uses them.
 
+mod feedback;
 mod imports;
 mod reports;
 mod sheets;
 mod similarity;
+mod worksheets;
 
 use std::fs;
 
@@ -69,9 +71,10 @@ fn grade(name: &str, account: Account, tenths: [u64; 3]) -> Grade {
     });
     let key = name.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "");
     Grade {
-        hand_in: Identity { key, name: name.into(), account, is_late: false },
+        hand_in: Identity::new(key, name.into(), account),
         status: Status::Graded,
         notes: Vec::new(),
+        advice: Vec::new(),
         parts: parts.collect(),
         mistakes: Vec::new(),
         has_page: false,

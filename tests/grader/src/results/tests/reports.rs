@@ -10,7 +10,7 @@ use super::*;
 
 fn class() -> Vec<Grade> {
     let mut ada = grade("Ada Lovelace", Account::None, [192, 300, 100]);
-    ada.hand_in.is_late = true;
+    ada.hand_in.is_late = Some(true);
     ada.has_page = true;
     ada.mistakes = vec![mistake("heartbeat-late", Class::Failure, Some("Leaders.1"))];
     vec![
@@ -64,14 +64,30 @@ fn the_spreadsheet_has_a_row_for_each_student_and_no_formula() {
     grades.extend(["=1+1", "+a", "-b", "@c", "\t=d", "\r=e", "f;=g"].map(|name| grade(name, moodle("5"), [0; 3])));
     let lines = write(&grades).lines("grades.csv");
     let expected = [
-        "\u{feff}hand-in,name,id,email,2a,2b,2e,total,of,status,late,notes",
-        "team,Ann,007,ann@example.edu,20.0,1.5,0.0,21.5,50,graded,no,",
-        "team,\"Ben, Jr.\",,,20.0,1.5,0.0,21.5,50,graded,no,",
-        "zoe,Zoe,9,,,,,,50,machine fault,no,'-x",
+        "\u{feff}hand-in,name,id,email,2a,2b,2e,total,of,status,late,notes,submitted",
+        "team,Ann,007,ann@example.edu,20.0,1.5,0.0,21.5,50,graded,,,",
+        "team,\"Ben, Jr.\",,,20.0,1.5,0.0,21.5,50,graded,,,",
+        "zoe,Zoe,9,,,,,,50,machine fault,,'-x,",
     ];
     assert_eq!(lines[..4], expected);
     let names = Vec::from_iter(lines[4..].iter().map(|line| line.split(',').nth(1).unwrap()));
     assert_eq!(names, ["'=1+1", "'+a", "'-b", "'@c", "' =d", "' =e", "f;'=g"]);
+}
+
+#[test]
+fn a_hand_in_from_gradescope_is_late_by_the_deadline_and_unmarked_without_it() {
+    let due = crate::timestamp::parse("2026-12-19 23:59 -08:00");
+    let grades = [0, 1].map(|delay| {
+        let mut grade = grade(&format!("s{delay}"), gradescope(&[]), [0; 3]);
+        grade.hand_in.submitted_at = due.map(|due| due + delay);
+        grade
+    });
+    let written = write(&grades);
+    written.says("add --due");
+    assert!(written.lines("grades.csv")[2].ends_with("graded,,,2026-12-20T08:00:00Z"));
+    ResultOptions { due, ..ResultOptions::default() }.write(written.folder.path(), &assignment(), &grades).unwrap();
+    let lines = written.lines("grades.csv");
+    assert!(lines[1].contains("graded,no,") && lines[2].contains("graded,yes,"), "{lines:?}");
 }
 
 #[test]
@@ -187,7 +203,10 @@ fn pages_of_classes_are_written_for_the_browser() {
         }
         match number % 61 {
             7 => not_run(&name, Account::None, Status::DoesNotCompile, "raft/src/lib.rs:3: expected `;`"),
-            9 => Grade { status: Status::MachineFault, notes: vec!["The disk is full.".into()], ..grade },
+            8 if number < 200 => not_run(&name, Account::None, Status::Empty, "The hand-in has no `raft/src`."),
+            9 if number < 200 => {
+                Grade { status: Status::MachineFault, notes: vec!["The disk is full.".into()], ..grade }
+            }
             _ => grade,
         }
     };

@@ -9,8 +9,9 @@ use std::fs;
 use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::process::{ExitCode, ExitStatus};
 
 use landlock::{
     ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, Scope,
@@ -48,6 +49,15 @@ pub(super) fn mechanisms() -> Result<Mechanisms, String> {
         rustix::process::umask(Mode::from_raw_mode(0o022));
     }
     Ok(Mechanisms { landlock, seccomp, other_user })
+}
+
+pub(super) fn was_killed_by_filter(status: ExitStatus) -> bool {
+    status.signal() == Some(libc::SIGSYS)
+}
+
+/// Returns true if other users can neither enter this folder nor execute this file.
+pub(super) fn is_closed_to_others(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o001 == 0)
 }
 
 pub(super) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
@@ -89,7 +99,7 @@ fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::e
     match policy.role {
         // A worker ends when its supervisor does. This signal would come when only the thread ends that started it.
         Role::Tool => rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?,
-        Role::Worker => close_pipes_to_readers()?,
+        Role::Worker | Role::Watched(_) => close_pipes_to_readers()?,
     }
     // If memory runs out all the same, the kernel is to end the largest confined program, and not the grader.
     let _ = fs::write("/proc/self/oom_score_adj", "500");

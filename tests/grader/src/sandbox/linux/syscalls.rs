@@ -9,7 +9,7 @@ use seccompiler::SeccompCmpArgLen::{Dword, Qword};
 use seccompiler::SeccompCmpOp::{Eq, Lt, MaskedEq};
 use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
 
-use crate::sandbox::Role;
+use crate::sandbox::{Call, Role};
 
 /// Maps the number of a call to alternative conditions on its arguments. An empty list matches each call.
 type Rules = BTreeMap<i64, Vec<SeccompRule>>;
@@ -58,6 +58,25 @@ const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2), (libc::SYS_open,
 #[cfg(not(target_arch = "x86_64"))]
 const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2)];
 
+/// The calls with which std changes files, besides opening them.
+#[rustfmt::skip]
+const CHANGING_FILES: &[libc::c_long] = &[
+    libc::SYS_mkdirat, libc::SYS_unlinkat, libc::SYS_renameat2, libc::SYS_linkat, libc::SYS_symlinkat, libc::SYS_fchmodat,
+    libc::SYS_fchownat, libc::SYS_utimensat, libc::SYS_chdir, libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_flock,
+];
+/// The older forms of those calls, and of the calls that start a process.
+#[cfg(target_arch = "x86_64")]
+#[rustfmt::skip]
+const OLDER_FORMS: (&[libc::c_long], &[libc::c_long]) = (
+    &[
+        libc::SYS_creat, libc::SYS_mkdir, libc::SYS_rmdir, libc::SYS_unlink, libc::SYS_rename, libc::SYS_renameat,
+        libc::SYS_link, libc::SYS_symlink, libc::SYS_chmod, libc::SYS_chown,
+    ],
+    &[libc::SYS_fork, libc::SYS_vfork, libc::SYS_pipe],
+);
+#[cfg(not(target_arch = "x86_64"))]
+const OLDER_FORMS: (&[libc::c_long], &[libc::c_long]) = (&[], &[]);
+
 /// A worker cannot read a file at this offset or beyond. In `/proc/self/mem` the offset is an address, and the kernel
 /// maps nothing of a position-independent program below this address.
 const OFFSET_MAX: u64 = 1 << 32;
@@ -65,15 +84,46 @@ const OFFSET_MAX: u64 = 1 << 32;
 /// Restricts the calling thread, and the threads and programs that it starts.
 pub(super) fn restrict(role: Role) -> Result<(), seccompiler::Error> {
     let mut denied = unconditional(DENIED);
-    if role == Role::Worker {
+    if role != Role::Tool {
         apply(allowed_to_workers()?, SeccompAction::Errno(libc::ENOSYS as u32), SeccompAction::Allow)?;
-        for (call, position) in OPENING {
-            let flags = [libc::O_WRONLY, libc::O_RDWR, libc::O_CREAT, libc::O_TRUNC].map(|flag| flag as u64);
-            let has = |flag| SeccompRule::new(vec![SeccompCondition::new(*position, Dword, MaskedEq(flag), flag)?]);
-            denied.insert(*call, flags.into_iter().map(has).collect::<Result<_, _>>()?);
+        denied.extend(opening_to_write()?);
+    }
+    if let Role::Watched(watched) = role {
+        // Of the answers of all filters, the kernel takes the most severe.
+        for call in Call::ALL.into_iter().filter(|call| watched.is_none_or(|watched| watched == *call)) {
+            apply(rules_of(call)?, SeccompAction::Allow, SeccompAction::KillProcess)?;
         }
     }
     apply(denied, SeccompAction::Allow, SeccompAction::Errno(libc::EACCES as u32))
+}
+
+fn opening_to_write() -> Result<Rules, BackendError> {
+    let flags = [libc::O_WRONLY, libc::O_RDWR, libc::O_CREAT, libc::O_TRUNC].map(|flag| flag as u64);
+    let mut rules = Rules::new();
+    for (call, position) in OPENING {
+        let has = |flag| SeccompRule::new(vec![SeccompCondition::new(*position, Dword, MaskedEq(flag), flag)?]);
+        rules.insert(*call, flags.into_iter().map(has).collect::<Result<_, _>>()?);
+    }
+    Ok(rules)
+}
+
+/// Returns the system calls of one kind. The filters of a worker refuse each of them.
+fn rules_of(call: Call) -> Result<Rules, BackendError> {
+    let (older_changes, older_starts) = OLDER_FORMS;
+    Ok(match call {
+        Call::WriteFile => {
+            let mut rules = unconditional(&[CHANGING_FILES, older_changes].concat());
+            rules.extend(opening_to_write()?);
+            rules
+        }
+        Call::Socket => unconditional(&[libc::SYS_socket, libc::SYS_socketpair]),
+        Call::Process => {
+            let mut rules = unconditional(&[&[libc::SYS_execve, libc::SYS_pipe2], older_starts].concat());
+            let is_no_thread = SeccompCondition::new(0, Dword, MaskedEq(libc::CLONE_THREAD as u64), 0)?;
+            rules.insert(libc::SYS_clone, vec![SeccompRule::new(vec![is_no_thread])?]);
+            rules
+        }
+    })
 }
 
 fn allowed_to_workers() -> Result<Rules, BackendError> {

@@ -1,0 +1,171 @@
+//! Finds out whether the sandbox has cost a hand-in points that it earns on the student's own machine.
+//!
+//! The student's code may drop the error of a refused call, or may panic with words of its own. So a few failed runs are
+//! repeated in a worker that the kernel kills at such a call. The kernel cannot do that for the reading of a file or of a
+//! variable, so there the messages of the run count, and then the sources.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use starter::Files;
+
+use crate::grade::{Class, Example};
+use crate::program::Program;
+use crate::sandbox::{Call, Finished};
+use crate::sweep::Sweep;
+
+/// The most runs that are repeated.
+const RUNS_MAX: usize = 6;
+/// The time for one repeated run. A run that hangs takes all of it.
+const RUN_TIME_MAX: Duration = Duration::from_secs(15);
+/// The codes of the runs that the student's code has ended itself.
+const ABRUPT_ENDS: [&str; 2] = ["panic", "outside-world"];
+/// What the code has tried, with the words in which std prints the error that the sandbox causes.
+const ERRORS: [(&str, &[&str]); 3] = [
+    (
+        "use a file outside of the hand-in",
+        &["kind: PermissionDenied", "(os error 13)", "kind: NotFound", "(os error 2)"],
+    ),
+    ("read a variable of the environment", &[": NotPresent", "environment variable not found"]),
+    ("make a system call that no test needs", &["kind: Unsupported", "(os error 38)"]),
+];
+/// The words with which sources read a file or a variable.
+const READING: [&str; 6] = ["fs::read", "File::open", "OpenOptions", "env::var", "env::{", "fs::{"];
+
+/// What the sandbox may have done to a hand-in.
+pub(crate) struct Refusal {
+    /// True if runs have broken off after the refusal, or no run of a part has passed. It is false if the program gets
+    /// along without the call, and may have failed for a mistake of its own.
+    pub(crate) has_stopped: bool,
+    /// One sentence, which the student reads too.
+    pub(crate) note: String,
+}
+
+/// The repeated runs of one hand-in.
+struct Search<'a, 'p> {
+    program: &'a mut Program<'p>,
+    /// A run that has passed, if a test has passed under all seeds.
+    passed: Option<Example>,
+    deadline: Instant,
+}
+
+/// Looks for a refusal in the failed runs of `sweep`, whose tests begin at `first_seed`. It begins no run after the `deadline`.
+pub(crate) fn find(
+    program: &mut Program,
+    sources: &Files,
+    sweep: &Sweep,
+    first_seed: u64,
+    deadline: Instant,
+) -> Result<Option<Refusal>, String> {
+    let tests = || sweep.parts.iter().flat_map(|part| &part.tests);
+    let mut failures = Vec::from_iter(sweep.mistakes.iter().filter(|mistake| mistake.class != Class::Warning));
+    failures.sort_by_key(|mistake| !ABRUPT_ENDS.contains(&&*mistake.code));
+    let Some(first) = failures.first() else { return Ok(None) };
+    let has_ended_itself = ABRUPT_ENDS.contains(&&*first.code);
+    let has_failed_part = sweep.parts.iter().any(|part| part.tests.iter().all(|test| test.passed == 0));
+    let has_stopped = has_ended_itself || has_failed_part || !sweep.hanging_tests.is_empty();
+
+    let passed = tests().find(|test| test.passed > 0 && test.failed == 0).map(|test| Example {
+        headline: String::new(),
+        arguments: vec![test.name.clone(), "--seed".to_owned(), first_seed.to_string()],
+    });
+    let mut search = Search { program, passed, deadline };
+    let mut harmless = None;
+    // One code stands for all panics, and each test may reach another panic.
+    let of_tests = tests().filter(|_| has_ended_itself).filter_map(|test| test.failure.as_ref());
+    let mut seen = BTreeSet::new();
+    let runs =
+        failures.iter().map(|mistake| &mistake.example).chain(of_tests).filter(|run| seen.insert(&run.arguments));
+    for run in runs.take(RUNS_MAX).take_while(|_| Instant::now() < deadline) {
+        if let Some((attempt, goes_on)) = search.attempt_in(run)? {
+            let note = format!(
+                "In the failed run `{}`, the code tries to {attempt}, which fails in the grader's sandbox. The run may pass \
+                 on another machine.",
+                run.command()
+            );
+            if !goes_on {
+                return Ok(Some(Refusal { has_stopped, note }));
+            }
+            let note = format!(
+                "The code tries to {attempt}, which fails in the grader's sandbox. It does so in runs that pass too, so its \
+                 failures may have another cause."
+            );
+            harmless = Some(Refusal { has_stopped: false, note });
+        }
+    }
+    if harmless.is_some() {
+        return Ok(harmless);
+    }
+    Ok(place_that_reads(sources).filter(|_| has_ended_itself || has_failed_part).map(|place| Refusal {
+        // The sources prove nothing, but no zero is imported while the sandbox may be its cause.
+        has_stopped: has_ended_itself && tests().all(|test| test.passed == 0),
+        note: format!(
+            "{place} may read a file or a variable of the environment, which the grader's sandbox withholds. The failed \
+             runs may pass on another machine."
+        ),
+    }))
+}
+
+impl Search<'_, '_> {
+    /// Returns what the failed `run` has tried in vain, and whether the code is known to go on after such a call.
+    fn attempt_in(&mut self, run: &Example) -> Result<Option<(String, bool)>, String> {
+        let done = self.repeat(run, None)?;
+        if !done.has_made_watched_call() {
+            return Ok(printed_error(&done).map(|attempt| (attempt.to_owned(), false)));
+        }
+        let mut calls = Vec::new();
+        for call in Call::ALL {
+            if self.repeat(run, Some(call))?.has_made_watched_call() {
+                calls.push(call);
+            }
+        }
+        let words = calls.iter().map(|call| match call {
+            Call::WriteFile => "write a file",
+            Call::Socket => "open a socket",
+            Call::Process => "start a process",
+        });
+        // Time may have run out before the kind was known.
+        let attempt =
+            if calls.is_empty() { "reach the machine".to_owned() } else { Vec::from_iter(words).join(" and to ") };
+        Ok(Some((attempt, !calls.is_empty() && self.goes_on_after(&calls, run)?)))
+    }
+
+    /// Returns true if a run that passes makes these calls too, and the `failed` run prints no error of the sandbox.
+    fn goes_on_after(&mut self, calls: &[Call], failed: &Example) -> Result<bool, String> {
+        let Some(passed) = self.passed.clone() else { return Ok(false) };
+        for call in calls {
+            if !self.repeat(&passed, Some(*call))?.has_made_watched_call() {
+                return Ok(false);
+            }
+        }
+        let done = self.program.run_unsupervised(&failed.with_verb("replay"), self.end_of_run())?;
+        Ok(printed_error(&done).is_none())
+    }
+
+    fn repeat(&mut self, run: &Example, watched: Option<Call>) -> Result<Finished, String> {
+        self.program.run_watched(watched, &run.with_verb("replay"), self.end_of_run())
+    }
+
+    fn end_of_run(&self) -> Instant {
+        self.deadline.min(Instant::now() + RUN_TIME_MAX)
+    }
+}
+
+/// Returns what a run has tried, if it has printed an error that the sandbox causes.
+fn printed_error(done: &Finished) -> Option<&'static str> {
+    let printed = format!("{} {}", String::from_utf8_lossy(&done.stdout), done.stderr);
+    // A report wraps its lines.
+    let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+    ERRORS.iter().find(|(_, words)| words.iter().any(|words| printed.contains(words))).map(|(attempt, _)| *attempt)
+}
+
+/// Returns the first line of the sources that seems to read a file or a variable, such as `raft/src/lib.rs:7`.
+fn place_that_reads(sources: &Files) -> Option<String> {
+    let mut files = sources.iter().filter(|(path, _)| path.extension().is_some_and(|ending| ending == "rs"));
+    files.find_map(|(path, bytes)| {
+        let reads =
+            |line: &str| !line.trim_start().starts_with("//") && READING.iter().any(|words| line.contains(words));
+        let position = String::from_utf8_lossy(bytes).lines().position(reads)?;
+        Some(format!("{}:{}", path.display(), position + 1))
+    })
+}

@@ -1,0 +1,128 @@
+//! Packs the students' reports into the one zip file that Canvas or Moodle hands out to a whole class.
+//!
+//! Both platforms find the student by the name of each entry, and pass over a name that they cannot read.
+//!
+//! | platform | source | entry |
+//! |---|---|---|
+//! | Canvas | `infer_comment_context_from_filename` in `app/models/abstract_assignment.rb` | `NAME_USER_FILE_..`, where `FILE` is the id of a file that the user has submitted |
+//! | Moodle | `is_valid_filename_for_import` in `mod/assign/feedback/file/importziplib.php` | `NAME_NUMBER_assignsubmission_file_..`, with the number from the download |
+
+use std::io::{self, Cursor, Write};
+use std::path::Path;
+
+use flate2::write::GzEncoder;
+use starter::Files;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, System, ZipWriter};
+
+use super::import::Platform;
+use super::text;
+use crate::class::{REPORT, STUDENTS};
+use crate::grade::{Grade, Status};
+use crate::hand_in::{Account, Identity};
+
+pub(super) const CANVAS_FILE: &str = "canvas-feedback.zip";
+pub(super) const MOODLE_FILE: &str = "moodle-feedback.zip";
+
+type Zip = ZipWriter<Cursor<Vec<u8>>>;
+
+/// The zip file for one platform.
+pub(super) struct Feedback {
+    pub(super) file: &'static str,
+    pub(super) bytes: Vec<u8>,
+}
+
+/// Returns a zip file for each platform that hand-ins have come from, and lines about what they have and lack. The reports
+/// are in the results in `out`.
+pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<String>), String> {
+    let mut zips = Vec::new();
+    let mut notes = Vec::new();
+    let mut left_out = Vec::from_iter(grades);
+    for (platform, file, menu) in [
+        (Platform::Canvas, CANVAS_FILE, "Re-Upload Submissions"),
+        (Platform::Moodle, MOODLE_FILE, "Upload multiple feedback files in a zip"),
+    ] {
+        let failed = |error: io::Error| format!("{file} cannot be made: {error}");
+        let mut zip = Zip::new(Cursor::default());
+        let mut count = 0;
+        for grade in std::mem::take(&mut left_out) {
+            let folder = out.join(STUDENTS).join(&grade.hand_in.key);
+            let has_report = grade.status != Status::MachineFault && folder.join(REPORT).is_file();
+            let Some(prefix) = prefix(platform, &grade.hand_in).filter(|_| has_report) else {
+                left_out.push(grade);
+                continue;
+            };
+            let mut files = starter::collect(&folder, [""])?;
+            if let Some(attachment) = &grade.hand_in.attachment {
+                files = as_one_file(files, &attachment.name).map_err(failed)?;
+            }
+            add(&mut zip, &prefix, &files).map_err(failed)?;
+            count += 1;
+        }
+        if count > 0 {
+            zips.push(Feedback { file, bytes: finish(zip).map_err(failed)? });
+            notes.push(format!("{file} has the reports of {}, for \"{menu}\".", text::count(count, "hand-in")));
+        }
+    }
+    if !zips.is_empty() && !left_out.is_empty() {
+        let keys = Vec::from_iter(left_out.iter().map(|grade| text::line(&grade.hand_in.key))).join("; ");
+        notes.push(format!("  In no zip, so give the report yourself ({}): {keys}", left_out.len()));
+    }
+    Ok((zips, notes))
+}
+
+/// Returns the beginning of the names by which `platform` finds the author of a hand-in.
+fn prefix(platform: Platform, hand_in: &Identity) -> Option<String> {
+    // Both platforms split a name at its underscores, and ignore the first piece unless it is a number or `anon`.
+    let name = hand_in.key.replace('_', "-");
+    match (platform, &hand_in.account, &hand_in.attachment) {
+        (Platform::Canvas, Account::Canvas { id: None }, Some(file)) => Some(format!("{}_{}_", file.owner, file.id)),
+        (Platform::Canvas, _, Some(file)) => Some(format!("{name}_{}_{}_", file.owner, file.id)),
+        (Platform::Moodle, Account::Moodle { participant }, _) => {
+            Some(format!("{name}_{participant}_assignsubmission_file_"))
+        }
+        _ => None,
+    }
+}
+
+/// Canvas shows each file under the name of the student's own upload, so the feedback is one file of that format. For a
+/// format that is no archive, it is the text of the report.
+fn as_one_file(mut files: Files, upload: &str) -> io::Result<Files> {
+    let (name, bytes) = match upload.to_lowercase().rsplit('.').next() {
+        Some("zip") => {
+            let mut zip = Zip::new(Cursor::default());
+            add(&mut zip, "", &files)?;
+            ("feedback.zip", finish(zip)?)
+        }
+        Some("gz" | "tgz") => {
+            ("feedback.tar.gz", tar(GzEncoder::new(Vec::new(), Default::default()), &files)?.finish()?)
+        }
+        Some("tar") => ("feedback.tar", tar(Vec::new(), &files)?),
+        _ => (REPORT, files.remove(Path::new(REPORT)).unwrap_or_default()),
+    };
+    Ok([(name.into(), bytes)].into())
+}
+
+fn add(zip: &mut Zip, prefix: &str, files: &Files) -> io::Result<()> {
+    let options = SimpleFileOptions::default().system(System::Unix).compression_method(CompressionMethod::Deflated);
+    for (path, bytes) in files {
+        zip.start_file(format!("{prefix}{}", path.display()), options.unix_permissions(0o644))?;
+        zip.write_all(bytes)?;
+    }
+    Ok(())
+}
+
+fn finish(zip: Zip) -> io::Result<Vec<u8>> {
+    Ok(zip.finish()?.into_inner())
+}
+
+fn tar<W: Write>(to: W, files: &Files) -> io::Result<W> {
+    let mut archive = tar::Builder::new(to);
+    for (path, bytes) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len() as u64);
+        header.set_mode(0o644);
+        archive.append_data(&mut header, path, &bytes[..])?;
+    }
+    archive.into_inner()
+}

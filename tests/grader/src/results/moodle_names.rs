@@ -1,0 +1,94 @@
+//! Finds the students of a worksheet to whom a name in Moodle's download belongs.
+//!
+//! `mod/assign/classes/downloader.php` passes a group's name through `format_string`, puts spaces for the underscores of any
+//! name, and passes it through `clean_filename`. The same steps are applied to the worksheet's names here. Two names may come
+//! to the same result, and then nobody gets the points.
+
+use std::collections::BTreeSet;
+
+use unicode_normalization::UnicodeNormalization;
+
+use super::import::{Student, comparable};
+use super::worksheet_status::state;
+
+/// The students to whom a hand-in belongs.
+pub(super) enum Fit {
+    Rows(Vec<usize>),
+    /// This student has the hand-in's number, and only a part of its name.
+    Doubtful(usize),
+    SeveralGroups,
+}
+
+/// Finds the authors of the hand-in `name`. `numbered` is the student with the hand-in's number.
+///
+/// The hand-in of a group has the group's id in place of a participant's number, and a stranger may have the same number.
+/// So the number counts only if the name fits too.
+pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student]) -> Fit {
+    let name = name.trim();
+    if let Some(row) = numbered.filter(|&row| file_name(&students[row].name) == name) {
+        return Fit::Rows(vec![row]);
+    }
+    // The worksheet of some versions has the name after `format_string`.
+    let is_group =
+        |group: &&String| !name.is_empty() && (file_name(group) == name || file_name(&formatted(group)) == name);
+    let group_of = |row: usize| students[row].groups.iter().find(is_group);
+    let members = Vec::from_iter((0..students.len()).filter(|&row| group_of(row).is_some()));
+    // The members of one group have one submission, so two states show two groups of the same name.
+    let groups = BTreeSet::from_iter(members.iter().map(|&row| (group_of(row), state(&students[row].status))));
+    match (groups.len(), numbered) {
+        (0, Some(row)) => fit_by_number(name, row, &students[row]),
+        (0 | 1, _) => Fit::Rows(members),
+        _ => Fit::SeveralGroups,
+    }
+}
+
+fn fit_by_number(name: &str, row: usize, student: &Student) -> Fit {
+    let name = words(name);
+    // Blind marking names a hand-in as the identifier does, without the number.
+    let identifier = student.cells[0].trim_end_matches(|last: char| last.is_ascii_digit());
+    if !name.is_empty() && words(&file_name(identifier)) == name {
+        return Fit::Rows(vec![row]);
+    }
+    // A legacy encoding leaves no letter of some names.
+    let known = words(&file_name(&student.name));
+    if known.is_empty() || name.iter().any(|word| known.contains(word)) {
+        Fit::Doubtful(row)
+    } else {
+        Fit::Rows(Vec::new())
+    }
+}
+
+/// Returns a name as it is in the name of a file.
+fn file_name(name: &str) -> String {
+    let kept = name.nfc().filter(|letter| !letter.is_control() && !"&<>\"`|':\\/".contains(*letter));
+    String::from_iter(kept).replace('_', " ").trim().to_owned()
+}
+
+/// Returns a name after `format_string`, which drops tags and escapes what HTML would take for markup.
+fn formatted(name: &str) -> String {
+    let mut text = String::new();
+    let mut is_in_tag = false;
+    for (at, letter) in name.char_indices() {
+        let rest = &name[at + letter.len_utf8()..];
+        match letter {
+            _ if is_in_tag => is_in_tag = letter != '>',
+            '<' if !rest.starts_with(char::is_whitespace) => is_in_tag = true,
+            '<' => text += "&lt;",
+            '>' => text += "&gt;",
+            '&' if !is_rest_of_entity(rest) => text += "&amp;",
+            _ => text.push(letter),
+        }
+    }
+    text
+}
+
+fn is_rest_of_entity(text: &str) -> bool {
+    let is_letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '#';
+    text.split_once(';').is_some_and(|(name, _)| (1..=8).contains(&name.len()) && name.chars().all(is_letter))
+}
+
+fn words(name: &str) -> Vec<String> {
+    let name = comparable(name);
+    let words = name.split(|character: char| !character.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).map(String::from).collect()
+}

@@ -1,0 +1,73 @@
+//! Tests the zip files with which Canvas and Moodle hand out the reports.
+
+use std::io::{Cursor, Read};
+
+use starter::Files;
+
+use super::*;
+use crate::hand_in::Attachment;
+
+fn entries(bytes: &[u8]) -> Vec<(String, Vec<u8>)> {
+    let mut zip = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
+    let count = zip.len();
+    let entry = |index| {
+        let mut file = zip.by_index(index).unwrap();
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes).unwrap();
+        (String::from_utf8_lossy(file.name_raw()).into_owned(), bytes)
+    };
+    (0..count).map(entry).collect()
+}
+
+fn names(entries: &[(String, Vec<u8>)]) -> Vec<&str> {
+    entries.iter().map(|(name, _)| name.as_str()).collect()
+}
+
+#[test]
+fn each_report_has_the_name_by_which_its_platform_finds_the_student() {
+    let hand_in = |key: &str, account, file: Option<(&str, &str)>| {
+        let attachment = file.map(|(owner, name)| Attachment { owner: owner.into(), id: 900, name: name.into() });
+        Grade {
+            hand_in: Identity { attachment, ..Identity::new(key.into(), key.into(), account) },
+            ..grade("", Account::None, [0; 3])
+        }
+    };
+    let grades = [
+        hand_in("team_7_a-11", canvas("11"), Some(("11", "hand-in.ZIP"))),
+        hand_in("bob-12", canvas("12"), Some(("12", "lab.tar.gz"))),
+        hand_in("cy-13", canvas("13"), Some(("13", "lib.rs"))),
+        hand_in("anon_ab3de", Account::Canvas { id: None }, Some(("anon_aB3dE", "a.zip"))),
+        hand_in("typed-14", canvas("14"), None),
+        hand_in("zoe_lee-31", moodle("31"), None),
+        Grade { status: Status::MachineFault, ..hand_in("fay-32", moodle("32"), None) },
+    ];
+    let written = write(&[]);
+    let out = written.folder.path();
+    for key in grades.iter().map(|grade| &grade.hand_in.key) {
+        let files =
+            Files::from(["report.txt", "run.html"].map(|name| (name.into(), format!("{name} of {key}").into())));
+        starter::write_over(&files, &out.join("students").join(key)).unwrap();
+    }
+    let output = ResultOptions::default().write(out, &assignment(), &grades).unwrap();
+    assert!(output.contains("give the report yourself (2): typed-14; fay-32\n"), "{output}");
+
+    let canvas = entries(&fs::read(out.join("canvas-feedback.zip")).unwrap());
+    let expected = [
+        "team-7-a-11_11_900_feedback.zip",
+        "bob-12_12_900_feedback.tar.gz",
+        "cy-13_13_900_report.txt",
+        "anon_aB3dE_900_feedback.zip",
+    ];
+    assert_eq!(names(&canvas), expected);
+    let own = entries(&canvas[0].1);
+    assert_eq!((names(&own), &*own[0].1), (vec!["report.txt", "run.html"], &b"report.txt of team_7_a-11"[..]));
+    assert_eq!(tar::Archive::new(flate2::read::GzDecoder::new(&*canvas[1].1)).entries().unwrap().count(), 2);
+    assert_eq!(canvas[2].1, b"report.txt of cy-13");
+
+    let moodle = entries(&fs::read(out.join("moodle-feedback.zip")).unwrap());
+    assert_eq!(
+        names(&moodle),
+        ["report.txt", "run.html"].map(|name| format!("zoe-lee-31_31_assignsubmission_file_{name}"))
+    );
+    assert_eq!(moodle[1].1, b"run.html of zoe_lee-31");
+}
