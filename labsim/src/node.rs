@@ -33,7 +33,8 @@ use crate::world::World;
 use crate::{dispatch, real, record, time};
 
 pub use crate::base::ids::NodeId;
-pub use crate::dispatch::direct_node_calls::{Crashed, visit};
+pub use crate::base::unwinding::Crashed;
+pub use crate::dispatch::direct_node_calls::visit;
 
 /// A handle to a simulated machine of the current run. Copies name the same machine.
 ///
@@ -94,7 +95,31 @@ impl Node {
     /// If the node is down, and in the cases of [`visit`].
     #[track_caller]
     pub fn visit<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
-        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, call)
+        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, false, call)
+    }
+
+    /// Runs `call` as [`visit`](Self::visit) does, for code that may need the node's other threads, such as a method that
+    /// asks an event loop through a channel. If the node crashes, those threads never answer. So `call` then ends at its
+    /// present or next wait for a channel, a condition or a time, and a panic in it does not fail the run.
+    ///
+    /// On OS threads a wait is not ended, unless the crash closes its channel.
+    ///
+    /// ```
+    /// use labsim::{Config, channel, node::{Crashed, Node}, simulate};
+    /// simulate(Config::seed(1), || {
+    ///     let server = Node::new("server");
+    ///     let (_reply_tx, reply_rx) = channel::bounded::<u64>(1);
+    ///     server.spawn("loop", move || server.crash());
+    ///     assert_eq!(server.visit_while_up(|| reply_rx.recv().unwrap()), Err(Crashed));
+    /// }).result.unwrap();
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// If `call` has ended in this way, and in the cases of [`visit`](Self::visit).
+    #[track_caller]
+    pub fn visit_while_up<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
+        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, true, call)
     }
 
     /// The node's number.

@@ -60,3 +60,16 @@ pub(crate) fn forget_nesting() {
 thread_local! {
     static NESTED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
+
+/// The error of a [direct call](crate::node::visit) into a node's code: the node has crashed, perhaps in the middle of changing its
+/// data.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Crashed;
+
+impl std::fmt::Display for Crashed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the node has crashed in the middle of a change")
+    }
+}
+
+impl std::error::Error for Crashed {}

@@ -2,11 +2,10 @@
 //! node's crash.
 
 use std::cell::Cell;
-use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use crate::base::ids::{Down, Life};
-use crate::base::unwinding::OnDrop;
+use crate::base::unwinding::{Crashed, Dying, OnDrop};
 use crate::sim::Core;
 
 /// Runs `call`, which reads or changes a node's state directly from outside the node, as a test does to query a server
@@ -50,12 +49,31 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
 /// Runs `call` on the calling thread as if that thread belonged to `host`, one incarnation of a node. So the threads
 /// that it spawns belong to that node. As in [`visit`], it returns an error if the node has crashed in the middle of a
 /// change.
-pub(crate) fn visit_host<T>(host: Life, call: impl FnOnce() -> T) -> Result<T, Crashed> {
-    let outer = set_host(Some(host));
+///
+/// If `ends_with_host` is true, a crash of the node also ends a wait in `call`, and excuses a later panic.
+pub(crate) fn visit_host<T>(host: Life, ends_with_host: bool, call: impl FnOnce() -> T) -> Result<T, Crashed> {
+    let outer_host = set_host(Some(host));
+    let outer_ends = set_ends_with_host(ends_with_host);
     let _restore = OnDrop(|| {
-        set_host(outer);
+        set_host(outer_host);
+        set_ends_with_host(outer_ends);
     });
-    visit(call)
+    visit(|| {
+        catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|payload| {
+            let is_excused = !payload.is::<Dying>() && is_stranded();
+            resume_unwind(if is_excused { Box::new(Crashed) } else { payload })
+        })
+    })
+}
+
+/// True if the calling thread is inside `Node::visit_while_up`, and that node has crashed. The code that it runs then
+/// belongs to a dead machine, so a panic in it is no failure.
+pub(crate) fn is_stranded() -> bool {
+    super::in_simulation(Core::ends_with_host).unwrap_or_else(|| ENDS_WITH_HOST.get()) && acting_life().is_err()
+}
+
+fn set_ends_with_host(ends: bool) -> bool {
+    super::in_simulation(|core| core.set_ends_with_host(ends)).unwrap_or_else(|| ENDS_WITH_HOST.replace(ends))
 }
 
 /// Returns the node incarnation to which the calling thread counts as belonging. Inside `Node::visit` that is the node
@@ -78,25 +96,14 @@ fn set_host(host: Option<Life>) -> Option<Life> {
     super::in_simulation(|core| core.set_host(host)).unwrap_or_else(|| HOST.replace(host))
 }
 
-/// The error of a [direct call](visit) into a node's code: the node has crashed, perhaps in the middle of changing its
-/// data.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Crashed;
-
-impl fmt::Display for Crashed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the node has crashed in the middle of a change")
-    }
-}
-
-impl std::error::Error for Crashed {}
-
 thread_local! {
     /// True while this OS thread calls a node's code directly, inside `visit`. For a simulated thread the scheduler
     /// stores this flag instead.
     static VISITS: Cell<bool> = const { Cell::new(false) };
     /// The node incarnation that this OS thread acts for, while it is inside `Node::visit`.
     static HOST: Cell<Option<Life>> = const { Cell::new(None) };
+    /// True while this OS thread is inside `Node::visit_while_up`.
+    static ENDS_WITH_HOST: Cell<bool> = const { Cell::new(false) };
 }
 
 fn set_visiting(visits: bool) -> bool {

@@ -21,6 +21,7 @@ pub(crate) fn install() {
         let previous = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| match mode() {
             Mode::Outside => previous(info),
+            _ if dispatch::direct_node_calls::is_stranded() => {}
             Mode::Simulated => sim::with(|core| {
                 core.panicked(describe(info));
                 // Rust aborts the process when a panic leaves a destructor that runs

@@ -55,6 +55,7 @@ impl Core {
                 schedule.pass_cause_to_dying(self.current.get(), life);
             }
         }
+        self.wake_visitors_of(life);
         self.mix(u64::from(life.number));
         self.countdown.set(1);
         if self.kills_pending.get() && !self.must_not_switch() {

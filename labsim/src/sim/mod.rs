@@ -52,6 +52,7 @@ mod signals;
 mod slot;
 mod spawn;
 mod statics_lease;
+mod stranded_visits;
 mod stuck_thread_detection;
 mod thread_blocking;
 mod thread_locals;

@@ -187,6 +187,7 @@ impl Core {
         if self.kills_pending.get() {
             self.suspend();
         }
+        self.end_stranded_visit();
         self.queue_up(place);
         self.suspend();
     }

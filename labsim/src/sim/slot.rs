@@ -49,6 +49,15 @@ pub(crate) enum WaitKind {
     Failed,
 }
 
+impl WaitKind {
+    /// True for the waits in which a thread may stay, or to which it may return, until a thread of a crashed node acts.
+    /// A crash frees the node's locks and ends its threads, so a wait for a lock or for a thread ends by itself.
+    pub(super) fn may_outlast_a_crash(self) -> bool {
+        use WaitKind::*;
+        matches!(self, Barrier | Condvar | Condition | Receive | Send | HandOver | Select | Sleep | Park)
+    }
+}
+
 /// A lock that a thread holds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Held {
@@ -122,6 +131,8 @@ pub(super) struct Slot {
     /// The node whose data the thread works with while it is inside `Node::visit`, in that node's incarnation (one
     /// period from a start to a crash).
     pub(super) host: Option<Life>,
+    /// Whether the thread's visit ends when `host` crashes, as it does inside `Node::visit_while_up`.
+    pub(super) ends_with_host: bool,
     /// Whether the thread is inside `sync::brief_wait`, which exempts it from the rule against waiting while it holds a
     /// lock.
     pub(super) waits_briefly: bool,
@@ -166,6 +177,7 @@ impl Slot {
         self.epoch = self.epoch.wrapping_add(1);
         [self.waits_for_ever, self.parking_token, self.visits, self.unwinds, self.quiet] = [false; 5];
         (self.panic, self.recorded_as, self.host, self.waits_briefly) = (None, None, None, false);
+        self.ends_with_host = false;
         self.held.clear();
         self.children.clear();
         self.locals.clear();
@@ -189,6 +201,7 @@ impl Slot {
             parking_token: false,
             visits: false,
             host: None,
+            ends_with_host: false,
             waits_briefly: false,
             held: Vec::new(),
             last_section: place,

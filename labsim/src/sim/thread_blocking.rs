@@ -82,6 +82,9 @@ impl Core {
         if self.kills_pending.get() {
             self.suspend(); // Perhaps this very thread was killed.
         }
+        if why.may_outlast_a_crash() {
+            self.end_stranded_visit();
+        }
         self.mix(until.unwrap_or(u64::MAX)); // So two runs differ from the turn on in which they part.
         let event = self.record_wait(why, place);
         let current = self.current.get();
@@ -110,6 +113,9 @@ impl Core {
     fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
             self.record_wait_end(event);
+        }
+        if why.may_outlast_a_crash() {
+            self.end_stranded_visit();
         }
         let timed_out = self.schedule.borrow().slots[self.current.get() as usize].timed_out;
         if !timed_out && !matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
