@@ -22,6 +22,7 @@ use crate::arrival_faults::Arrived;
 use crate::call_id::{CallId, Leg};
 use crate::call_trace::CallTrace;
 use crate::codec::{decode, decode_reply, encode};
+use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::{NetworkState, Server};
 use crate::observe::{CallPhase, Message};
@@ -72,15 +73,15 @@ impl NoReply {
 
 impl Route {
     #[track_caller]
-    pub(crate) fn call<A, R>(&self, method: &'static str, args: &A) -> Result<R, CallError>
+    pub(crate) fn call<A, R>(&self, method: &'static str, args: &A, deadline: Deadline) -> Result<R, CallError>
     where
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
-        match self.try_call(method, args) {
+        match self.try_call(method, args, deadline) {
             Ok(result) => result,
             Err(wait) => {
-                links::travel(wait);
+                deadline.travel(wait);
                 Err(CallError::Lost)
             }
         }
@@ -93,7 +94,7 @@ impl Route {
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
-        let result = match self.try_call(method, args) {
+        let result = match self.try_call(method, args, Deadline::NEVER) {
             Ok(result) => result,
             // A leader that is cut off has hundreds of threads that wait here, and a crash ends them all.
             Err(wait) if links::travel_unless_killed(wait) => Err(CallError::Lost),
@@ -106,7 +107,12 @@ impl Route {
     /// that the caller must wait before the call fails. Waiting outside this function means that a crash during the
     /// wait leaves nothing to clean up.
     #[track_caller]
-    fn try_call<A, R>(&self, method: &'static str, args: &A) -> Result<Result<R, CallError>, Duration>
+    fn try_call<A, R>(
+        &self,
+        method: &'static str,
+        args: &A,
+        deadline: Deadline,
+    ) -> Result<Result<R, CallError>, Duration>
     where
         A: Serialize + Message,
         R: DeserializeOwned + Message,
@@ -122,7 +128,7 @@ impl Route {
         let bytes = encode(args);
         let trace = CallTrace::begin(call, bytes.len());
         network.show(call, trace.event(), CallPhase::RequestLeaves, args);
-        match self.call_bytes(&network, call, trace, bytes, |bytes| decode::<R>(bytes).is_ok()) {
+        match self.call_bytes(&network, call, trace, bytes, deadline, |bytes| decode::<R>(bytes).is_ok()) {
             Ok((event, reply)) => {
                 let reply = decode_reply(method, &reply);
                 network.show(call, event, CallPhase::ReplyArrives, &reply);
@@ -141,6 +147,7 @@ impl Route {
         call: CallId,
         trace: CallTrace,
         args: Vec<u8>,
+        deadline: Deadline,
         is_a_reply: fn(&[u8]) -> bool,
     ) -> Result<(u64, Vec<u8>), NoReply> {
         let lost = Err(NoReply::LostAfter(Duration::ZERO));
@@ -192,14 +199,15 @@ impl Route {
         let mut next_check = Instant::now() + outbound.delay + DEADNESS_CHECK;
         // The checks are the network's: the caller has set no timer.
         let Reply { bytes: reply, trace } = loop {
-            match record::quietly(|| reply_rx.recv_deadline(next_check)) {
+            match record::quietly(|| reply_rx.recv_deadline(deadline.limit(next_check))) {
                 Ok(Some(reply)) => break reply,
                 Ok(None) => return Err(NoReply::within(call, LOSS_MS)),
+                Err(RecvTimeoutError::Timeout) if deadline.is_at_most(next_check) => return lost,
                 Err(RecvTimeoutError::Timeout) => {}
                 // The request is gone, and so is any copy: dropped, or dead with its server. That shows at the next
                 // check, as it would if the handler were still running.
                 Err(RecvTimeoutError::Disconnected) => {
-                    record::quietly(|| thread::sleep_until(next_check));
+                    record::quietly(|| thread::sleep_until(deadline.limit(next_check)));
                     return lost;
                 }
             }
@@ -233,11 +241,10 @@ impl Route {
             return Err(NoReply::within(call, LOSS_MS));
         };
         let delay = inbound.delay + after + extra;
-        if !delay.is_zero() {
-            links::travel(delay);
-        }
-        if !links::is_instant(self.to, self.from) {
-            links::wait_until_released(self.to, self.from);
+        let has_travelled = delay.is_zero() || deadline.travel(delay);
+        if !has_travelled || !links::is_instant(self.to, self.from) && !deadline.is_released(self.to, self.from) {
+            trace.lost("late");
+            return lost;
         }
 
         // 8. The reply is counted as it arrives.

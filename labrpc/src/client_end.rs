@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
+use std::time::Duration;
 
 use labsim::node::Node;
 use labsim::thread;
@@ -11,6 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::call::Route;
 use crate::codec::{decode_reply, encode};
 use crate::connection_error::Trouble;
+use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::NetworkState;
 use crate::observe::Message;
@@ -37,8 +39,8 @@ pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
     fn trouble(&self) -> Option<Trouble>;
     /// Sends a request without waiting, and calls `then` with the result.
     fn call(&self, method: &str, args: &[u8], then: OnReply);
-    /// Sends a request, and waits for its reply.
-    fn call_and_wait(&self, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError>;
+    /// Sends a request, and waits for its reply, for at most `timeout` if there is one.
+    fn call_and_wait(&self, method: &str, args: &[u8], timeout: Option<Duration>) -> Result<Vec<u8>, CallError>;
 }
 
 /// A callback that receives the encoded reply to a remote call.
@@ -111,9 +113,49 @@ impl ClientEnd {
         R: DeserializeOwned + Message,
     {
         match &self.transport {
-            Transport::Simulated(route) => route.call(method, args),
+            Transport::Simulated(route) => route.call(method, args, Deadline::NEVER),
             Transport::Remote(caller) => {
-                caller.call_and_wait(method, &encode(args)).map(|reply| decode_reply(method, &reply))
+                caller.call_and_wait(method, &encode(args), None).map(|reply| decode_reply(method, &reply))
+            }
+        }
+    }
+
+    /// Makes a [`call`](Self::call), and gives it up after `timeout` on the caller's clock. It needs no further thread.
+    ///
+    /// Giving up does not take the request back: it travels on, and its handler runs to the end. A reply that comes
+    /// later is dropped, and an [observer](crate::Network::observe) does not see it arrive.
+    ///
+    /// ```
+    /// use labrpc::{CallError, Network, Service};
+    /// use labsim::{Config, node::Node, simulate, thread, time::Duration};
+    /// simulate(Config::seed(1), || {
+    ///     let (client, server, network) = (Node::new("client"), Node::new("server"), Network::new());
+    ///     network.serve(server, Service::new().method("nap", |ms: u64| thread::sleep(Duration::from_millis(ms))));
+    ///     let (end, timeout) = (network.end(client, server), Duration::from_millis(200));
+    ///     assert_eq!(end.call_timeout("nap", &150_u64, timeout), Ok(()));
+    ///     assert_eq!(end.call_timeout::<_, ()>("nap", &250_u64, timeout), Err(CallError::Lost));
+    /// }).result.unwrap();
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// - [`CallError::Lost`]: the time is over, or the network has given up before. The request may have been executed,
+    ///   even twice, or may yet be.
+    /// - [`CallError::Refused`]: as for [`call`](Self::call). The request was not executed.
+    ///
+    /// # Panics
+    ///
+    /// In the cases of [`call`](Self::call).
+    #[track_caller]
+    pub fn call_timeout<A, R>(&self, method: &'static str, args: &A, timeout: Duration) -> Result<R, CallError>
+    where
+        A: Serialize + Message,
+        R: DeserializeOwned + Message,
+    {
+        match &self.transport {
+            Transport::Simulated(route) => route.call(method, args, Deadline::after(timeout)),
+            Transport::Remote(caller) => {
+                caller.call_and_wait(method, &encode(args), Some(timeout)).map(|reply| decode_reply(method, &reply))
             }
         }
     }

@@ -57,6 +57,7 @@
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
 //! | `call_trace.rs` | the events that a call adds to the record of a run |
 //! | `network_state.rs` | the servers, switches and counts of a network |
+//! | `deadline.rs` | the waits of a call that has a time-out |
 //! | `call.rs` | one simulated call, from its request to its reply |
 //! | `client_end.rs` | [`ClientEnd`], with which a program makes calls |
 //! | `network.rs` | [`Network`], with which a test connects nodes |
@@ -73,6 +74,7 @@ mod client_end;
 mod codec;
 mod compat;
 mod connection_error;
+mod deadline;
 mod diversion;
 mod error;
 mod network;

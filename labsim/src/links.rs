@@ -22,6 +22,7 @@ use crate::base::ids::NodeId;
 use crate::base::node_clock::millis;
 use crate::node::Node;
 use crate::sync::{Condvar, Mutex};
+use crate::time::Instant;
 use crate::world::World;
 use crate::{decision, dispatch, real, record, sim};
 
@@ -193,6 +194,22 @@ pub fn wait_until_released(from: Node, to: Node) {
         }
     };
     record::quietly(|| dispatch::on_world(wait));
+}
+
+/// Blocks as [`wait_until_released`] does, but not past `deadline`. Returns false if the link is still held then.
+#[must_use = "a message on a link that is still held must not be delivered"]
+#[track_caller]
+pub fn is_released_before(from: Node, to: Node, deadline: Instant) -> bool {
+    let wait = |world: &World| {
+        let mut checking = gate(world).checking.lock();
+        while world.links.with_link(from.id(), to.id(), |link| link.held) {
+            if gate(world).released.wait_until(&mut checking, deadline).timed_out() {
+                return false;
+            }
+        }
+        true
+    };
+    record::quietly(|| dispatch::on_world(wait))
 }
 
 /// The lock and the condition variable on which held messages wait until their link releases them.

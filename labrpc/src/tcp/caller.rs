@@ -73,37 +73,9 @@ impl Caller {
         let (shared, own) = (Arc::clone(&self.0), Arc::clone(&outbox));
         super::spawn("replies", move || shared.run(&own)).ok().map(|_| outbox)
     }
-}
 
-impl RemoteCaller for Caller {
-    fn address(&self) -> &str {
-        &self.0.address
-    }
-
-    fn end_to(&self, address: &str) -> ClientEnd {
-        self.0.host.end(address)
-    }
-
-    fn trouble(&self) -> Option<Trouble> {
-        self.0.state.lock().trouble.clone()
-    }
-
-    /// Sends a request, and blocks until its reply comes. It waits on a Condvar, because a channel's receiver spins
-    /// first, which under load takes the CPU from the threads that bring the reply.
-    fn call_and_wait(&self, method: &str, args: &[u8]) -> Result<Vec<u8>, CallError> {
-        let slot = Arc::new((Mutex::new(None), Condvar::new()));
-        let filled = Arc::clone(&slot);
-        let fill = move |reply: Result<&[u8], _>| {
-            *filled.0.lock() = Some(reply.map(<[u8]>::to_vec));
-            filled.1.notify_one();
-        };
-        self.call(method, args, Box::new(fill));
-        let mut reply = slot.0.lock();
-        slot.1.wait_while(&mut reply, |reply| reply.is_none());
-        reply.take().expect("it has come")
-    }
-
-    fn call(&self, name: &str, body: &[u8], then: OnReply) {
+    /// Queues a request, and returns the number of its call.
+    fn send(&self, name: &str, body: &[u8], then: OnReply) -> u64 {
         let mut state = self.0.state.lock();
         let revision = self.0.host.revision();
         let is_introduced = match &state.outbox {
@@ -123,13 +95,56 @@ impl RemoteCaller for Caller {
         let call = state.calls;
         let Some(outbox) = state.outbox.clone().filter(|_| is_introduced && state.open.len() < CALLS_MAX) else {
             drop(state);
-            return then(Err(CallError::Lost));
+            then(Err(CallError::Lost));
+            return call;
         };
         state.open.insert(call, then);
         drop(state);
         if !outbox.push(&Frame { kind: Kind::Request, call, name, body }) {
             self.0.finish(call, Err(CallError::Lost));
         }
+        call
+    }
+}
+
+impl RemoteCaller for Caller {
+    fn address(&self) -> &str {
+        &self.0.address
+    }
+
+    fn end_to(&self, address: &str) -> ClientEnd {
+        self.0.host.end(address)
+    }
+
+    fn trouble(&self) -> Option<Trouble> {
+        self.0.state.lock().trouble.clone()
+    }
+
+    /// Sends a request, and blocks until its reply comes. It waits on a Condvar, because a channel's receiver spins
+    /// first, which under load takes the CPU from the threads that bring the reply.
+    fn call_and_wait(&self, method: &str, args: &[u8], timeout: Option<Duration>) -> Result<Vec<u8>, CallError> {
+        let slot = Arc::new((Mutex::new(None), Condvar::new()));
+        let filled = Arc::clone(&slot);
+        let fill = move |reply: Result<&[u8], _>| {
+            *filled.0.lock() = Some(reply.map(<[u8]>::to_vec));
+            filled.1.notify_one();
+        };
+        let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
+        let call = self.send(method, args, Box::new(fill));
+        if let Some(deadline) = deadline {
+            let waited = slot.1.wait_while_until(&mut slot.0.lock(), |reply| reply.is_none(), deadline);
+            if waited.timed_out() {
+                // This frees the call's place among the open calls. It does nothing if the reply has just come.
+                self.0.finish(call, Err(CallError::Lost));
+            }
+        }
+        let mut reply = slot.0.lock();
+        slot.1.wait_while(&mut reply, |reply| reply.is_none());
+        reply.take().expect("it has come")
+    }
+
+    fn call(&self, name: &str, body: &[u8], then: OnReply) {
+        self.send(name, body, then);
     }
 }
 

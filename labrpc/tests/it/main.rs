@@ -16,6 +16,7 @@
 //! | `determinism.rs` | one seed is one run, and streams are independent |
 //! | `fault_shrinking.rs`, `fault_effects.rs` | shrinking leaves faults out; faults of your own |
 //! | `nonblocking_calls.rs` | `call_then` and `method_later` |
+//! | `timeouts.rs` | `call_timeout` |
 //! | `os_threads.rs` | the same calls on OS threads |
 //! | `tcp.rs`, `tcp_gates.rs`, `tcp_limits.rs` | calls over TCP |
 
@@ -34,6 +35,7 @@ mod recorded_events;
 mod tcp;
 mod tcp_gates;
 mod tcp_limits;
+mod timeouts;
 mod traffic_counters;
 
 use std::sync::Arc;

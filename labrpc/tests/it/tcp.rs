@@ -88,3 +88,14 @@ fn a_silent_server_is_given_up_and_a_slow_handler_is_not() {
     assert_eq!(double(&tcp::end(silent.local_addr().unwrap().to_string())), Err(CallError::Lost));
     assert_eq!(slow.join().unwrap(), Ok(()));
 }
+
+#[test]
+fn a_call_is_given_up_after_its_timeout_and_the_connection_goes_on() {
+    let (responder_tx, responder_rx) = mpsc::channel();
+    let keep = move |(), responder: Responder<u64>| responder_tx.send(responder).unwrap();
+    let (end, _serving) = serve(doubler().method_later("later", keep));
+    assert_eq!(end.call_timeout::<(), u64>("later", &(), Duration::from_millis(20)), Err(CallError::Lost));
+    responder_rx.recv().expect("the request is not taken back").send(1);
+    assert_eq!(end.call_timeout("double", &21_u64, Duration::MAX), Ok(42_u64));
+    assert_eq!(end.call_timeout("double", &21_u64, Duration::from_secs(600)), Ok(42_u64));
+}

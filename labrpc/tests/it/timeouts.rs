@@ -1,0 +1,81 @@
+//! Tests `call_timeout` in a simulation: each wait of a call ends in time, and a late reply never arrives.
+
+use labrpc::CallPhase;
+
+use super::*;
+
+const TIMEOUT_MS: u64 = 230;
+
+/// Calls `echo` with a time-out after `prepare`, and lets all messages end. Returns the result, the time that the call
+/// took, the number of replies that an observer saw arrive, and the reasons of the recorded losses.
+fn call_after(prepare: fn(&Pair)) -> (Result<u64, CallError>, Duration, u64, Vec<String>) {
+    let outcome = simulate(Config::seed(1).record(true), move || {
+        let (pair, arrived) = (Pair::new(), Arc::new(AtomicU64::new(0)));
+        let counted = Arc::clone(&arrived);
+        pair.network.observe(move |message| {
+            counted.fetch_add(u64::from(message.moment == CallPhase::ReplyArrives), Ordering::Relaxed);
+        });
+        prepare(&pair);
+        let (result, took) = timed(|| pair.end.call_timeout("echo", &7_u64, ms(TIMEOUT_MS)));
+        pair.change_there(|link| *link = Link::PERFECT);
+        pair.change_back(|link| *link = Link::PERFECT);
+        thread::sleep(ms(3000));
+        (result, took, arrived.load(Ordering::Relaxed))
+    });
+    let losses = outcome.record.events.iter().filter(|event| event.kind == "loss");
+    let losses = losses.filter_map(|loss| loss.text_of("why")).map(str::to_owned).collect();
+    let (result, took, arrived) = outcome.result.unwrap();
+    (result, took, arrived, losses)
+}
+
+#[test]
+fn a_reply_in_time_arrives() {
+    let (result, took, arrived, losses) = call_after(|pair| {
+        pair.serve_echo_after(|| thread::sleep(ms(110)));
+        pair.change_back(|link| link.delay = ms(110)..ms(110) + Duration::from_micros(1));
+    });
+    assert_eq!((result, arrived, losses), (Ok(7), 1, Vec::new()));
+    assert_took(took, 220);
+}
+
+#[test]
+fn a_late_reply_is_dropped_wherever_it_was_held_up() {
+    let delays: [fn(&Pair); 5] = [
+        |pair| _ = pair.serve_slow(),
+        |pair| served(pair).change_there(|link| link.delay = ms(500)..ms(600)),
+        |pair| served(pair).change_there(|link| link.held = true),
+        |pair| served(pair).change_back(|link| link.delay = ms(500)..ms(600)),
+        |pair| served(pair).change_back(|link| link.held = true),
+    ];
+    for (number, delay) in delays.into_iter().enumerate() {
+        let (result, took, arrived, losses) = call_after(delay);
+        assert_eq!((result, arrived, losses), (Err(CallError::Lost), 0, vec!["late".to_owned()]), "delay {number}");
+        assert_took(took, TIMEOUT_MS);
+    }
+}
+
+fn served(pair: &Pair) -> &Pair {
+    pair.serve_echo();
+    pair
+}
+
+#[test]
+fn a_call_over_a_cut_link_ends_in_time() {
+    let outcome = simulate(Config::seed(1), || {
+        let pair = Pair::new();
+        served(&pair).cut();
+        let took = |_| timed(|| pair.end.call_timeout::<u64, u64>("echo", &7, ms(TIMEOUT_MS)).unwrap_err()).1;
+        (0..20).map(took).max()
+    });
+    assert_took(outcome.result.unwrap().unwrap(), TIMEOUT_MS);
+}
+
+#[test]
+fn any_duration_is_a_timeout() {
+    let outcome = simulate(Config::seed(1), || {
+        let pair = Pair::new();
+        pair.serve_slow();
+        [Duration::ZERO, Duration::MAX].map(|timeout| pair.end.call_timeout("echo", &7_u64, timeout))
+    });
+    assert_eq!(outcome.result.unwrap(), [Err(CallError::Lost), Ok(7_u64)]);
+}
