@@ -5,6 +5,7 @@
 //! which is a proof by itself. If there is none, the message says that the operation does not fit
 //! anywhere.
 
+use super::answer_sources::{departing_write, on_the_key_of};
 use super::checker::{Breach, BreachKind};
 use super::explain_get;
 use super::history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
@@ -34,6 +35,14 @@ impl Evidence<'_> {
         self.history[index].describe(self.clock)
     }
 
+    /// Returns the end of a sentence about a value that nobody wrote. It names a write that has this value, and that has
+    /// failed or is for another key.
+    pub(super) fn describe_stray(&self, write: usize) -> String {
+        let is_same_key = self.operation(write).call.key() == self.operation(self.bad).call.key();
+        let flaw = if is_same_key { "was refused" } else { "is for another key" };
+        format!("; that value is from {}, which {flaw}", self.describe(write))
+    }
+
     /// Returns true if operation `first` surely came before `second`, by their times or because one client made both.
     pub(super) fn precedes(&self, first: usize, second: usize) -> bool {
         let (one, other) = (&self.history[first], &self.history[second]);
@@ -56,9 +65,7 @@ pub(super) fn explain(
     clock: Clock,
 ) -> Breach {
     let key = history[bad].call.key().cloned();
-    let has_part = |&index: &usize| history[index].call.key() == key.as_ref() && !history[index].is_uninformative();
-    let indexes = (0..history.len()).filter(has_part).collect();
-    let evidence = Evidence { object, history, indexes, bad, clock };
+    let evidence = Evidence { object, history, indexes: on_the_key_of(history, bad), bad, clock };
     let finding = match object.model {
         Model::Register | Model::Mutex => register(&evidence),
         Model::KeyValue => explain_get::explain(&evidence),
@@ -89,7 +96,9 @@ fn misfit(evidence: &Evidence<'_>, prefix: &[usize]) -> Explanation {
         claim(evidence.operation(evidence.bad)),
         placed.len()
     );
-    (BreachKind::Other, None, sentence)
+    let source = departing_write(evidence.history, prefix, evidence.bad)
+        .map_or_else(String::new, |write| format!("; the answer has the value of {}", evidence.describe(write)));
+    (BreachKind::Other, None, sentence + &source)
 }
 
 /// Describes what an operation observed, such as "returned 2" or "found the mutex free".
@@ -128,7 +137,18 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         let written = if evidence.object.model == Model::Mutex { "acquired" } else { "written" };
         if writers.is_empty() {
             let nobody = if evidence.object.model == Model::Mutex { "nobody had acquired" } else { "nobody wrote" };
-            return Some((BreachKind::FromNowhere, None, format!("{claim}, which {nobody}")));
+            let is_refused = |write: &Operation| {
+                let is_its_value =
+                    matches!(write.call.plain(), Call::Write(new) | Call::CompareAndSet { new, .. } if **new == *value);
+                let read = evidence.operation(bad);
+                is_its_value
+                    && write.outcome == Outcome::Failed
+                    && write.call.key() == read.call.key()
+                    && !read.precedes(write)
+            };
+            let refused = evidence.history.iter().rposition(is_refused);
+            let source = refused.map_or_else(String::new, |write| evidence.describe_stray(write));
+            return Some((BreachKind::FromNowhere, None, format!("{claim}, which {nobody}{source}")));
         }
         if writers.iter().all(|writer| evidence.is_to_come(*writer)) {
             let writer = *writers.iter().min_by_key(|writer| evidence.operation(**writer).called_at)?;

@@ -6,186 +6,37 @@
 //! each write that is missing: may it be missing? If a text can also be divided in another way,
 //! these checks draw no conclusion from it.
 
-use std::cmp::Reverse;
-
+use super::answer_sources::stray_write;
 use super::checker::BreachKind;
 use super::explain::{Evidence, Explanation};
-use super::history::{Call, Outcome, quoted};
-use super::model::Table;
-
-/// The string that one put or append wrote. The value that a get returns is a concatenation of such pieces.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Piece<'a> {
-    text: &'a str,
-    is_put: bool,
-}
-
-/// An index of all puts and appends to one key, by the text that they wrote.
-#[derive(Default)]
-struct Writes<'a> {
-    /// For each string that was put or appended to the key, the indexes in the history of the operations that wrote it,
-    /// in ascending order.
-    writers: Table<Piece<'a>, Vec<usize>>,
-    /// The distinct strings that puts wrote to the key, longest first.
-    puts: Vec<&'a str>,
-    /// The distinct lengths of the strings that were appended to the key, longest first. They are the lengths to try
-    /// when a get's result is split into appends.
-    lengths: Vec<usize>,
-}
-
-impl<'a> Writes<'a> {
-    fn of(evidence: &Evidence<'a>) -> Self {
-        let mut writes = Self::default();
-        for &index in &evidence.indexes {
-            if let Some(piece) = piece(evidence, index) {
-                writes.writers.entry(piece).or_default().push(index);
-            }
-        }
-        let (puts, appends): (Vec<Piece<'_>>, Vec<Piece<'_>>) =
-            writes.writers.keys().copied().partition(|piece| piece.is_put);
-        writes.puts = puts.iter().map(|put| put.text).collect();
-        writes.puts.sort_unstable_by_key(|put| Reverse(put.len()));
-        writes.lengths = appends.iter().map(|append| append.text.len()).filter(|length| *length > 0).collect();
-        writes.lengths.sort_unstable_by_key(|length| Reverse(*length));
-        writes.lengths.dedup();
-        writes
-    }
-
-    fn writers<'s>(&'s self, piece: Piece<'s>) -> &'s [usize] {
-        self.writers.get(&piece).map_or(&[], Vec::as_slice)
-    }
-
-    /// Returns the index in the history of the put or append that wrote the string `piece`, or `None` unless exactly
-    /// one did.
-    fn writer(&self, piece: Piece<'_>) -> Option<usize> {
-        match self.writers(piece) {
-            [writer] => Some(*writer),
-            _ => None,
-        }
-    }
-
-    /// Returns the offsets in a get's result `text` at which the appended strings may begin. These are 0, and the
-    /// length of each put's value with which `text` begins.
-    fn starts(&self, text: &str) -> impl Iterator<Item = usize> {
-        let puts = self.puts.iter().filter(|put| !put.is_empty() && text.starts_with(**put));
-        std::iter::once(0).chain(puts.map(|put| put.len()))
-    }
-
-    /// Finds the appended strings that occur at offset `at` of a get's result `text`, and returns the offsets at which
-    /// they end, longest first.
-    fn ends(&self, text: &str, at: usize) -> impl Iterator<Item = usize> {
-        let is_written = move |end: &usize| {
-            text.get(at..*end).is_some_and(|text| self.writers.contains_key(&Piece { text, is_put: false }))
-        };
-        self.lengths.iter().map(move |length| at + length).filter(is_written)
-    }
-
-    /// Splits a get's result `text` into the strings that puts and appends wrote. If that is impossible, the error is
-    /// the length of the longest prefix that can be split.
-    fn divide(&self, text: &'a str) -> Result<ParsedText<'a>, usize> {
-        let mut is_reached = vec![false; text.len() + 1];
-        self.starts(text).for_each(|start| is_reached[start] = true);
-        for at in 0..text.len() {
-            if is_reached[at] {
-                self.ends(text, at).for_each(|end| is_reached[end] = true);
-            }
-        }
-        if !is_reached[text.len()] {
-            return Err(is_reached.iter().rposition(|is_reached| *is_reached).unwrap_or(0));
-        }
-
-        // For each place that was reached: the number of ways to divide the rest of the text.
-        let mut ways = vec![0_u8; text.len() + 1];
-        ways[text.len()] = 1;
-        for at in (0..text.len()).rev().filter(|at| is_reached[*at]) {
-            ways[at] = self.ends(text, at).fold(0, |sum, end| sum.saturating_add(ways[end]));
-        }
-        // A text that was both put and appended may be either, which makes no difference.
-        let is_other =
-            |start: &usize| *start == 0 || self.writers(Piece { text: &text[..*start], is_put: false }).is_empty();
-        let all = self.starts(text).filter(is_other).fold(0_u8, |sum, start| sum.saturating_add(ways[start]));
-
-        let mut at = self.starts(text).find(|start| ways[*start] > 0).unwrap_or(0);
-        let mut read = ParsedText { text, pieces: Vec::new(), places: Table::default(), is_only_way: all == 1 };
-        if at > 0 {
-            read.add(Piece { text: &text[..at], is_put: true });
-        }
-        while let Some(end) = self.ends(text, at).find(|end| ways[*end] > 0) {
-            read.add(Piece { text: &text[at..end], is_put: false });
-            at = end;
-        }
-        Ok(read)
-    }
-}
-
-/// The value that a get returned, split into the puts and appends that wrote it.
-struct ParsedText<'a> {
-    text: &'a str,
-    pieces: Vec<Piece<'a>>,
-    /// For each put or appended string in the get's result, the positions in `pieces` at which it occurs.
-    places: Table<Piece<'a>, Vec<usize>>,
-    /// True if the get's result can be split into put and appended strings in only one way. If not, nothing is
-    /// concluded from this split, because another may be the true one.
-    is_only_way: bool,
-}
-
-impl<'a> ParsedText<'a> {
-    fn add(&mut self, piece: Piece<'a>) {
-        self.places.entry(piece).or_default().push(self.pieces.len());
-        self.pieces.push(piece);
-    }
-
-    fn places<'s>(&'s self, piece: Piece<'s>) -> &'s [usize] {
-        self.places.get(&piece).map_or(&[], Vec::as_slice)
-    }
-
-    /// Returns true if the written string `piece` occurs in the get's result later than the piece with the index
-    /// `position`.
-    fn has_after(&self, position: usize, piece: Piece<'_>) -> bool {
-        self.places(piece).last().is_some_and(|last| *last > position)
-    }
-
-    /// Returns the put's value with which the get's result begins, or `None` if the result consists only of appends.
-    fn base(&self) -> Option<Piece<'a>> {
-        self.pieces.first().copied().filter(|piece| piece.is_put)
-    }
-}
-
-fn returned<'a>(evidence: &Evidence<'a>, index: usize) -> Option<&'a str> {
-    match (&evidence.history[index].call, &evidence.history[index].outcome) {
-        (Call::Get { .. }, Outcome::Value(text)) => Some(text.as_deref().unwrap_or_default()),
-        _ => None,
-    }
-}
-
-fn piece<'a>(evidence: &Evidence<'a>, index: usize) -> Option<Piece<'a>> {
-    match &evidence.history[index].call {
-        Call::Put { value, .. } => Some(Piece { text: value, is_put: true }),
-        Call::Append { value, .. } => Some(Piece { text: value, is_put: false }),
-        _ => None,
-    }
-}
+use super::history::quoted;
+use super::written_pieces::{ParsedText, Piece, Start, Writes, returned};
 
 /// Explains a get's wrong result by trying the common kinds of violation. Returns `None` if none can be proven.
 pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
     if !evidence.object.initial().is_empty() {
         return None; // The text may begin with the initial value, which no client wrote.
     }
-    let text = returned(evidence, evidence.bad)?;
-    let writes = Writes::of(evidence);
+    let text = returned(&evidence.history[evidence.bad])?;
+    let writes = Writes::of(evidence.history, &evidence.indexes);
     let shown = format!("returned {}", quoted(text));
     let read = match writes.divide(text) {
         Ok(read) => read,
-        Err(0) => return Some((BreachKind::FromNowhere, None, format!("{shown}, which nobody wrote"))),
         Err(known) => {
-            let sentence = format!("{shown}, of which nobody wrote {}", quoted(&text[known..]));
-            return Some((BreachKind::FromNowhere, None, sentence));
+            let sentence = match known {
+                0 => format!("{shown}, which nobody wrote"),
+                _ => format!("{shown}, of which nobody wrote {}", quoted(&text[known..])),
+            };
+            let stray = stray_write(evidence.history, evidence.bad, &text[known..]);
+            let source = stray.map_or_else(String::new, |write| evidence.describe_stray(write));
+            return Some((BreachKind::FromNowhere, None, sentence + &source));
         }
     };
     if !read.is_only_way {
         return None;
     }
-    let checks = [duplicated, from_the_future, missing, overwritten, reordered, contradicts_another_read];
+    let checks =
+        [duplicated, from_the_future, missing, overwritten, reordered, contradicts_another_read, replaced_for_a_read];
     let (kind, other, sentence) = checks.iter().find_map(|check| check(evidence, &writes, &read))?;
     Some((kind, other, format!("{shown}, {sentence}")))
 }
@@ -241,7 +92,7 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
     let is_gone = |&(write, piece): &(usize, Piece<'_>)| {
         evidence.precedes(write, evidence.bad) && !is_hidden(write) && !piece.text.is_empty() && !is_there(piece)
     };
-    let pieces = evidence.indexes.iter().filter_map(|index| Some((*index, piece(evidence, *index)?)));
+    let pieces = evidence.indexes.iter().filter_map(|index| Some((*index, Piece::of(&evidence.history[*index])?)));
     let mut gone: Vec<_> = pieces.filter(is_gone).collect();
     gone.sort_by_key(|(write, _)| (evidence.operation(*write).returned_at, *write));
     for (write, piece) in &gone {
@@ -269,7 +120,7 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
 /// for whose value `is_meant` returns true are considered.
 fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str) -> bool) -> bool {
     evidence.indexes.iter().any(|&index| {
-        let is_put = piece(evidence, index).is_some_and(|piece| piece.is_put && is_meant(piece.text));
+        let is_put = Piece::of(&evidence.history[index]).is_some_and(|piece| piece.is_put && is_meant(piece.text));
         is_put && index != operation && !evidence.precedes(index, operation) && !evidence.is_to_come(index)
     })
 }
@@ -279,7 +130,7 @@ fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'
     if read.base().is_none() && writes.starts(read.text).count() > 1 {
         return None; // It can be taken apart in another way.
     }
-    let is_put = |index: &usize| piece(evidence, *index).is_some_and(|piece| piece.is_put);
+    let is_put = |index: &usize| Piece::of(&evidence.history[*index]).is_some_and(|piece| piece.is_put);
     let puts: Vec<usize> = evidence
         .indexes
         .iter()
@@ -344,13 +195,21 @@ fn contradicts_another_read(
     writes: &Writes<'_>,
     read: &ParsedText<'_>,
 ) -> Option<Explanation> {
-    // If there are puts, two texts may be unrelated.
-    if !writes.puts.is_empty() {
-        return contradicts_a_longer_read(evidence, read);
+    if !writes.puts.is_empty()
+        && let Some(explanation) = contradicts_a_longer_read(evidence, read)
+    {
+        return Some(explanation);
     }
     for &other in evidence.indexes.iter().filter(|index| **index != evidence.bad && !evidence.is_to_come(**index)) {
-        let Some(text) = returned(evidence, other).filter(|text| !read.text.starts_with(text)) else { continue };
+        let Some(text) = returned(&evidence.history[other]).filter(|text| !read.text.starts_with(text)) else {
+            continue;
+        };
         let Ok(seen) = writes.divide(text) else { continue };
+        // Two texts may be unrelated, unless they have grown from the same put.
+        let start = writes.start_of(read);
+        if !writes.puts.is_empty() && (start.is_none() || writes.start_of(&seen) != start) {
+            continue;
+        }
         let reader = evidence.describe(other);
         if text.starts_with(read.text) {
             if evidence.precedes(other, evidence.bad) {
@@ -379,10 +238,33 @@ fn contradicts_another_read(
 fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     let longer =
         evidence.indexes.iter().copied().filter(|index| evidence.precedes(*index, evidence.bad)).find_map(|other| {
-            let more = returned(evidence, other)?.strip_prefix(read.text).filter(|more| !more.is_empty())?;
+            let more = returned(&evidence.history[other])?.strip_prefix(read.text).filter(|more| !more.is_empty())?;
             (!may_be_put_after(evidence, other, |_| true)).then_some((other, more))
         });
     let (other, more) = longer?;
     let sentence = format!("which misses {}: {} had returned it before", quoted(more), evidence.describe(other));
     Some((BreachKind::Stale, Some(other), sentence))
+}
+
+/// Detects a get's result that begins with the value of a put, although an earlier get had found a newer put in its place.
+fn replaced_for_a_read(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
+    let own = writes.start_of(read)?;
+    let start_of = |get: &usize| {
+        let seen = writes.divide(returned(&evidence.history[*get])?).ok()?;
+        Some((*get, writes.start_of(&seen)?))
+    };
+    let reads = Vec::from_iter(evidence.indexes.iter().filter_map(start_of));
+    // The put has taken effect when it returns, or when a get returns its value.
+    let witnesses = reads.iter().filter(|(_, start)| *start == own).map(|(get, _)| *get).chain(own.put());
+    let witness = witnesses.min_by_key(|witness| evidence.operation(*witness).end())?;
+    let is_between =
+        |get: usize| (own == Start::Empty || evidence.precedes(witness, get)) && evidence.precedes(get, evidence.bad);
+    let &(reader, found) = reads.iter().rfind(|(get, start)| *start != own && is_between(*get))?;
+    let value = |start: Start| match start {
+        Start::Put(put) => format!("the value of {}", evidence.describe(put)),
+        Start::Empty => "the value from before all puts".to_owned(),
+    };
+    let sentence =
+        format!("which has {}: {} had found {} in its place", value(own), evidence.describe(reader), value(found));
+    Some((BreachKind::Stale, Some(reader), sentence))
 }

@@ -29,7 +29,7 @@
 //!
 //! If there is no such order, the [`Breach`] names the return that breaks the history, lists the
 //! operations that could be placed up to there, and describes two operations that contradict each
-//! other.
+//! other. [`disputed_write`] finds the write behind a wrong answer.
 //!
 //! A store whose puts name a version needs no search. The module [`versioned`] checks its histories.
 //!
@@ -46,6 +46,7 @@
 //! Boundary: pure, and std only. Knows no raft, no simulator, and nothing else of `tests`. Reads
 //! the clock only for a deadline.
 
+mod answer_sources;
 mod checker;
 mod explain;
 mod explain_get;
@@ -59,7 +60,9 @@ mod search_tables;
 mod tests;
 pub mod versioned;
 mod visited_states;
+mod written_pieces;
 
+pub use answer_sources::{DisputedWrite, disputed_write};
 pub use checker::{Breach, BreachKind, Judgement, Limits, Verdict, check};
 pub use history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
 pub use initial_value_guess::missing_initial;

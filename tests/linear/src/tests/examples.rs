@@ -493,3 +493,50 @@ fn moments_may_be_lines() {
          1..2 had returned before"
     );
 }
+
+/// Returns the disputed write of a history that is not linearizable, the get that has seen it, and the get that has not.
+fn disputed(lines: &[&str]) -> Option<(usize, usize, Option<usize>)> {
+    crate::disputed_write(&history(lines), &breach(lines)).map(|found| (found.write, found.seen_by, found.missed_by))
+}
+
+#[test]
+fn a_write_that_only_one_of_two_gets_has_seen_is_named() {
+    let appended =
+        ["0 0..1 put k a", "1 2..? append k x", "0 3..4 append k b", "0 5..6 get k -> ab", "0 7..8 get k -> axb"];
+    let message = "client 0's Get(\"k\") at 0.007s..0.008s returned \"axb\", which has \"x\" before \"b\": client 0's \
+                   Get(\"k\") at 0.005s..0.006s has \"b\" there without it";
+    says(&appended, BreachKind::Order, 4, Some(3), message);
+    assert_eq!(disputed(&appended), Some((1, 4, Some(3))));
+
+    let put = ["0 0..1 put k a", "1 2..? put k x", "0 3..4 get k -> x", "0 5..6 get k -> a"];
+    let message = "client 0's Get(\"k\") at 0.005s..0.006s returned \"a\", which has the value of client 0's Put(\"k\", \"a\") \
+                   at 0.000s..0.001s: client 0's Get(\"k\") at 0.003s..0.004s had found the value of client 1's \
+                   Put(\"k\", \"x\") at 0.002s..? in its place";
+    says(&put, BreachKind::Stale, 3, Some(2), message);
+    assert_eq!(disputed(&put), Some((1, 2, Some(3))));
+
+    let again = ["1 0..? put k x", "0 1..2 get k -> x", "0 3..4 put k a", "0 5..6 get k -> a", "0 7..8 get k -> x"];
+    assert_eq!(disputed(&again), Some((0, 4, Some(3))));
+}
+
+#[test]
+fn an_answer_that_fits_into_no_order_names_its_write() {
+    let lines = ["1 0..? put k x", "0 1..2 get k -> x", "0 3..4 put k a", "0 7..8 get k -> x"];
+    let message = breach(&lines).message;
+    assert!(message.ends_with("; the answer has the value of client 1's Put(\"k\", \"x\") at 0.000s..?"), "{message}");
+    assert_eq!(disputed(&lines), Some((0, 3, None)));
+}
+
+#[test]
+fn a_value_of_a_refused_call_or_of_another_key_names_that_call() {
+    for (lines, end) in [
+        (["1 0..1 put k x -> no", "0 2..3 get k -> x"], "Put(\"k\", \"x\") at 0.000s..0.001s, which was refused"),
+        (["1 0..1 write 2 -> no", "0 2..3 read -> 2"], "Write(2) at 0.000s..0.001s, which was refused"),
+        (["1 0..1 put j x", "0 2..3 get k -> x"], "Put(\"j\", \"x\") at 0.000s..0.001s, which is for another key"),
+        (["0 2..3 get k -> x", "1 4..5 put j x"], "which nobody wrote"),
+    ] {
+        let message = breach(&lines).message;
+        assert!(message.ends_with(end), "{message}");
+    }
+    assert_eq!(disputed(&["1 0..1 put j x", "0 2..3 get k -> x"]), Some((0, 1, None)));
+}
