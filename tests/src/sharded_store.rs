@@ -93,8 +93,12 @@ impl Programs for Own {
             reply.as_ref().map_or_else(refused, |_| Reply::Done(&[]))
         } else if let Some(reply) = message.downcast_ref::<Result<Vec<u8>, Refusal>>() {
             reply.as_ref().map_or_else(refused, |data| Reply::Done(data))
-        } else if let Some(Ok(())) = message.downcast_ref::<Result<(), versioned::Refusal>>() {
-            Reply::Done(&[])
+        } else if let Some(reply) = message.downcast_ref::<Result<(), versioned::Refusal>>() {
+            match reply {
+                Ok(()) => Reply::Done(&[]),
+                Err(versioned::Refusal::WrongVersion) => Reply::WrongVersion,
+                Err(_) => Reply::Unknown,
+            }
         } else {
             Reply::Unknown
         }

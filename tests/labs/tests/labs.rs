@@ -794,6 +794,13 @@ fn concurrent_unreliable_4c() {
 #[test]
 #[cfg(has_part = "4c")]
 #[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn numbers_out_of_turn_4c() {
+    cargo_test("numbers_out_of_turn_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
 fn partition_controller_join_4c() {
     cargo_test("partition_controller_join_4c");
 }

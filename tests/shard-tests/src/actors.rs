@@ -149,7 +149,12 @@ impl Cluster {
                 self.end(finding.by_omission())
             }
             Diagnosis::SilentGroup(group, text) => {
-                self.raft_of(group).fail_waiting("NoProgress", since, &Vec::from_iter(0..SERVERS), &text)
+                let group = self.raft_of(group);
+                let waits = format!("{name}'s {} does not return", call.method);
+                if let Some(finding) = group.clerk_at_fault(task.node, call.since, since, &waits) {
+                    group.end(finding);
+                }
+                group.fail_waiting("NoProgress", since, &Vec::from_iter(0..SERVERS), &text)
             }
         }
     }
@@ -172,17 +177,16 @@ impl Controller {
 
     /// Calls `change_to`, and returns the time by which a finding cites its return.
     pub(crate) fn change_to(&mut self, next: &ShardConfig) -> Duration {
-        let at = remark(|| format!("{} calls change_to with configuration {}", self.name, next.number));
-        self.cluster.with_watcher(|watcher| watcher.propose(next, at));
+        self.cluster.with_watcher(|watcher| watcher.call_begins(&self.name, Some(next)));
         self.call("change_to", |inner| inner.change_to(next));
-        remark(|| format!("{}'s change_to returns", self.name))
+        self.cluster.with_watcher(|watcher| watcher.call_ends(&self.name, "change_to"))
     }
 
     /// Calls `recover`, and returns the time by which a finding cites its return.
     pub(crate) fn recover(&mut self) -> Duration {
-        remark(|| format!("{} calls recover", self.name));
+        self.cluster.with_watcher(|watcher| watcher.call_begins(&self.name, None));
         self.call("recover", |inner| inner.recover());
-        remark(|| format!("{}'s recover returns", self.name))
+        self.cluster.with_watcher(|watcher| watcher.call_ends(&self.name, "recover"))
     }
 
     /// Changes to `next` while no other controller is at work, and ends the run unless `next` is current afterwards.

@@ -216,7 +216,7 @@ impl Shared {
                     return;
                 }
             }
-            CallPhase::ReplyArrives => return,
+            CallPhase::ReplyArrives => return self.with_watcher(|watcher| watcher.reply_arrives(message.call)),
         }
         let purpose = self.watcher.lock().purpose(message.call);
         if let Some(shard) = purpose.shard().filter(|_| message.moment == CallPhase::RequestLeaves) {

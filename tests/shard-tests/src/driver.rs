@@ -27,7 +27,7 @@ pub(crate) struct Driver {
     pub(crate) client: Actor<Client>,
     pub(crate) controller: Actor<Controller>,
     /// The keys that only `client` writes, with their values.
-    values: BTreeMap<String, String>,
+    pub(crate) values: BTreeMap<String, String>,
     /// The number of values that `client` has written. Each value has its number, so no two are equal.
     writes: usize,
 }

@@ -12,6 +12,7 @@
 //! | `cluster.rs` | the servers of a run |
 //! | `actors.rs` | clients and controllers, and the wait for their calls |
 //! | `driver.rs`, `workload.rs` | the verbs in which the tests are written |
+//! | `disk_usage.rs` | the check that the disks lose the shards that have moved |
 //! | `part_4a.rs`, `part_4b.rs`, `part_4c.rs` | the scripted tests |
 //! | `adversary.rs` | the test of each part that draws its changes and faults from the seed |
 //! | `steps.rs` | the steps of the handouts |
@@ -22,6 +23,7 @@
 mod actors;
 mod adversary;
 mod cluster;
+mod disk_usage;
 mod driver;
 mod faults;
 mod part_4a;

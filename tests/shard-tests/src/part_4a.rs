@@ -5,15 +5,15 @@
 
 use std::sync::Arc;
 
-use grading::check::{Code, Finding};
 use grading::harness::Lab;
 use grading::suites::{LabTest, test};
 use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::time::Duration;
-use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, shard_of};
+use shard_config::{FIRST_GROUP, GroupId, shard_of};
 
 use crate::actors::Controller;
-use crate::cluster::{Cluster, SERVERS};
+use crate::cluster::Cluster;
+use crate::disk_usage::{DiskUsage, Files};
 use crate::driver::{Driver, KEYS, LOOP_PAUSE, initialized, key, key_of_each_shard, play, toggled};
 use crate::workload::Workload;
 use crate::{PART_4A, RELIABLE, UNRELIABLE};
@@ -87,17 +87,20 @@ fn join_basic(store: &mut Driver) {
     }
 }
 
-/// The two groups' snapshots together are hardly larger than the values (DeleteBasic).
+/// The two groups' snapshots together are hardly larger than the first group's snapshot before the join (DeleteBasic).
 fn delete_basic(store: &mut Driver) {
+    // Each group needs a recent snapshot for a measurement, however small its commands are.
+    let use_all_keys = |store: &mut Driver| {
+        store.check();
+        store.put_all((0..KEYS).map(key), LARGE_BYTES);
+        store.check();
+    };
     store.put_all((0..KEYS).map(key), LARGE_BYTES);
+    use_all_keys(store);
+    let before = DiskUsage::measure(store, Files::OneSnapshotOfEachGroup);
     store.join_new(1);
-    store.check();
-    // Each group needs a snapshot from after the moves, however small its commands are.
-    store.put_all((0..KEYS).map(key), LARGE_BYTES);
-    store.check();
-    let largest = |group: &Lab| (0..SERVERS).map(|server| group.snapshot_bytes(server)).max().unwrap_or(0);
-    let bytes = store.rafts().iter().map(largest).sum();
-    check_forgotten(store, "the snapshots of the two groups", bytes, KEYS * LARGE_BYTES + 10_000);
+    use_all_keys(store);
+    before.check_moved_shards_are_gone(store);
     store.check_logs();
 }
 
@@ -295,25 +298,16 @@ fn unreliable_3(store: &mut Driver) {
     workload.stop(store);
 }
 
-/// After many moves, the nine disks together have each value only three times (Challenge1Delete).
+/// After many moves, the nine disks together have hardly more than before (Challenge1Delete).
 fn deletion(store: &mut Driver) {
     let [first, second, third] = three_groups(store, LARGE_BYTES);
+    store.check();
+    store.run_for(2 * SECOND);
+    let before = DiskUsage::measure(store, Files::All);
     for group in [second, first, third, second, first, third].repeat(2).into_iter().chain([second, third]) {
         store.change_to(toggled(&store.query(), group));
     }
     store.check();
     store.run_for(2 * SECOND);
-    let on_disks = |group: &Lab| {
-        (0..SERVERS).map(|server| group.state_bytes(server) + group.snapshot_bytes(server)).sum::<usize>()
-    };
-    check_forgotten(store, "the disks of all nine servers", store.rafts().iter().map(on_disks).sum(), 117_000);
-}
-
-fn check_forgotten(store: &Driver, what: &str, bytes: usize, allowed: usize) {
-    if bytes > allowed {
-        let text = format!("{what} have {bytes} bytes, where {allowed} are enough for all {SHARD_COUNT} shards");
-        let moments = store.with_watcher(|watcher| watcher.moments_of_change(watcher.current_number()));
-        let moments = moments.into_iter().chain([crate::watch::remark(|| text.clone())]);
-        store.end(Finding::quoting(Code::MovedShardKept, text).evidence(moments).by_omission());
-    }
+    before.check_moved_shards_are_gone(store);
 }

@@ -1,4 +1,4 @@
-//! The tests of part 4C: several controllers are at work at once. They are those of MIT's lab 5C.
+//! The tests of part 4C: several controllers are at work at once. All but the first are those of MIT's lab 5C.
 
 use grading::suites::{LabTest, test};
 use labsim::time::Duration;
@@ -10,6 +10,8 @@ use crate::workload::Workload;
 use crate::{PART_4C, RELIABLE, UNRELIABLE};
 
 pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_4C, "numbers_out_of_turn_4c", RELIABLE, |lab| play(lab, None, numbers_out_of_turn))
+        .shows("a number that is taken, and a number that is too far ahead, change nothing"),
     test(PART_4C, "concurrent_reliable_4c", RELIABLE, |lab| play(lab, None, concurrent))
         .shows("four controllers race for each change"),
     test(PART_4C, "concurrent_unreliable_4c", UNRELIABLE, |lab| play(lab, None, concurrent))
@@ -28,20 +30,28 @@ pub(crate) const TESTS: &[LabTest] = &[
 
 const SECOND: Duration = Duration::from_secs(1);
 
+/// One controller, without a rival, is given configurations that do not follow the current configuration. Each time the
+/// right change must still be possible afterwards. MIT's lab has no such test.
+fn numbers_out_of_turn(store: &mut Driver) {
+    store.fill();
+    let [refused, joining] = [(); 2].map(|()| store.add_group());
+    for _ in 0..2 {
+        let current = store.query();
+        for number in [current.number, current.number + 2] {
+            let mut wrong = toggled(&current, refused);
+            wrong.number = number;
+            store.finish(store.controller.start(move |controller| controller.change_to(&wrong)));
+        }
+        store.change_to(toggled(&current, joining));
+        store.check();
+    }
+}
+
 /// Each controller tries again and again to let its own group join or leave (ConcurrentReliable,
 /// AcquireLockConcurrentUnreliable).
 fn concurrent(store: &mut Driver) {
     store.fill();
     let groups = [(); 4].map(|()| store.add_group());
-    // A number that is taken, and a number that is too far ahead, change nothing.
-    let mut wrong = toggled(&store.query(), groups[0]);
-    store.finish(store.controller.start(move |controller| {
-        for number in [1, 3] {
-            wrong.number = number;
-            controller.change_to(&wrong);
-        }
-    }));
-
     let workload = Workload::on_all_shards(store, 2);
     let end = labsim::elapsed() + 4 * SECOND;
     let rivals = groups.map(|group| {

@@ -144,7 +144,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Return without a step if the key has your number already, or if the put is refused.",
         ]),
     step(PART_4C, 1, "step_wrong_number_4c", RELIABLE, |lab| play(lab, None, wrong_number))
-        .shows("a configuration whose number is too high changes nothing")
+        .shows("a configuration whose number is taken, or too high, changes nothing")
         .hints(&[
             "The moves of a change are the difference between two configurations that follow each other.",
             "Read the current configuration before the claim, and return unless yours has the next number.",
@@ -345,6 +345,9 @@ fn rivals(store: &mut Driver, is_doubtful: bool) {
 fn wrong_number(store: &mut Driver) {
     let (_, next) = prepare_move(store);
     let too_far = next.next();
+    let mut taken = next.clone();
+    taken.number -= 1;
+    store.finish(store.controller.start(move |controller| controller.change_to(&taken)));
     store.finish(store.controller.start(move |controller| controller.change_to(&too_far)));
     store.change_to(next);
     store.check();

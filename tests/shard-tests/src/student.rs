@@ -73,6 +73,8 @@ pub enum Reply<'a> {
     WrongGroup,
     /// The group has executed a later step.
     Outdated,
+    /// The store of configurations has refused a put, since the key has another version.
+    WrongVersion,
     /// Any other reply. It may mean that the request was executed.
     Unknown,
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 
+use super::disputed_writes::add_state_origins;
 use super::failed_run::{Event, fact};
 use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
@@ -26,10 +27,10 @@ const CALL_CHARS_MAX: usize = 50;
 
 /// A client's call and how the servers handled it, reconstructed from the recorded events.
 #[derive(Debug)]
-struct Served<'a> {
-    invoke: Event<'a>,
-    client: u64,
-    what: String,
+pub(super) struct Served<'a> {
+    pub(super) invoke: Event<'a>,
+    pub(super) client: u64,
+    pub(super) what: String,
     /// The event at which the call returned to the client, if it did.
     result: Option<Event<'a>>,
     tries: Vec<Try<'a>>,
@@ -97,9 +98,12 @@ enum Weight {
 pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     let finding = failed.finding;
     let invokes = failed.before.iter().filter(|event| finding.moments.contains(&event.at));
-    let calls: Vec<Served<'_>> = invokes.filter_map(|invoke| Served::find(failed, invoke)).take(CALLS_SHOWN).collect();
-    // The last call is the one with the wrong answer.
-    let reader = calls.last()?.answered().map(|(one, reply, _)| (one.server, reply));
+    let mut calls = Vec::from_iter(invokes.filter_map(|invoke| Served::find(failed, invoke)).take(CALLS_SHOWN));
+    // The call with the wrong answer is cited first, and goes last, even if the other call began later.
+    if finding.code == Code::NotLinearizable {
+        calls.sort_by_key(|call| finding.moments.first() == Some(&call.invoke.at));
+    }
+    let reader = calls.last()?.accepted_reply();
     // A call may be in the log twice. Only a client's answer shows that it was executed twice.
     let is_doubled = finding.rule == Some(Rule::ExactlyOnce);
     let is_shown = |verdict: &Verdict| is_doubled || matches!(verdict, Verdict::Replaced | Verdict::NotInLog);
@@ -138,6 +142,15 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     if let ([write, read], Some((_, reply))) = (&calls[..], reader) {
         if !is_doubled {
             old_answer(&mut story, write, read);
+        }
+        // The reader has applied the write, and answers as if the write had had no effect.
+        let is_later = write.result.is_some_and(|result| result.number < read.invoke.number);
+        if let Some((_, entry)) = write.kept().next().filter(|_| is_later && !is_doubled && story.facts.is_empty()) {
+            let known = story.steps.len();
+            add_state_origins(&mut story, failed, &calls, entry.index);
+            if story.steps.len() > known {
+                return Some(story);
+            }
         }
         // What has changed in between: the reader's state, or else the leader.
         let restored = write.restored_by(reader).filter(|_| story.facts.is_empty()).and_then(takes_over);
@@ -211,7 +224,7 @@ fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Optio
 
 impl<'a> Served<'a> {
     /// Reconstructs the client call that begins with the event `invoke`. Returns `None` for any other kind of event.
-    fn find(failed: &FailedRun<'a>, invoke: Event<'a>) -> Option<Self> {
+    pub(super) fn find(failed: &FailedRun<'a>, invoke: Event<'a>) -> Option<Self> {
         let Invoke { client, what } = invoke.what else { return None };
         let (earlier, later) =
             failed.before.split_at(failed.before.partition_point(|event| event.number <= invoke.number));
@@ -268,6 +281,17 @@ impl<'a> Served<'a> {
         })
     }
 
+    /// Returns the reply that the client accepted, with its server.
+    pub(super) fn accepted_reply(&self) -> Option<(ServerId, Event<'a>)> {
+        self.answered().map(|(one, reply, _)| (one.server, reply))
+    }
+
+    /// True if the clerk has returned an error.
+    pub(super) fn has_failed(&self) -> bool {
+        let outcome = self.result.and_then(|result| result.raw.text_of("outcome"));
+        outcome.is_some_and(|outcome| outcome != "Done" && !outcome.starts_with("Value("))
+    }
+
     /// True if the client is left waiting for a deposed leader: the server appended the call's last request, lost its
     /// leadership, and has neither replied nor crashed.
     fn is_left_waiting(&self) -> bool {
@@ -276,7 +300,7 @@ impl<'a> Served<'a> {
     }
 
     /// Returns the log entries of the call that were not overwritten.
-    fn kept(&self) -> impl Iterator<Item = (Event<'a>, EntryId)> {
+    pub(super) fn kept(&self) -> impl Iterator<Item = (Event<'a>, EntryId)> {
         self.tries.iter().filter(|one| one.replaced.is_none()).filter_map(|one| one.entry)
     }
 
@@ -359,11 +383,6 @@ impl<'a> Served<'a> {
                 add(Weight::Other, one.arrival, "has the request");
             }
             if let Some((event, applied)) = one.answer {
-                let says = if let Some(Message { body: Body::Other(Some(says)), .. }) = event.sent() {
-                    says
-                } else {
-                    "nothing"
-                };
                 let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) {
                     (Weight::Mistake, ", and has appended nothing for it")
                 } else if one.replaced.is_some_and(|(replaced, _)| replaced.number < event.number) {
@@ -371,11 +390,7 @@ impl<'a> Served<'a> {
                 } else {
                     (Weight::PlainAnswer, "")
                 };
-                add(
-                    weight,
-                    event,
-                    &format!("has applied up to {applied}, and answers {}{remark}", short(says, ANSWER_CHARS_MAX)),
-                );
+                add(weight, event, &format!("has applied up to {applied}, and answers {}{remark}", says(event)));
             } else if let Some(event) = one.crashed {
                 add(Weight::Other, event, "crashes before it has answered");
             } else {
@@ -437,6 +452,12 @@ impl<'a> Try<'a> {
             answer: reply.map(|reply| (reply, applied_before(failed, reply).unwrap_or_default())),
         })
     }
+}
+
+/// Returns the beginning of the reply that a service sends in `event`.
+pub(super) fn says(event: Event<'_>) -> String {
+    let says = if let Some(Message { body: Body::Other(Some(says)), .. }) = event.sent() { says } else { "nothing" };
+    short(says, ANSWER_CHARS_MAX)
 }
 
 /// Returns the last applied index that the server of `event` had before that event.

@@ -8,6 +8,7 @@ use super::{
     role_failures, snapshot_failures, stale_replies, thread_failures, timed_out_waits, traffic_failures,
     voting_failures, wrong_commits, wrong_replies,
 };
+use super::{disputed_writes, stuck_clerks};
 use grading::check::Code;
 
 type Explainer = fn(&FailedRun<'_>) -> Option<Story>;
@@ -116,7 +117,9 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Thrift => &[traffic_failures::too_much, timed_out_waits::wasted],
         TooSlow => &[client_calls::slowest, log_failures::offered],
         MessageStorm | MachineLimit => &[traffic_failures::too_much, traffic_failures::storm],
-        NotLinearizable | MinorityAnswers | ExecutedTwice => &[cited_calls::with_their_messages, client_calls::calls],
+        ClerkStuck => &[stuck_clerks::tries],
+        NotLinearizable => &[cited_calls::with_their_messages, disputed_writes::with_its_readers, client_calls::calls],
+        MinorityAnswers | ExecutedTwice => &[cited_calls::with_their_messages, client_calls::calls],
         WrongAnswer | ReturnsWithoutReply | CallNeverReturns | RefusedPutTookEffect | NeedlessMaybe | MaybeMissing
         | ServerGrows | ServerStateHidden | TwoHolders | LockNotStored | LockStuck => {
             &[cited_calls::with_their_messages]

@@ -16,6 +16,10 @@
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `client_calls.rs` | how the servers handled a client's call |
+//! | `disputed_writes.rs` | the write whose value a wrong answer has |
+//! | `stuck_clerks.rs` | a clerk that does not ask the leader |
+//! | `restored_states.rs` | the restart or the snapshot from which a service has its state |
+//! | `narrated_events.rs` | a failure that spans several groups |
 //! | `cited_calls.rs` | the calls of a service without Raft, and their lost messages |
 //! | `snapshot_failures.rs` | what a server did with its snapshots |
 //! | `index_failures.rs` | how a term or an index changed, and impossible states |
@@ -52,6 +56,7 @@ mod client_calls;
 mod compat;
 mod custom_state_failures;
 mod diagram_labels;
+mod disputed_writes;
 mod election_timer_failures;
 pub mod events;
 mod explainers;
@@ -67,12 +72,14 @@ mod narrated_events;
 mod needed_faults;
 mod no_ops;
 mod persistence_failures;
+mod restored_states;
 mod role_failures;
 mod run_divergence;
 mod sentences;
 mod server_table;
 mod snapshot_failures;
 mod stale_replies;
+mod stuck_clerks;
 #[cfg(test)]
 mod tests;
 mod thread_failures;

@@ -38,6 +38,7 @@ mod stale_read_example;
 mod starter;
 mod testbed;
 mod tests_readme;
+mod unanswered_calls;
 mod warnings_and_strictness;
 mod what_if_lines;
 mod workspace_update;

@@ -337,7 +337,7 @@ codes! {
         "{subject}";
     NoProgress = "no-progress", Some(Rule::NoProgress), Failure, Liveness,
         "{subject}";
-    ClerkGivesUp = "clerk-gives-up", Some(Rule::NoProgress), Failure, Liveness,
+    ClerkGivesUp = "clerk-gives-up", Some(Rule::FindLeader), Failure, Liveness,
         "{subject}";
     LimitExceeded = "limit-exceeded", Some(Rule::Economy), Failure, Limit,
         "{actual} {figure}|, where |{expected} are allowed";
@@ -479,6 +479,10 @@ codes! {
         MATCH_INDEX;
     SpareVoteChanged = "spare-vote-changed", Some(Rule::OneVotePerTerm), Warning, Safety,
         "{node} voted for S{expected} in term {term}[ at {since}], when the term had its leader already|, and |{subject}[ at {at}]";
+    ClerkStuck = "clerk-stuck", Some(Rule::FindLeader), Failure, Liveness,
+        "a clerk does not fetch its answer from the leader";
+    ChangeWithTakenNumber = "change-with-taken-number", Some(Rule::OneConfiguration), Failure, Safety,
+        "a controller moves shards for a configuration whose number is taken";
 }
 
 #[cfg(test)]

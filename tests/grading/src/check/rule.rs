@@ -24,6 +24,8 @@ pub(crate) enum Group {
     SingleServer,
     /// The rules of the sharded store, which the paper does not have either.
     Sharding,
+    /// The rules for the clerks of a replicated service.
+    Clerks,
 }
 
 macro_rules! rules {
@@ -115,6 +117,7 @@ rules! {
     OneConfiguration = "OneConfiguration", Sharding, "";
     CompleteChange = "CompleteChange", Sharding, "";
     Routing = "Routing", Sharding, "";
+    FindLeader = "FindLeader", Clerks, "sec. 8";
 }
 
 impl Rule {

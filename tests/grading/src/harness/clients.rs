@@ -6,21 +6,25 @@
 //!
 //! The clients' tasks are in `suites`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use labrpc::CallPhase;
+use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::record;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 
 use super::RaftGroup;
+use super::clerk_diagnosis::Tries;
 use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Clerk, student};
 use crate::testbed::{CHECK_INTERVAL, ClientHandle, Host, TIME_LIMIT};
-use linear::{self, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
+use crate::topology::Topology;
+use crate::watch::at;
+use linear::{self, Breach, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
 
 /// The most search steps that the linearizability checker may take for a run: ten times what the longest histories
 /// need.
@@ -40,9 +44,26 @@ pub(super) struct Clients {
     history: Mutex<Vec<Operation>>,
     /// The names of the RPC methods that clients have called.
     methods: Arc<Mutex<BTreeSet<&'static str>>>,
+    /// The recent requests of each clerk to the group's servers.
+    pub(super) tries: Arc<Mutex<Tries>>,
+    /// The errors with which calls have ended, by the places of these calls in `history`.
+    errors: Mutex<BTreeMap<usize, String>>,
 }
 
 impl Clients {
+    /// Returns about how many bytes the keys and the values have, after the writes so far.
+    pub(super) fn stored_bytes(&self) -> usize {
+        let (history, mut lengths) = (self.history.lock(), BTreeMap::new());
+        for operation in history.iter() {
+            match &operation.call {
+                Call::Put { key, value } => _ = lengths.insert(key, value.len()),
+                Call::Append { key, value } => *lengths.entry(key).or_default() += value.len(),
+                _ => {}
+            }
+        }
+        lengths.into_iter().map(|(key, length)| key.len() + length).sum()
+    }
+
     /// Returns the mean duration of the completed calls, or `None` unless at least two clients have called.
     pub(super) fn mean_of_several(&self) -> Option<Duration> {
         let history = self.history.lock();
@@ -109,6 +130,7 @@ impl RaftGroup {
                 let since = labsim::elapsed().saturating_sub(ANSWER_TIME);
                 let message =
                     format!("the run ends at {} s, and client {} {calls}", TIME_LIMIT.as_secs(), client.number);
+                self.blame_clerk(client.number, begun, &message);
                 self.fail_waiting("NoProgress", since, &self.connected(), &message)
             }
             let Some((called_at, call)) = self.open_call(client.number) else { continue };
@@ -118,7 +140,17 @@ impl RaftGroup {
             }
             let message =
                 format!("client {} has had no answer to {call} for {} s", client.number, ANSWER_TIME.as_secs());
+            self.blame_clerk(client.number, begun, &message);
             self.end(self.waited_in_vain(false, since, &self.connected(), &message, Some(called_at)))
+        }
+    }
+
+    /// Ends the run if the clerk of a client is the reason why its open call has had no answer since the time `begun`.
+    fn blame_clerk(&self, client: u64, begun: Duration, message: &str) {
+        let Some((called_at, _)) = self.open_call(client) else { return };
+        let node = Node::named(&Topology::client_name(client)).expect("each client has a node");
+        if let Some(finding) = self.clerk_at_fault(node, called_at, called_at.max(begun), message) {
+            self.end(finding);
         }
     }
 
@@ -134,12 +166,19 @@ impl RaftGroup {
         self.shared.clients.methods.lock().contains(name)
     }
 
-    /// Starts to record which RPC methods clients call. A thread that serves such a call is named after the method.
+    /// Starts to record the requests of clients, and their RPC methods. A thread that serves such a call is named after the method.
     pub(super) fn note_methods(&self) {
         let (methods, group) = (Arc::clone(&self.shared.clients.methods), self.layout().clone());
+        let tries = Arc::clone(&self.shared.clients.tries);
         self.network().observe(move |message| {
-            if message.moment == CallPhase::RequestLeaves && group.server(message.caller.id()).is_none() {
+            if group.server(message.caller.id()).is_some() {
+                return;
+            }
+            if message.moment == CallPhase::RequestLeaves {
                 methods.lock().insert(message.method);
+            }
+            if let Some(server) = group.server(message.server.id()) {
+                tries.lock().note(message, server.0 as usize);
             }
         });
     }
@@ -190,13 +229,36 @@ impl RaftGroup {
                 let cited = [Some(breach.first_bad), breach.other].into_iter().flatten();
                 let cited = Vec::from_iter(cited.map(|call| history[call].clone()));
                 let moments = cited.iter().map(|call| Duration::from_nanos(call.called_at));
-                Some((Finding::quoting(code, breach.message).evidence(moments), cited))
+                let finding = Finding::quoting(code, &breach.message).evidence(moments);
+                Some((self.with_disputed_write(finding, &history, &breach), cited))
             }
             Verdict::Unknown(why) => {
                 let message = format!("whether {} calls are linearizable was not decided: {why}", history.len());
                 self.end(Finding::quoting(Code::HarnessFault, message))
             }
         }
+    }
+
+    /// Adds the write behind a wrong answer to its finding. The finding then cites the get whose answer has that write,
+    /// the get whose answer lacks it, if there is one, and the write, in this order.
+    fn with_disputed_write(&self, mut finding: Finding, history: &[Operation], breach: &Breach) -> Finding {
+        let Some(disputed) = linear::disputed_write(history, breach) else { return finding };
+        let error = self.shared.clients.errors.lock().get(&disputed.write).cloned();
+        // A get that is only behind is better explained by its server alone.
+        if error.is_none() && breach.kind == BreachKind::Stale {
+            return finding;
+        }
+        let Operation { client, call, called_at, .. } = &history[disputed.write];
+        let write = format!("client {client}'s {call} at {}", at(Duration::from_nanos(*called_at)));
+        match (error, disputed.missed_by) {
+            (Some(error), _) => {
+                finding.notes.push(format!("the value comes from {write}, which ended in an error: {error}"))
+            }
+            (None, Some(_)) => finding.notes.push(format!("only one of the two answers has {write}")),
+            (None, None) => {} // The message names the write.
+        }
+        let cited = [Some(disputed.seen_by), disputed.missed_by, Some(disputed.write)].into_iter().flatten();
+        finding.evidence(cited.map(|call| Duration::from_nanos(history[call].called_at)))
     }
 }
 
@@ -284,7 +346,10 @@ impl Client {
                 (operation.outcome, operation.returned_at) = (outcome(&answer), now());
                 answer
             }
-            Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
+            Err(error) if self.lab.shared.sessions_max.is_some() => {
+                self.lab.shared.clients.errors.lock().insert(place, error);
+                T::default()
+            }
             Err(error) => {
                 let message = format!(
                     "{} of client {} ends in an error: {error}; a clerk without a time limit tries until it is answered",

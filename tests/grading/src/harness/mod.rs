@@ -27,6 +27,7 @@ use self::observer::Observer;
 use self::retained_commands::Memory;
 
 mod agreement;
+mod clerk_diagnosis;
 mod client_shrinking;
 mod clients;
 mod compaction_checks;
@@ -266,7 +267,7 @@ impl RaftGroup {
     /// down or paused, or crashes during the call.
     fn ask<T>(&self, server: usize, call: impl FnOnce(&dyn student::Server) -> T) -> Option<T> {
         let raft = self.raft(server).filter(|_| !self.shared.paused[server].load(Ordering::Relaxed))?;
-        self.node(server).visit(move || call(&*raft)).ok()
+        self.node(server).visit_while_up(move || call(&*raft)).ok()
     }
 
     /// Returns a server's term and whether it claims to lead, or `None` if it is down.

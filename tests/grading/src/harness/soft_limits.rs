@@ -23,6 +23,8 @@ const CALL_MS: u64 = 30;
 const SNAPSHOTS: u64 = 10;
 /// The soft limit on the bytes that a server writes to its disk per command, when it takes snapshots.
 const DISK_BYTES: u64 = 2000;
+/// The bytes that a snapshot may need for its table of clerks, and for its framing, without being called large.
+const SESSION_BYTES: usize = 2000;
 
 /// The label under which reports count the entries by which an AppendEntries exceeded the batch limit.
 const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendEntries";
@@ -45,8 +47,8 @@ pub fn advice(what: &str) -> Option<String> {
              files also have entries that are not applied yet, and may stay above it"
         }
         measurement_labels::DISK_BYTES => {
-            "each snapshot writes the whole store, so make fewer; a Raft of your own should append new entries to a file, and \
-             write a snapshot only when it is new"
+            "each snapshot writes the whole state, so keep that state small, and wait with a snapshot until the log has reached \
+             its limit; a Raft of your own should append new entries to a file, and write a snapshot only when it is new"
         }
         _ => return None,
     };
@@ -57,12 +59,17 @@ impl RaftGroup {
     /// Records an efficiency measurement, `most`, and warns if it exceeds the soft limit `usual`. `what` is its label,
     /// such as `bytes written`, which the warning prints after the number. Over several runs, the highest value counts.
     pub fn thrift(&self, most: u64, usual: u64, what: &str) {
+        self.thrift_with(most, usual, what, || advice(what));
+    }
+
+    /// Records a measurement as [`thrift`](Self::thrift) does, with advice that fits this run.
+    fn thrift_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         // The watchers have warned of a long batch, with its line.
         if most > usual && what != EXCESS {
             let finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
-            self.report(finding.detail(advice(what).map_or(String::new(), |advice| format!(": {advice}"))));
+            self.report(finding.detail(advice().map_or(String::new(), |advice| format!(": {advice}"))));
         }
     }
 
@@ -91,8 +98,46 @@ impl RaftGroup {
         let is_usual = self.shared.limits_log_size && self.shared.constructor.is_none();
         if max_raft_state.is_some() && commands > 0 && is_usual {
             let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
-            self.thrift(snapshots * 100 / commands, SNAPSHOTS, measurement_labels::SNAPSHOTS);
-            self.thrift(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES);
+            let per_hundred = snapshots * 100 / commands;
+            self.thrift(per_hundred, SNAPSHOTS, measurement_labels::SNAPSHOTS);
+            self.thrift_with(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES, || {
+                let largest = (0..self.count()).map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
+                disk_advice(per_hundred, largest, self.shared.clients.stored_bytes())
+            });
         }
+    }
+}
+
+/// Returns the advice for a server that writes too much to its disk, by what the run shows: it makes `per_hundred`
+/// snapshots per hundred commands, and the last has `snapshot_bytes` where the keys and values have `stored_bytes`.
+fn disk_advice(per_hundred: u64, snapshot_bytes: usize, stored_bytes: usize) -> Option<String> {
+    let is_large = snapshot_bytes > stored_bytes + stored_bytes / 2 + SESSION_BYTES;
+    let large = format!(
+        "a snapshot has {snapshot_bytes} bytes, and all keys and values have only {stored_bytes}; beside them, keep one number \
+         for each clerk, and no values or replies, since a Get may be executed again"
+    );
+    let frequent = format!("there are {per_hundred} snapshots for a hundred commands, so make fewer");
+    match (is_large, per_hundred > SNAPSHOTS) {
+        (true, false) => Some(large),
+        (true, true) => Some(format!("{frequent}; also, {large}")),
+        (false, true) => Some(format!("each snapshot writes the whole store, and {frequent}")),
+        (false, false) => advice(measurement_labels::DISK_BYTES),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advice_on_disk_bytes_names_what_is_too_much() {
+        let says = |per_hundred, snapshot_bytes| {
+            let advice = disk_advice(per_hundred, snapshot_bytes, 20_000).unwrap();
+            ["make fewer", "have only 20000", "append new entries"].map(|part| advice.contains(part))
+        };
+        assert_eq!(says(5, 41_000), [false, true, false]);
+        assert_eq!(says(50, 21_000), [true, false, false]);
+        assert_eq!(says(50, 41_000), [true, true, false]);
+        assert_eq!(says(5, 21_000), [false, false, true]);
     }
 }

@@ -10,14 +10,15 @@ use shard_config::{ConfigNumber, ShardConfig};
 
 use super::shard_history::{ShardHistory, found};
 use super::{Watcher, narrate, remark};
-use crate::student::{Step, StepKind};
+use crate::student::StepKind;
 
 #[derive(Default)]
 pub(super) struct Configurations {
     /// The different configurations that the test has given to controllers, by their numbers, with the time of each call.
-    proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
-    /// The times at which controllers have stored a configuration under another key than `current`.
-    claims: Vec<(ConfigNumber, Duration)>,
+    pub(super) proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
+    /// The times at which controllers have stored a configuration under another key than `current`, at which a put has
+    /// ended in `Maybe`, and at which a controller has acted on that.
+    pub(super) claims: Vec<(ConfigNumber, Duration)>,
     /// The numbers of the configurations that controllers have tried to put under `current`.
     pub(super) sent: BTreeSet<ConfigNumber>,
     /// The configurations that have been current, with the time at which the watcher learned that.
@@ -34,15 +35,6 @@ impl Configurations {
     pub(super) fn moments_of(&self, number: ConfigNumber) -> impl Iterator<Item = Duration> {
         let proposals = self.proposed.get(&number).into_iter().flatten().map(|(_, at)| *at);
         proposals.chain(self.claims.iter().filter(move |(claimed, _)| *claimed == number).map(|(_, at)| *at))
-    }
-
-    pub(super) fn check_number(&self, caller: &str, step: Step) -> Option<Finding> {
-        let (latest, _) = self.proposed.last_key_value()?;
-        // No shard moves for the first configuration.
-        (step.number <= 1 || !self.proposed.contains_key(&step.number)).then(|| {
-            let text = format!("{caller} sends {step} in the change to configuration {latest}");
-            found(Code::WrongStepNumber, text, self.moments_of(*latest))
-        })
     }
 
     /// Checks that the Installs with this number all belong to one configuration.

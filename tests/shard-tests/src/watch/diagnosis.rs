@@ -36,7 +36,10 @@ impl Watcher {
     pub(crate) fn diagnose(&self, caller: &str, call: &OpenCall, down: &BTreeSet<GroupId>) -> Diagnosis {
         let own = || self.rpcs.values().rev().filter(|rpc| &*rpc.route.caller == caller && rpc.sent_at >= call.since);
         let recent = || own().take_while(|rpc| rpc.sent_at + RECENT >= labsim::elapsed());
-        let stuck = if call.shard.is_some() { Code::NoProgress } else { Code::ChangeStuck };
+        let [stuck, at_fault] = match call.shard {
+            Some(_) => [Code::NoProgress, Code::ClerkStuck],
+            None => [Code::ChangeStuck; 2],
+        };
         let waits = format!("{caller}'s {} does not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
@@ -45,14 +48,14 @@ impl Watcher {
         };
 
         let Some((last, group)) = recent().find_map(|rpc| Some((rpc, rpc.route.group?))) else {
-            let text = match own().next() {
-                _ if recent().next().is_some() => "calls only the store of configurations".to_owned(),
-                Some(Rpc { route, reply: None, .. }) => {
-                    format!("waits for {} to answer its {}", route.server, route.method)
+            let (code, text) = match own().next() {
+                _ if recent().next().is_some() => (at_fault, "calls only the store of configurations".to_owned()),
+                Some(Rpc { route, reply: None, open: (1.., _), .. }) => {
+                    (stuck, format!("waits for {} to answer its {}", route.server, route.method))
                 }
-                _ => "sends no request".to_owned(),
+                _ => (at_fault, "sends no request".to_owned()),
             };
-            return conclude(stuck, text, Vec::new());
+            return conclude(code, text, Vec::new());
         };
         let asks = match &last.purpose {
             Purpose::Step(step) => format!("sends {step} to g{group} again and again"),
@@ -95,6 +98,7 @@ impl Watcher {
                 let moments = moments.chain(late.map(|late| late.at)).collect();
                 conclude(late.map_or(stuck, |_| Code::OutdatedStepExecuted), text, moments)
             }
+            _ if matches!(reply, Reply::Done(_)) => conclude(at_fault, text, Vec::new()),
             _ => conclude(stuck, text, Vec::new()),
         }
     }

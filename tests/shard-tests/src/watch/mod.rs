@@ -8,6 +8,8 @@
 //! |---|---|---|
 //! | `shard_history.rs` | a group serves a shard that it does not hold, or a step comes out of turn | ShardOwner, ShardMove, Fencing |
 //! | `configurations.rs` | a configuration is current too early, again, or beside another one | OneConfiguration, CompleteChange |
+//! | `step_numbers.rs` | a step has another number than its change, or the change has a number that is taken | Fencing, OneConfiguration |
+//! | `doubtful_puts.rs` | (tells of each put that ends in `Maybe`, for the stories of the other findings) | |
 //! | `given_types.rs` | a call or a move travels in other messages than the given ones | |
 //! | `diagnosis.rs` | (asked when a call does not return, or a history is not linearizable) | Routing, and the rules above |
 //!
@@ -17,14 +19,16 @@
 //! |---|---|---|
 //! | `shard` | `shard`, `configuration`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`), `turn` | a group answers `Ok` to a step (`turn` is `first`, `repeated` or `outdated`), or refuses it as outdated (`refused`) |
 //! | `configuration` | `configuration` (its number), `owners` (a group's id for each shard), `group_ids` | a configuration becomes current |
-//! | `remark` | | a controller's call begins or ends, a claim is stored, or a finding needs a last line |
+//! | `remark` | | a controller's call begins or ends, a claim is stored, a put ends in `Maybe`, or a finding needs a last line |
 //!
 //! It also adds the field `shard` to the `send` of each request that concerns a shard.
 
 mod configurations;
 mod diagnosis;
+mod doubtful_puts;
 mod given_types;
 mod shard_history;
+mod step_numbers;
 #[cfg(test)]
 mod tests;
 
@@ -50,11 +54,23 @@ pub(crate) struct Watcher {
     writes: BTreeMap<u64, u64>,
     shards: Vec<ShardHistory>,
     configurations: Configurations,
+    /// The call that each controller is in.
+    calls: BTreeMap<Arc<str>, ControllerCall>,
     /// Counts the events, since several may happen at the same time.
     tick: u64,
     /// The time at which a group has last executed a new step.
     last_step_at: Duration,
     findings: Vec<Finding>,
+}
+
+/// A call of `change_to` or of `recover` that has not returned yet.
+struct ControllerCall {
+    /// The number of the configuration that was given to `change_to`.
+    number: Option<ConfigNumber>,
+    /// The highest number that was current when the call began.
+    current_before: ConfigNumber,
+    /// The number of a claim that has ended in `Maybe`, until the controller's next request.
+    doubt: Option<ConfigNumber>,
 }
 
 /// The two ends of an RPC.
@@ -97,6 +113,8 @@ struct Rpc {
     reply: Option<Reply<'static>>,
     /// True if any copy of the request was answered with `Ok`.
     was_done: bool,
+    /// True once a reply has reached the caller.
+    is_answered: bool,
 }
 
 impl Watcher {
@@ -106,6 +124,7 @@ impl Watcher {
             writes: BTreeMap::new(),
             shards: (0..SHARD_COUNT).map(ShardHistory::new).collect(),
             configurations: Configurations::default(),
+            calls: BTreeMap::new(),
             tick: 0,
             last_step_at: Duration::ZERO,
             findings: Vec::new(),
@@ -129,6 +148,27 @@ impl Watcher {
     pub(crate) fn has_called_a_group(&self, caller: &str, since: Duration) -> bool {
         let mut recent = self.rpcs.values().rev().take_while(|rpc| rpc.sent_at >= since);
         recent.any(|rpc| &*rpc.route.caller == caller && rpc.route.group.is_some())
+    }
+
+    /// Notes that a controller calls `change_to` with `next`, or else `recover`.
+    pub(crate) fn call_begins(&mut self, caller: &Arc<str>, next: Option<&ShardConfig>) {
+        match next {
+            Some(next) => {
+                self.propose(next, remark(|| format!("{caller} calls change_to with configuration {}", next.number)));
+            }
+            None => _ = remark(|| format!("{caller} calls recover")),
+        }
+        let number = next.map(|next| next.number);
+        self.calls
+            .insert(Arc::clone(caller), ControllerCall { number, current_before: self.current_number(), doubt: None });
+    }
+
+    /// Notes that a controller's call of `method` returns, and returns the time by which a finding cites that.
+    pub(crate) fn call_ends(&mut self, caller: &str, method: &str) -> Duration {
+        let text = || format!("{caller}'s {method} returns");
+        let at = self.acts_in_doubt(caller, text).unwrap_or_else(|| remark(text));
+        self.calls.remove(caller);
+        at
     }
 
     /// Judges a request as it leaves a clerk or a controller.
@@ -155,13 +195,27 @@ impl Watcher {
             _ => Purpose::Other,
         };
         let (sent_at, current_before) = (labsim::elapsed(), self.current_number());
-        let rpc = Rpc { route, purpose, sent_at, begun, current_before, open: (0, 0), reply: None, was_done: false };
+        if purpose == Purpose::Lookup {
+            self.reads_the_store(&route.caller);
+        }
+        let rpc = Rpc {
+            route,
+            purpose,
+            sent_at,
+            begun,
+            current_before,
+            open: (0, 0),
+            reply: None,
+            was_done: false,
+            is_answered: false,
+        };
         self.rpcs.insert(number, rpc);
     }
 
     fn step_leaves(&mut self, caller: &str, group: GroupId, step: Step, data: &[u8]) {
+        self.acts_in_doubt(caller, || format!("{caller} sends {step}"));
         let history = &self.shards[step.shard];
-        let finding = self.configurations.check_number(caller, step).or_else(|| match step.kind {
+        let finding = self.check_number(caller, group, step).or_else(|| match step.kind {
             StepKind::Install => history.check_install(caller, step, digest(data)),
             StepKind::Delete => history.check_delete(caller, group, step),
             StepKind::Freeze => None,
@@ -189,6 +243,7 @@ impl Watcher {
             Reply::NotLeader => Reply::NotLeader,
             Reply::WrongGroup => Reply::WrongGroup,
             Reply::Outdated => Reply::Outdated,
+            Reply::WrongVersion => Reply::WrongVersion,
             Reply::Unknown => Reply::Unknown,
         });
         let (route, begun, arrived, floor) = (rpc.route.clone(), rpc.begun, rpc.open.1, rpc.current_before);

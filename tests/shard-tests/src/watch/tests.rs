@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use grading::check::Code::{self, *};
+use grading::check::Finding;
 use shard_config::{CURRENT, ConfigNumber, GroupId, ShardConfig, shard_of};
 
 use super::{Diagnosis, OpenCall, Route, Watcher};
@@ -33,19 +34,30 @@ fn owner(number: ConfigNumber) -> GroupId {
 
 /// Plays `script` after the first configuration has been stored, and returns the codes of the findings.
 fn findings(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<Code> {
-    let outcome = labsim::simulate(labsim::Config::seed(1), || {
+    stories(script).into_iter().map(|(finding, _)| finding.code).collect()
+}
+
+/// Plays `script` as [`findings`] does, and returns each finding with the sentences of the events that it cites.
+fn stories(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<(Finding, Vec<String>)> {
+    let outcome = labsim::simulate(labsim::Config::seed(1).record(true), || {
         let mut run = Run { watcher: Watcher::new(), rpcs: 0 };
         (1..=4).for_each(|number| run.watcher.propose(&config(number, owner(number)), Duration::ZERO));
         run.publish(&config(1, 1));
         script(&mut run);
-        Vec::from_iter(run.watcher.take_findings().into_iter().map(|finding| finding.code))
+        run.watcher.take_findings()
     });
-    outcome.result.unwrap()
+    let with_story = |finding: Finding| {
+        let cited = outcome.record.events.iter().filter(|event| finding.moments.contains(&event.at));
+        let story = cited.filter_map(|event| event.text_of("narration")).map(str::to_owned).collect();
+        (finding, story)
+    };
+    outcome.result.unwrap().into_iter().map(with_story).collect()
 }
 
 impl Run {
     /// Lets a request leave and arrive, and returns the number of its RPC.
     fn send(&mut self, group: Option<GroupId>, request: Option<Request<'_>>) -> u64 {
+        labsim::thread::sleep(Duration::from_millis(1)); // Findings cite events by their times.
         self.rpcs += 1;
         let route = Route { caller: "controller0".into(), server: "server".into(), group, method: "Method" };
         self.watcher.request_leaves(self.rpcs, route, request);
@@ -242,9 +254,69 @@ fn a_call_that_does_not_return_is_explained_by_its_last_requests() {
         run.step(Delete, 2);
     };
     assert_eq!(diagnosis(|_| (), 2, Reply::NotLeader), None);
+    assert_eq!(diagnosis(|_| (), 2, OK), Some(ClerkStuck));
     assert_eq!(diagnosis(|_| (), 3, Reply::NotLeader), Some(CallsRemovedGroup));
     assert_eq!(diagnosis(|_| (), 1, Reply::WrongGroup), Some(CallsFormerOwner));
     assert_eq!(diagnosis(|_| (), 2, Reply::WrongGroup), Some(OwnShardRefused));
     assert_eq!(diagnosis(|run| run.step(Freeze, 3), 2, Reply::WrongGroup), Some(ChangeNotRecovered));
     assert_eq!(diagnosis(late_delete, 1, Reply::WrongGroup), Some(OutdatedStepExecuted));
+}
+
+#[test]
+fn a_step_with_the_number_of_the_old_configuration_is_told_its_number() {
+    let freeze = |next: ConfigNumber| {
+        let found = stories(move |run| {
+            (2..next).for_each(|number| run.change(number));
+            run.watcher.call_begins(&"controller0".into(), Some(&config(next, owner(next))));
+            run.step_with(owner(next - 1), (Freeze, next - 1), &[], Reply::NotLeader);
+        });
+        (found[0].0.code, found[0].0.sentence().rsplit(", ").next().unwrap().to_owned())
+    };
+    assert_eq!(freeze(2), (WrongStepNumber, "which has to carry the number 2".to_owned()));
+    assert_eq!(freeze(3), (WrongStepNumber, "which has to carry the number 3".to_owned()));
+}
+
+#[test]
+fn a_change_whose_number_is_taken_is_named_as_such() {
+    let with_number = |number: ConfigNumber, group: GroupId| {
+        findings(move |run| {
+            (2..=number).for_each(|number| run.change(number));
+            run.watcher.call_begins(&"controller0".into(), Some(&config(number, 3)));
+            run.step_with(group, (Freeze, number), &[], Reply::NotLeader);
+        })
+    };
+    assert_eq!(with_number(1, 1), [ChangeWithTakenNumber]);
+    assert_eq!(with_number(2, 2), [ChangeWithTakenNumber]);
+    assert_eq!(with_number(2, 1), [], "it repeats a step of the real configuration 2");
+}
+
+#[test]
+fn a_claim_that_ends_in_maybe_is_in_the_story() {
+    let story = |first_try: Option<Reply<'static>>, is_answered: bool, reads: bool| {
+        let found = stories(move |run| {
+            let rival = config(2, 3);
+            run.watcher.call_begins(&"controller0".into(), Some(&rival));
+            for (reply, arrives) in [(first_try, is_answered), (Some(Reply::WrongVersion), true)] {
+                let rpc = run.send(None, Some(Request::Store { key: "next", value: &rival.encode() }));
+                if let Some(reply) = reply {
+                    run.watcher.reply_leaves(rpc, reply);
+                }
+                if arrives {
+                    run.watcher.reply_arrives(rpc);
+                }
+            }
+            if reads {
+                run.send(None, None);
+            }
+            run.change(2);
+            run.step_with(3, (Install, 2), DATA, OK);
+        });
+        let story = found[0].1.join("\n");
+        ["`Maybe`: its first try was lost", "`Maybe`: it has taken effect", "without a get"]
+            .map(|part| story.contains(part))
+    };
+    assert_eq!(story(None, false, false), [true, false, true]);
+    assert_eq!(story(Some(OK), false, false), [false, true, true]);
+    assert_eq!(story(None, false, true), [true, false, false]);
+    assert_eq!(story(Some(Reply::WrongVersion), true, false), [false; 3], "each try has had its reply");
 }

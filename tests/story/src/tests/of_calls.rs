@@ -41,12 +41,22 @@ impl Run {
     }
 
     /// Records that the server applies up to `applied` and replies, which ends the client's call.
-    fn answers(&mut self, (server, call, arrival): Request, applied: u64) {
+    fn answers(&mut self, request: Request, applied: u64) {
+        self.ends(request, applied, "Done");
+    }
+
+    /// Records a reply as [`answers`](Self::answers) does, after which the clerk returns `outcome`.
+    fn ends(&mut self, (server, call, arrival): Request, applied: u64, outcome: &'static str) {
         self.written.add(server, "applied", 0, &numbers([("index", applied)]));
         let (reply, fields) = (("Ask", "reply", call), [("delivery", arrival.into()), ("says", "Ok".into())]);
         let sent = self.written.message("send", (server, 2), reply, arrival, &fields);
         self.written.message("deliver", (server, 2), reply, sent, &fields);
-        self.written.add(2, "result", sent, &numbers([("invoke", *self.invokes.last().unwrap())]));
+        self.written.add(
+            2,
+            "result",
+            sent,
+            &[("invoke", (*self.invokes.last().unwrap()).into()), ("outcome", outcome.into())],
+        );
     }
 
     /// Records a complete client call, from its invocation to the server's reply.
@@ -196,4 +206,84 @@ fn a_call_is_said_to_be_executed_twice_only_if_a_client_saw_that_3a() {
         let said = [story.headline.contains("twice"), story.facts.len() == 2, story.hint.is_some()];
         assert_eq!(said, [is_said; 3], "{story:?}");
     }
+}
+
+/// Records that `server` installs a snapshot of the other server, which ends with the entry `index`.
+fn installs(written: &mut Written, server: u32, index: u64) {
+    let request = written.message(
+        "deliver",
+        (1 - server, server),
+        ("InstallSnapshot", "request", 99),
+        0,
+        &numbers([("term", 1)]),
+    );
+    written.add(server, "snapshot", request, &numbers([("index", index)]));
+}
+
+#[test]
+fn a_value_of_a_refused_call_is_traced_to_the_state_of_its_server_3b() {
+    let mut run = Run::new();
+    installs(&mut run.written, 1, 2);
+    run.invokes("Put");
+    let request = run.asks(0, Some(3));
+    run.ends(request, 3, "it was not executed");
+    run.calls("Get", 1, Some(4), 4);
+    run.calls("Get", 0, Some(5), 5);
+    run.written.add(2, "violation", 0, &[]);
+    let evidence = [1, 2, 0].map(|call| Duration::from_millis(run.invokes[call]));
+    let story =
+        Story::of_finding(&run.written.record(), 2, Some(&Finding::new(Code::NotLinearizable).evidence(evidence)));
+    let steps = [
+        "S1 restores its running service from a snapshot of S0, which ends with entry 2",
+        "client 7 calls Put; it becomes entry 3",
+        "S0 answers Ok to that call, and the clerk returns an error",
+        "S1 answers client 7's Get with that call's value",
+        "S0 answers client 7's Get without that call's value",
+    ];
+    assert_eq!(texts(&story), steps);
+    assert!(story.hint.is_some_and(|hint| hint.contains("entry 3 did, which S1 applied")));
+}
+
+#[test]
+fn a_lost_write_is_traced_to_the_server_that_has_applied_it_3b() {
+    let mut run = Run::new();
+    installs(&mut run.written, 0, 2);
+    run.calls("Append", 0, Some(3), 3);
+    installs(&mut run.written, 1, 3);
+    run.calls("Get", 1, Some(4), 4);
+    let story = run.story(Code::NotLinearizable);
+    let restores =
+        Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("restores")).map(|text| &text[..2]));
+    assert_eq!(restores, ["S0", "S1"]);
+    assert!(story.hint.is_some_and(|hint| hint.contains("entry 3 did, which S0 applied")));
+}
+
+/// In a run with several groups, S0 answers a step that is entry 5, restarts from a snapshot, and gives a wrong answer.
+#[test]
+fn a_narrated_story_has_the_snapshot_and_the_restart_of_its_server_4a() {
+    let story = |snapshot: u64| {
+        let mut run = Run::new();
+        let (_, call, arrival) = run.asks(0, Some(5));
+        run.written.message("send", (0, 2), ("Ask", "reply", call), arrival, &[("delivery", arrival.into())]);
+        let fields = [("narration", "It freezes".into()), ("group", "g1".into()), ("step", "Freeze".into())];
+        let frozen = run.written.add(0, "shard", 0, &fields);
+        run.written.add(0, "snapshot", 0, &numbers([("index", snapshot)]));
+        ["crash", "restart"].into_iter().for_each(|kind| _ = run.written.add(2, kind, 0, &numbers([("target", 0)])));
+        run.written.boots(0, 1, snapshot);
+        let served = run.written.add(0, "remark", 0, &[("narration", "It serves".into())]);
+        let mut record = run.written.record();
+        record.nodes[0] = "g1/S0".to_owned();
+        let finding = Finding::new(Code::FrozenShardServed).evidence([frozen, served].map(Duration::from_millis));
+        Story::of_finding(&record, 0, Some(&finding))
+    };
+    let steps = [
+        "It freezes, which is entry 5 of its log",
+        "g1/S0 saves a snapshot that ends with entry 5",
+        "g1/S0 crashes",
+        "g1/S0 restarts, and restores its service from its snapshot, which ends with entry 5",
+        "It serves",
+    ];
+    assert_eq!(texts(&story(5)), steps);
+    assert!(story(5).hint.is_some_and(|hint| hint.contains("the Freeze (entry 5) only from a snapshot")));
+    assert_eq!(story(4).hint, None, "the server applies the Freeze again");
 }

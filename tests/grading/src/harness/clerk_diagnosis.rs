@@ -1,0 +1,130 @@
+//! Decides whether a call that gets no answer is the fault of its clerk, from the requests that the clerk has sent.
+//!
+//! A service's replies are the student's own, so only this is known of a request: where it went, and whether a server is
+//! still handling it. A clerk is blamed if it leaves a working leader out, or if it has stopped sending.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use labrpc::{CallPhase, ObservedMessage};
+use labsim::links;
+use labsim::node::{Node, NodeId};
+use labsim::time::Duration;
+use labsim::watch::waiting_thread_infos;
+
+use super::RaftGroup;
+use crate::check::{Code, Finding, Rule};
+use crate::testbed::server_id;
+use crate::watch::at;
+
+/// How long a request is remembered. That is as long as a test waits for an answer.
+const MEMORY: Duration = Duration::from_secs(20);
+/// How long a clerk may leave the leader out, or send nothing. A call over a cut link fails within 7 s.
+const LAPSE: Duration = Duration::from_secs(10);
+/// How often a clerk must have asked one server while it left the leader out. A clerk that asks in turn never does that.
+const REPEATS: usize = 3;
+
+/// The recent requests to the servers of a group, by the nodes of their senders.
+#[derive(Default)]
+pub(super) struct Tries(BTreeMap<NodeId, VecDeque<Try>>);
+
+#[derive(Clone, Copy)]
+struct Try {
+    call: u64,
+    sent_at: Duration,
+    server: usize,
+    /// True from the arrival of the request until the server's reply.
+    is_handled: bool,
+}
+
+impl Tries {
+    /// Notes a message of a call from a clerk to `server`.
+    pub(super) fn note(&mut self, message: &ObservedMessage<'_>, server: usize) {
+        let tries = self.0.entry(message.caller.id()).or_default();
+        if message.moment == CallPhase::RequestLeaves {
+            let sent_at = labsim::elapsed();
+            tries.drain(..tries.partition_point(|old| old.sent_at + MEMORY < sent_at));
+            tries.push_back(Try { call: message.call, sent_at, server, is_handled: false });
+        } else if let Some(known) = tries.iter_mut().rfind(|known| known.call == message.call) {
+            known.is_handled = message.moment == CallPhase::RequestArrives;
+        }
+    }
+}
+
+impl RaftGroup {
+    /// Returns a finding about the clerk on the node `clerk`, if its own requests explain why the call that began at
+    /// `called_at` has had no answer since the time `since`. `message` says what the test has waited for.
+    #[doc(hidden)]
+    pub fn clerk_at_fault(&self, clerk: Node, called_at: Duration, since: Duration, message: &str) -> Option<Finding> {
+        let mut tries = Vec::from(self.shared.clients.tries.lock().0.get(&clerk.id()).cloned().unwrap_or_default());
+        tries.retain(|one| one.sent_at >= called_at);
+        if labsim::elapsed() < since + LAPSE {
+            return None;
+        }
+        let finding = Finding::quoting(Code::ClerkStuck, message).since(since).evidence([called_at]).by_omission();
+        let finding = Finding { waited_since: Some(since), ..finding };
+        let last_sent_at = tries.last().map_or(called_at, |last| last.sent_at);
+        let mut finding = match labsim::elapsed() < last_sent_at.max(since) + LAPSE {
+            true => self.leader_left_out(finding, clerk, &tries, since)?,
+            false => silent_clerk(finding, clerk, &tries, last_sent_at)?,
+        };
+        finding.servers = self.describe().lines().map(str::to_owned).collect();
+        Some(finding)
+    }
+
+    fn leader_left_out(&self, mut finding: Finding, clerk: Node, tries: &[Try], since: Duration) -> Option<Finding> {
+        let among = Vec::from_iter(self.connected().into_iter().map(server_id));
+        let diagnosis = self.shared.watchers.lock().diagnose(since, &among, &[]);
+        let (leader, term) = diagnosis.server.zip(diagnosis.term).filter(|_| diagnosis.rule != Some(Rule::Stuck))?;
+        let number = leader.0 as usize;
+        let is_useful = |server: usize| self.reaches(clerk, server) && self.has_majority(server);
+        let asked = tries.iter().rposition(|one| one.server == number);
+        let since_asked = &tries[asked.map_or(0, |asked| asked + 1)..];
+        let mut counts = BTreeMap::<usize, usize>::new();
+        since_asked.iter().for_each(|one| *counts.entry(one.server).or_default() += 1);
+        let begun = since_asked.first()?.sent_at;
+        let (&favourite, &most) = counts.iter().max_by_key(|(_, count)| **count)?;
+        if labsim::elapsed() < begun + LAPSE || most < REPEATS || !is_useful(number) {
+            return None;
+        }
+        let shares =
+            Vec::from_iter(counts.iter().map(|(server, count)| format!("{count} to {}", self.name_of(*server))));
+        finding.notes.push(format!("these are all tries of {clerk} since {}: {}", at(begun), shares.join(", ")));
+        for server in counts.into_keys().filter(|server| !is_useful(*server)) {
+            let flaw = match (self.is_up(server), self.reaches(clerk, server)) {
+                (false, _) => "is down".to_owned(),
+                (true, false) => format!("is cut off from {clerk}"),
+                (true, true) => "is cut off from a majority".to_owned(),
+            };
+            finding.notes.push(format!("{} {flaw}", self.name_of(server)));
+        }
+        finding.notes.push(format!("{} leads term {term}, and {clerk} can reach it", self.name_of(number)));
+        let mut to_favourite = since_asked.iter().filter(|one| one.server == favourite).map(|one| one.sent_at);
+        finding.moments.extend([to_favourite.next(), to_favourite.next_back()].into_iter().flatten());
+        (finding.peer, finding.term) = (Some(leader.0), Some(term));
+        Some(finding.detail(": it does not ask the leader"))
+    }
+
+    /// True if `server` is up, and the links between `from` and that server work in both directions.
+    fn reaches(&self, from: Node, server: usize) -> bool {
+        self.is_up(server) && links::is_up(from, self.node(server)) && links::is_up(self.node(server), from)
+    }
+
+    fn has_majority(&self, server: usize) -> bool {
+        2 * (0..self.count()).filter(|peer| self.reaches(self.node(server), *peer)).count() > self.count()
+    }
+}
+
+/// Completes the finding about a clerk that has sent nothing for long, unless it waits for a server's handler.
+fn silent_clerk(mut finding: Finding, clerk: Node, tries: &[Try], last_sent_at: Duration) -> Option<Finding> {
+    if tries.iter().any(|one| one.is_handled) {
+        return None;
+    }
+    finding.notes.push(format!("it has sent no request since {}, and no server is handling one", at(last_sent_at)));
+    finding.moments.extend(tries.last().map(|last| last.sent_at));
+    let threads = waiting_thread_infos(clerk.id());
+    if threads.is_empty() {
+        finding.notes.push("no thread of it is blocked, so look for a pause that is too long".to_owned());
+    }
+    finding.notes.extend(threads.iter().map(ToString::to_string));
+    Some(finding.place(threads.first().map(|thread| thread.place)).detail(": it has stopped trying"))
+}

@@ -1,0 +1,56 @@
+//! Tells of each put of a controller that ends in `Maybe`, and of what the controller does next.
+//!
+//! The clerk of the store is given. It returns `Maybe` exactly if a try has had no reply, and a later try is refused for
+//! its version. This file judges nothing: a finding about a configuration cites the events of its number.
+
+use std::time::Duration;
+
+use super::{Purpose, Watcher, remark};
+use crate::student::Reply;
+
+impl Watcher {
+    /// Notes that the reply to the RPC `number` reaches its caller.
+    pub(crate) fn reply_arrives(&mut self, number: u64) {
+        let Some(rpc) = self.rpcs.get_mut(&number) else { return };
+        rpc.is_answered = true;
+        let rpc = &self.rpcs[&number];
+        let (Purpose::Claim(config) | Purpose::Publish(config), Some(Reply::WrongVersion)) = (&rpc.purpose, rpc.reply)
+        else {
+            return;
+        };
+        let caller = &rpc.route.caller;
+        let own = self.rpcs.range(..number).rev().map(|(_, own)| own).filter(|own| own.route.caller == *caller);
+        let tries = Vec::from_iter(own.take_while(|own| own.purpose == rpc.purpose && !own.is_answered));
+        if tries.is_empty() {
+            return;
+        }
+        let of_call = self.calls.get(caller).and_then(|call| call.number);
+        let configuration = config.as_ref().map(|config| config.number).or(of_call).unwrap_or(rpc.current_before + 1);
+        let is_claim = matches!(rpc.purpose, Purpose::Claim(_));
+        let what = if is_claim { "claim to" } else { "put of the current" };
+        let why = match tries.iter().any(|earlier| earlier.was_done) {
+            true => "it has taken effect, but the reply was lost, and the store refuses the retry",
+            false => "its first try was lost, and the store refuses the retry, since another put has changed the key",
+        };
+        let at = remark(|| format!("{caller}'s {what} configuration {configuration} ends in `Maybe`: {why}"));
+        self.configurations.claims.push((configuration, at));
+        if let Some(call) = self.calls.get_mut(caller).filter(|_| is_claim) {
+            call.doubt = Some(configuration);
+        }
+    }
+
+    /// Notes that `caller` gets a key from the store, which settles its doubt.
+    pub(super) fn reads_the_store(&mut self, caller: &str) {
+        if let Some(call) = self.calls.get_mut(caller) {
+            call.doubt = None;
+        }
+    }
+
+    /// Tells of an act of a controller if that is its first after a claim has ended in `Maybe`, and returns its time.
+    pub(super) fn acts_in_doubt(&mut self, caller: &str, act: impl FnOnce() -> String) -> Option<Duration> {
+        let configuration = self.calls.get_mut(caller)?.doubt.take()?;
+        let at = remark(|| format!("{}, without a get after the `Maybe` to see whose claim is stored", act()));
+        self.configurations.claims.push((configuration, at));
+        Some(at)
+    }
+}

@@ -1,0 +1,68 @@
+//! Checks the number that a step carries (Fencing, OneConfiguration). All other checks of a move rely on that number.
+
+use grading::check::{Code, Finding};
+use shard_config::{GroupId, ShardConfig};
+
+use super::Watcher;
+use super::shard_history::found;
+use crate::student::{Step, StepKind};
+
+impl Watcher {
+    pub(super) fn check_number(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
+        self.check_taken_number(caller, group, step).or_else(|| self.check_number_of_change(caller, group, step))
+    }
+
+    /// Checks that `change_to` moves no shard for a configuration whose number was current before the call.
+    fn check_taken_number(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
+        let call = self.calls.get(caller).filter(|call| call.number == Some(step.number))?;
+        let (current, published_at) = self.configurations.published.get(&step.number)?;
+        // A controller may repeat the steps of the change that really has this number.
+        if step.number > call.current_before || self.is_part_of(current, group, step) {
+            return None;
+        }
+        let (number, before) = (step.number, call.current_before);
+        let text = format!("{caller} sends {step} for a new configuration {number}, and that number is taken");
+        let moments = self.configurations.moments_of(number).chain([*published_at]);
+        let mut finding = found(Code::ChangeWithTakenNumber, text, moments);
+        finding.notes.push(format!(
+            "configuration {before} was current before the call, so `change_to` has to return without a step unless its \
+             configuration has the number {}",
+            before + 1
+        ));
+        Some(finding)
+    }
+
+    /// Checks that a step has the number of the configuration for which it moves its shard.
+    fn check_number_of_change(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
+        let proposed = &self.configurations.proposed;
+        let (latest, _) = proposed.last_key_value()?;
+        let fits = |number| {
+            proposed.get(&number).is_some_and(|all| all.iter().any(|(next, _)| self.is_part_of(next, group, step)))
+        };
+        // No shard moves for the first configuration.
+        let is_unknown = step.number <= 1 || !proposed.contains_key(&step.number);
+        let wanted = if is_unknown {
+            let given = self.calls.get(caller).and_then(|call| call.number);
+            given.unwrap_or((self.current_number() + 1).min(*latest))
+        } else if step.kind == StepKind::Freeze && !fits(step.number) && fits(step.number + 1) {
+            step.number + 1
+        } else {
+            return None;
+        };
+        let text = format!("{caller} sends {step}, which has to carry the number {wanted}");
+        let mut finding = found(Code::WrongStepNumber, text, self.configurations.moments_of(wanted));
+        finding.notes.push(
+            "Freeze, Install and Delete all carry `next.number`, the number of the new configuration; the tests cannot \
+             follow another convention, even if your groups do"
+                .to_owned(),
+        );
+        Some(finding)
+    }
+
+    /// True if the change to `next` has a step of this kind for this shard, which goes to `group`.
+    fn is_part_of(&self, next: &ShardConfig, group: GroupId, step: Step) -> bool {
+        let Some((before, _)) = self.configurations.published.get(&next.number.saturating_sub(1)) else { return false };
+        let (from, to) = (before.owners[step.shard], next.owners[step.shard]);
+        from != to && group == if step.kind == StepKind::Install { to } else { from }
+    }
+}
