@@ -31,6 +31,7 @@
 //! | `custom_state_failures.rs` | a state that is not Raft's, as names and values |
 //! | `fallback_explainer.rs` | the steps to any other failure: its evidence, and back along the causes |
 //! | `needed_faults.rs` | for every story, the crashes, restarts, snapshots and lost replies that its run needs |
+//! | `service_findings.rs` | which findings are not about Raft |
 //! | `no_ops.rs` | an entry that a new leader adds by itself |
 //! | `highlights.rs` | what there is to see in a run that passed |
 //! | `run_divergence.rs` | where two runs part |
@@ -77,6 +78,7 @@ mod role_failures;
 mod run_divergence;
 mod sentences;
 mod server_table;
+mod service_findings;
 mod snapshot_failures;
 mod stale_replies;
 mod stuck_clerks;
@@ -98,6 +100,7 @@ pub use self::diagram_labels::labelled;
 use self::failed_run::FailedRun;
 pub use self::fault_summary::{between_faults, repairs};
 pub use self::run_divergence::{diff, first_effect};
+pub use self::service_findings::is_above_raft;
 use crate::events::event_descriptions::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
 use grading::check::{Code, Finding, Kind, says};

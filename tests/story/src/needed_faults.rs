@@ -10,15 +10,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::{Finding, Kind};
+use grading::topology::Topology;
 use labsim::node::NodeId;
 use labsim::record::Record;
 use raft_interface::{EntryId, ServerId};
 
 use super::failed_run::Event;
 use super::persistence_failures::{crash_words, restart_words};
-use super::{Step, step};
+use super::{Step, is_above_raft, step};
 use crate::events::RaftEvent::{Boot, Crash, Deliver, End, Loss, Restart, Send, Snapshot, Warning};
 use crate::events::event_descriptions::machine;
+use crate::events::typed::server_id;
 use crate::events::{Body, Message, Trace, TypedEvent, topology};
 
 /// The most lines that are added to the story of a shrunk run.
@@ -84,6 +86,9 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
     faults.sort_by_key(|fault| (fault.weight, fault.event.number));
 
     let room = if is_shrunk { LINES_MAX } else { LINES_MAX_UNSHRUNK };
+    if is_above_raft(finding) {
+        run.keep_those_of_the_service(&mut faults, finding, &topology(record, servers));
+    }
     let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
@@ -116,6 +121,28 @@ impl<'a> Run<'a> {
             blamed: node(finding.node),
             own: [finding.node, finding.peer].into_iter().filter_map(node).chain(actors).collect(),
         })
+    }
+
+    /// Leaves out what only Raft notices: its lost replies, and the snapshots of other servers. If many faults remain, the
+    /// run could hardly be shrunk, and does not need them all. Then only the story's own servers and callers count, from its
+    /// first call or step on.
+    fn keep_those_of_the_service(&self, faults: &mut Vec<Fault<'a>>, finding: &Finding, topology: &Topology) {
+        let receiver = |fault: &Fault<'_>| {
+            fault.event.raw.number_of("to").filter(|_| matches!(fault.event.what, Loss { .. })).map(server_id)
+        };
+        let is_to_a_server =
+            |fault: &Fault<'_>| receiver(fault).is_some_and(|to| topology.locate(NodeId(to.0)).is_some());
+        faults.retain(|fault| fault.weight != Weight::OtherSnapshot && !is_to_a_server(fault));
+        if faults.len() <= LINES_MAX {
+            return;
+        }
+        let is_cited = |event: &Event<'_>| self.told.contains(&event.number) || finding.moments.contains(&event.at);
+        let cited = Vec::from_iter(self.events.iter().filter(is_cited));
+        let begun = cited.first().map_or(0, |first| first.number);
+        faults.retain(|fault| {
+            let is_of_a_caller = |to| cited.iter().any(|event| event.node == Some(to));
+            fault.event.number > begun && receiver(fault).map_or(fault.weight == Weight::OwnFault, is_of_a_caller)
+        });
     }
 
     fn is_own(&self, event: Event<'_>) -> bool {

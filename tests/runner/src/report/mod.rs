@@ -11,6 +11,7 @@
 //! | `handout_step.rs` | what reports say about a step of a handout |
 //! | `harm.rs` | the result of a search for harm |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
+//! | `service_failures.rs` | the details of Raft that a report about a service leaves out |
 //! | `scenario.rs` | what reports and pages say about scenario files |
 //! | `std_use_warnings.rs` | the uses of std that this system does not intercept |
 //! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
@@ -32,6 +33,7 @@ mod possible_causes;
 mod run_json;
 mod run_page;
 mod scenario;
+mod service_failures;
 mod shrink;
 mod source_excerpt;
 mod std_use_warnings;

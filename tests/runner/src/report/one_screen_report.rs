@@ -6,7 +6,7 @@ use story::Story;
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
 use super::possible_causes::{holds_up_server, other_warnings, possible_causes};
-use super::{handout_step, scenario, shrink, verbose};
+use super::{handout_step, scenario, service_failures, shrink, verbose};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
 
@@ -152,6 +152,8 @@ fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
 /// Formats the last notes of a failed run. A step's own notes give way to the notes of the student's program.
 fn last_notes(run: &Run) -> Vec<String> {
     let all = run.failure().map_or(&[][..], |failure| &failure.notes);
+    let is_above_raft = run.finding().is_some_and(story::is_above_raft);
+    let all = Vec::from_iter(all.iter().filter(|note| !is_above_raft || !service_failures::is_note_of_raft(note)));
     let is_step = run.job.case.test.handout_step().is_some();
     let prefers_program = is_step && all.iter().any(|note| note.topic != "step");
     let notes = Vec::from_iter(all.iter().filter(|note| !prefers_program || note.topic != "step"));

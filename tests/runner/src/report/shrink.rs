@@ -6,6 +6,7 @@ use std::time::Duration;
 use grading::watch::Strictness;
 use labsim::decision::{Decision, Kind};
 
+use super::service_failures;
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
@@ -49,7 +50,12 @@ pub(super) fn summary(report: &Report) -> Vec<String> {
 /// Lists the run's last faults, repairs, preemptions and operations, in at most `room` lines.
 pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     let is_shown = |decision: &&Decision| !matches!(decision.name.kind(), Kind::Scenario | Kind::Size | Kind::Pause);
-    let decisions = report.run.decisions.story.iter().filter(is_shown).map(|decision| (decision.at, &decision.text));
+    let mut decisions = Vec::from_iter(report.run.decisions.story.iter().filter(is_shown));
+    if report.run.finding().is_some_and(story::is_above_raft) {
+        let is_crowded = decisions.len() > room;
+        decisions.retain(|decision| service_failures::is_worth_a_line(decision, is_crowded));
+    }
+    let decisions = decisions.into_iter().map(|decision| (decision.at, &decision.text));
     let mut shown = Vec::from_iter(decisions.chain(report.repairs.iter().map(|(at, text)| (*at, text))));
     shown.sort_by_key(|(at, _)| *at);
     if let Some(answered) = wrong_answer_at(report) {

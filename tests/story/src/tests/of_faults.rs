@@ -207,3 +207,24 @@ fn the_heartbeat_that_ends_a_silence_is_not_its_begin() {
     let story = end_at_once(written, 0, &finding(Code::FirstHeartbeatLate, 0).peer(S2).by_omission());
     assert_eq!(texts(&story), ["S0 becomes the leader of term 2", "S0 has sent S2 nothing for 1 ms"]);
 }
+
+#[test]
+fn a_story_about_a_service_has_only_the_lost_replies_that_concern_it() {
+    let lost = |code, to_other_client: usize| {
+        let mut written = shrunk();
+        let begun = written.add(3, "remark", 0, &[("narration", "It calls".into())]);
+        let replies = [("AppendEntries", 1), ("Put", 3)].into_iter().chain(vec![("Get", 4); to_other_client]);
+        for (method, to) in replies {
+            written.message("send", (0, to), (method, "reply", 7), 0, &[]);
+            let fields = [("call", 7_u64.into()), ("leg", "reply".into()), ("why", "lost".into()), ("to", to.into())];
+            written.add(0, "loss", 0, &fields);
+        }
+        let ended = written.add(3, "remark", 0, &[("narration", "It returns".into())]);
+        let finding = Finding::new(code).evidence([begun, ended].map(Duration::from_millis));
+        let story = texts(&Story::of_finding(&written.record(), 3, Some(&finding))).join("\n");
+        ["AppendEntries", "Put", "Get"].map(|method| story.contains(method))
+    };
+    assert_eq!(lost(Code::HarnessFault, 1), [true, true, true]);
+    assert_eq!(lost(Code::ChangeNotMade, 1), [false, true, true]);
+    assert_eq!(lost(Code::ChangeNotMade, 20), [false, true, false]);
+}

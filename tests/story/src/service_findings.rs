@@ -1,0 +1,12 @@
+//! Tells the findings about a service, a clerk or a controller from those about Raft.
+
+use grading::check::{Code, Finding, Rule};
+
+/// True if a finding is about a program that runs on top of Raft, or about its clients.
+pub fn is_above_raft(finding: &Finding) -> bool {
+    let is_its_rule = |rule| {
+        matches!(rule, Rule::Linearizable | Rule::ExactlyOnce | Rule::FindLeader)
+            || (Rule::ShardOwner..=Rule::Routing).contains(&rule)
+    };
+    finding.rule.is_some_and(is_its_rule) || matches!(finding.code, Code::GivenMessageMissing | Code::UnknownMethod)
+}
