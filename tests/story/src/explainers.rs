@@ -53,7 +53,9 @@ fn explainers(code: Code) -> &'static [Explainer] {
         OldSnapshotInstalled | TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls => {
             &[index_failures::gone_back, wrong_replies::answered]
         }
-        MatchIndexTooHigh | MatchIndexFalls | UnstoredSnapshotCounted => &[index_failures::match_index],
+        MatchIndexTooHigh | CommittedEntriesCounted | MatchIndexFalls | UnstoredSnapshotCounted => {
+            &[index_failures::match_index]
+        }
         StaleMatchIndex => &[stale_replies::stale, index_failures::match_index],
         AppliedPastCommit | AppliedWithOtherTerm => &[apply_failures::not_as_committed],
         ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[apply_failures::received],
@@ -81,6 +83,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         }
         StaleVotesCounted => &[stale_replies::stale, membership_failures::counted, voting_failures::miscounted],
         SecondVote => &[voting_failures::second_vote, persistence_failures::forgotten],
+        SpareVoteChanged => &[voting_failures::second_vote, voting_failures::vote_changed],
         VoteTakenBack | VoteLeftOver => &[persistence_failures::forgotten, voting_failures::vote_changed],
         FirstHeartbeatLate | HeartbeatLate => &[traffic_failures::silent],
         LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic_failures::exchange],

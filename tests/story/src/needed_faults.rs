@@ -42,6 +42,8 @@ struct Fault<'a> {
 /// How much a story needs an event. If there is no room for all events, the lightest go first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
+    /// Raft repeats its requests, so its lost replies matter least.
+    ReplyOfRaft,
     OtherSnapshot,
     OtherFault,
     OwnSnapshot,
@@ -93,7 +95,8 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
     if let Some(earliest) = faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk) {
-        let text = format!("From here on, the page has {first} more crashes, restarts, snapshots or lost replies");
+        let text =
+            format!("The first of {first} more crashes, restarts, snapshots and lost replies, which the page shows");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
     for line in lines {
@@ -232,8 +235,14 @@ impl<'a> Run<'a> {
                 };
                 let [from, to] = [reply.from, reply.to].map(|node| machine(self.record, node));
                 let words = Words::Sentence(format!("The reply of {from} to the {} of {to} {fate}", reply.method));
-                let is_own = self.own.contains(&reply.from) || self.own.contains(&reply.to);
-                Some(Fault { event, weight: if is_own { Weight::OwnFault } else { Weight::OtherFault }, words })
+                let weight = match reply.body {
+                    Body::Other(_) if self.own.contains(&reply.from) || self.own.contains(&reply.to) => {
+                        Weight::OwnFault
+                    }
+                    Body::Other(_) => Weight::OtherFault,
+                    _ => Weight::ReplyOfRaft,
+                };
+                Some(Fault { event, weight, words })
             }
             _ => None,
         };
