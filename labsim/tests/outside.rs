@@ -229,6 +229,19 @@ fn a_loop_without_a_call_is_named() {
 }
 
 #[test]
+fn an_async_runtime_is_named_in_place_of_its_condvar() {
+    /// Waits as the runtime of that name does.
+    mod tokio {
+        #[inline(never)]
+        pub(super) fn block_on() {
+            let lock = std::sync::Mutex::new(());
+            drop(std::sync::Condvar::new().wait_while(lock.lock().unwrap(), |()| true));
+        }
+    }
+    assert_names(&failure(run(short_stall_limit(1), tokio::block_on)), FailureKind::OutsideWorld, "an async runtime");
+}
+
+#[test]
 fn a_contended_std_mutex_is_named() {
     let lock = Arc::new(std::sync::Mutex::new(()));
     let program = move || {

@@ -151,6 +151,20 @@ const aPauseIsDrawn = async (page) => {
   assert.match(await text(page, "#picture"), /is paused.*goes on/s);
 };
 
+const thePossibleCauseComesFirst = async (page) => {
+  assert.match(await text(page, "#headline + #causes"), /^Possible cause: warning\[missed-notification\]/);
+  await page.locator("#causes button").click();
+  assert.match(await text(page, "#about"), /warning.*missed-notification/);
+};
+
+const aLostHeartbeatNamesItsReceiver = async (page) => {
+  const labels = await page.evaluate(() => {
+    const run = readRun(JSON.parse(document.getElementById("run").textContent));
+    return drawnOf(run).beats.filter(({ lost }) => lost > 0).flatMap((beats) => beats.labels);
+  });
+  assert.ok(labels.length > 0 && labels.every((label) => /to S\d/.test(label)), `each names its receiver: ${labels}`);
+};
+
 const uses = [
   ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
   ["red/what-if-markup.html", theLinesOfAFileStayText],
@@ -158,6 +172,8 @@ const uses = [
   ["red/what-if-own.html", aPauseIsDrawn],
   ...usesOfGroups,
   ["red/warning.html", aWarningIsMarked],
+  ["red/waits.html", thePossibleCauseComesFirst],
+  ["many_elections_2a.html", aLostHeartbeatNamesItsReceiver],
   ["red/version-1.html", theViolatedRuleIsSelected],
   ["red/version-2.html", theViolatedRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],

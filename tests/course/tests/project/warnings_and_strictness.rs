@@ -104,4 +104,8 @@ fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
     let (error, _) = text.split_once("\n\nwarning[").expect("the warning follows");
     assert!(error.contains("the test waits for"), "{text}");
     cli.run(last_command(error)).exits(16).prints(&["error[time-limit]"]);
+    cli.run(&format!("{} --html page.html", last_command(error).replacen("run ", "replay ", 1))).exits(16);
+    let page = cli.read("page.html");
+    assert!(page.contains("\"possible_causes\":[\"warning[missed-notification]"));
+    std::fs::write(super::html_pages::red("waits.html"), page).expect("the folder takes files");
 }
