@@ -1,12 +1,15 @@
 //! Stores what earlier rounds have found, so that a round late in the course need not grade all parts again.
 //!
-//! The file only saves time. If it is missing, damaged or of another version, the parts are graded again.
+//! If the file is missing, damaged or of another version, the parts are graded again, and what the student has passed
+//! over is in the way again.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+
+use crate::message::RunName;
 
 const VERSION: u32 = 1;
 
@@ -32,6 +35,29 @@ pub(crate) struct PartMemory {
     pub(crate) grade: Option<Grade>,
     /// The test and the seed of the run that failed last, which the next round tries first.
     pub(crate) failed: Option<(String, u64)>,
+    /// The broken rules that the student has passed over, and that still occur as far as is known.
+    #[serde(default)]
+    pub(crate) passed_over: Vec<PassedOver>,
+}
+
+/// A broken safety rule whose harm was not found, and which the student has chosen to pass over in one part.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct PassedOver {
+    /// The code of the finding, such as `gap-accepted`.
+    pub code: String,
+    /// The runs in which the finding is passed over.
+    pub scope: Scope,
+    /// A run that has the finding.
+    pub run: RunName,
+}
+
+/// The two kinds of runs of a part. Each kind has its own search for harm, since a step can show less harm than a test.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Scope {
+    /// The runs of the part's steps.
+    Steps,
+    /// The runs of the part's graded tests.
+    Tests,
 }
 
 /// The result of a part whose runs have all passed.
@@ -54,6 +80,19 @@ impl Memory {
     /// Forgets that a part is done, so that it is graded again.
     pub fn reopen(&mut self, part: &str) {
         self.change(part, |part| part.graded = None);
+    }
+
+    /// Returns what the student has passed over in a part.
+    pub fn passed_over(&self, part: &str) -> Vec<PassedOver> {
+        self.of(part).passed_over
+    }
+
+    /// Notes that the student passes over a finding in a part.
+    pub fn pass_over(&mut self, part: &str, entry: PassedOver) {
+        self.change(part, |part| {
+            part.passed_over.retain(|known| known.code != entry.code || known.scope != entry.scope);
+            part.passed_over.push(entry);
+        });
     }
 
     pub(crate) fn of(&self, part: &str) -> PartMemory {
@@ -82,6 +121,8 @@ mod tests {
         assert_eq!(Memory::at(&path).of("2a").graded.as_deref(), Some("digest"));
 
         let stored = fs::read_to_string(&path).unwrap();
+        fs::write(&path, stored.replace(",\"passed_over\":[]", "")).unwrap();
+        assert!(stored.contains("passed_over") && Memory::at(&path).of("2a").graded.is_some(), "an older file is read");
         for other in [&stored.replace("\"version\":1", "\"version\":2"), &stored[..20]] {
             fs::write(&path, other).unwrap();
             assert_eq!(Memory::at(&path).of("2a"), PartMemory::default());

@@ -30,11 +30,20 @@ pub struct Standing {
     pub warnings: String,
 }
 
+impl Standing {
+    /// True if a part is finished only because the student has passed over a broken rule.
+    pub(crate) fn has_passed_over(&self) -> bool {
+        self.parts.iter().any(|(_, state)| *state == PartState::PassedOver)
+    }
+}
+
 /// How far a student is with one part.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum PartState {
     /// The part has passed a graded run.
     Done,
+    /// The part has passed a graded run, except for the broken rules that the student has passed over.
+    PassedOver,
     /// The student works on this part.
     Current,
     /// The student has gone on to a later part, and this part has not passed a graded run.
@@ -72,4 +81,15 @@ pub struct Obstacle {
     pub page: Option<String>,
     /// The exit code that `cargo lab run` has for this failure.
     pub exit_code: u8,
+    /// The failed run, if the student may ask to pass over it: it has broken a safety rule, and has shown no harm.
+    pub passable: Option<RunName>,
+}
+
+/// A step or a test, under one seed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RunName {
+    /// The name of the step or the test.
+    pub test: String,
+    /// The seed of the run.
+    pub seed: u64,
 }

@@ -16,6 +16,8 @@ use crate::text;
 const COLUMNS: usize = 80;
 /// The exit code if the workspace does not compile, which is cargo's.
 const NOT_BUILT: u8 = 101;
+/// The exit code if only what was passed over fails, which is that of a broken rule in `lab run`.
+const RULE_BROKEN: u8 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Print the first step or test that fails, with its task: one round of `watch`, without a terminal.
@@ -26,6 +28,9 @@ pub struct Next {
     /// Print the first hint too, or the first N hints
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
     hint: Option<usize>,
+    /// If the failure is a broken safety rule, search for its harm, and go on to the next failure if none is found
+    #[arg(long)]
+    pass_over: bool,
 }
 
 /// Print the first step or test that fails, with its first hint: the same as `next --hint`.
@@ -45,7 +50,7 @@ impl Hint {
     ///
     /// If there is no workspace or no such part, or the tests cannot be run.
     pub fn execute(self) -> Result<ExitCode, String> {
-        Next { part: self.part, hint: Some(self.hint) }.execute()
+        Next { part: self.part, hint: Some(self.hint), pass_over: false }.execute()
     }
 }
 
@@ -56,13 +61,22 @@ impl Next {
     ///
     /// If there is no workspace or no such part, or the tests cannot be run.
     pub fn execute(self) -> Result<ExitCode, String> {
-        let (request, signals) = (Request::new(self.part)?, Signals::note()?);
-        let result = last_standing(&request, &signals);
+        let (mut request, signals) = (Request::new(self.part)?, Signals::note()?);
+        let mut result = last_standing(&request, &signals);
+        if self.pass_over
+            && let Ok(Some(standing)) = &mut result
+        {
+            match standing.obstacle.as_ref().and_then(|obstacle| obstacle.passable.clone()) {
+                Some(run) => {
+                    request.passes_over = Some(run);
+                    result = last_standing(&request, &signals);
+                }
+                None => standing.notes.push(text::NOT_PASSABLE.to_owned()),
+            }
+        }
         show_activity("");
         let (lines, code) = match result {
-            Ok(Some(standing)) => {
-                (lines(&standing, self.hint.unwrap_or(0)), standing.obstacle.map_or(0, |obstacle| obstacle.exit_code))
-            }
+            Ok(Some(standing)) => (lines(&standing, self.hint.unwrap_or(0)), exit_code(&standing)),
             Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests have no result".to_owned()),
             Err(Trouble::Build(errors)) => (text::report(&errors, usize::MAX), NOT_BUILT),
             Err(Trouble::Other(message)) => return Err(message),
@@ -70,6 +84,14 @@ impl Next {
         // A reader such as `head` may close the pipe.
         let _ = writeln!(std::io::stdout(), "{}", lines.join("\n"));
         Ok(code.into())
+    }
+}
+
+fn exit_code(standing: &Standing) -> u8 {
+    match &standing.obstacle {
+        Some(obstacle) => obstacle.exit_code,
+        None if standing.has_passed_over() => RULE_BROKEN,
+        None => 0,
     }
 }
 
@@ -106,5 +128,8 @@ fn lines(standing: &Standing, hints: usize) -> Vec<String> {
     });
     // A command in the report has to stay on one line, to be copied.
     let (task, report) = (text::task(obstacle, COLUMNS), text::report(&obstacle.report, usize::MAX));
-    text::joined([header, task, report, warnings, text::hints(obstacle, hints, COLUMNS), Vec::from_iter(offer)])
+    let passing = "If you doubt this finding, `next --pass-over` searches for its harm, and goes on if it finds none.";
+    let passing = obstacle.passable.as_ref().map_or(Vec::new(), |_| text::prose(passing, COLUMNS));
+    let offers = [Vec::from_iter(offer), passing].concat();
+    text::joined([header, task, report, warnings, text::hints(obstacle, hints, COLUMNS), offers])
 }

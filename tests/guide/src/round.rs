@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::ROUND_VERB;
 use crate::child::{Child, Output};
-use crate::message::{Message, Standing};
+use crate::message::{Message, RunName, Standing};
 
 /// How many of the compiler's errors are shown. Later errors often follow from the first.
 const ERRORS_SHOWN: usize = 3;
@@ -30,6 +30,8 @@ pub(crate) struct Request {
     part: Option<String>,
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
     pub(crate) reopens: bool,
+    /// The red run that the student wants to pass over. That holds for one round.
+    pub(crate) passes_over: Option<RunName>,
 }
 
 impl Request {
@@ -45,7 +47,7 @@ impl Request {
                 return Err(format!("this workspace has no part `{part}`; name one of {}, or none", own.join(", ")));
             }
         }
-        Ok(Self { root, reopens: part.is_some(), part })
+        Ok(Self { root, reopens: part.is_some(), part, passes_over: None })
     }
 }
 
@@ -155,6 +157,9 @@ impl Round {
             Some(Build { program: Some(program), .. }) if status.success() => {
                 let mut lab = Command::new(program);
                 lab.arg(ROUND_VERB).args(&self.request.part).args(self.request.reopens.then_some("--reopen"));
+                if let Some(RunName { test, seed }) = &self.request.passes_over {
+                    lab.args(["--pass-over", test, "--seed", &seed.to_string()]);
+                }
                 self.child = Child::spawn(lab).map_err(|error| unstarted("lab", &error))?;
                 Ok(Some(Event::Activity("Testing".to_owned())))
             }

@@ -9,8 +9,11 @@
 //!
 //! Whenever a part is finished, and before the screen says that the course is done, the earlier parts are graded again. No
 //! part is run again while the crates that it uses are unchanged.
+//!
+//! A broken rule that the student has passed over does not stop a round. It stays on a list, until all steps or a graded
+//! run of its part are free of it.
 
-use crate::memory::{Grade, Memory};
+use crate::memory::{Grade, Memory, PassedOver, Scope};
 use crate::message::PartState;
 
 /// How many warnings of a finished part are named.
@@ -78,6 +81,9 @@ pub trait Examiner {
         first: Option<(String, u64)>,
     ) -> Result<Grade, Failed<Self::Run>>;
 
+    /// Returns the findings that runs have gone past since the last call, each with the first such run.
+    fn take_passed_over(&mut self) -> Vec<PassedOver>;
+
     /// Says that the current part of `parts` is about to be graded, which may take minutes.
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>);
 
@@ -130,7 +136,9 @@ impl<E: Examiner> Walk<'_, E> {
                 self.skipped.push(at);
             } else if known.graded.is_some() || self.is_before_chosen(at) {
                 if known.sampled.as_ref() != Some(&stage.digest) {
-                    self.run_steps(at, Depth::Sample)?;
+                    // Only all seeds can show that a step which was passed over is mended.
+                    let has_red_step = known.passed_over.iter().any(|entry| entry.scope == Scope::Steps);
+                    self.run_steps(at, if has_red_step { Depth::Graded } else { Depth::Sample })?;
                 }
                 self.passed.push(at);
             } else {
@@ -183,7 +191,20 @@ impl<E: Examiner> Walk<'_, E> {
     fn run_steps(&mut self, at: usize, depth: Depth) -> Result<(), Stop<E::Run>> {
         let stage = &self.stages[at];
         let was_done = self.memory.of(&stage.name).graded.is_some();
-        self.examiner.run_steps(stage, depth).map_err(|failed| Stop { at, was_done, run: failed.run })
+        let result = self.examiner.run_steps(stage, depth);
+        self.update_list(stage, Scope::Steps, result.is_ok() && depth == Depth::Graded);
+        result.map_err(|failed| Stop { at, was_done, run: failed.run })
+    }
+
+    /// If all runs of a part's `scope` were made just now, keeps on the list only what these runs have gone past.
+    fn update_list(&mut self, stage: &Stage, scope: Scope, has_made_all: bool) {
+        let met = self.examiner.take_passed_over();
+        if has_made_all && !self.memory.passed_over(&stage.name).is_empty() {
+            self.memory.change(&stage.name, |part| {
+                part.passed_over.retain(|entry| entry.scope != scope);
+                part.passed_over.extend(met.into_iter().filter(|entry| entry.scope == scope));
+            });
+        }
     }
 
     fn run_tests(&mut self, at: usize, depth: Depth) -> Result<(), Stop<E::Run>> {
@@ -193,6 +214,7 @@ impl<E: Examiner> Walk<'_, E> {
             self.examiner.announce_grading(self.named(self.states(at)));
         }
         let result = self.examiner.run_tests(stage, depth, known.failed);
+        self.update_list(stage, Scope::Tests, result.is_ok() && depth == Depth::Graded);
         self.memory.change(&stage.name, |part| match &result {
             Ok(grade) => {
                 part.sampled = Some(stage.digest.clone());
@@ -220,6 +242,7 @@ impl<E: Examiner> Walk<'_, E> {
             _ if at == current => PartState::Current,
             _ if stage.is_bonus && (at > current || self.skipped.contains(&at)) => PartState::Bonus,
             _ if at > current => PartState::Ahead,
+            Some(_) if !self.memory.passed_over(&stage.name).is_empty() => PartState::PassedOver,
             Some(_) => PartState::Done,
             None => PartState::Skipped,
         };
@@ -233,7 +256,8 @@ impl<E: Examiner> Walk<'_, E> {
     fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>) -> Vec<String> {
         let (name, title) = (|at: usize| &*self.stages[at].name, |at: usize| self.stages[at].name.to_uppercase());
         let with = |state| (0..states.len()).filter(move |at| states[*at] == state);
-        let finished = with(PartState::Done).next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
+        let graded = || (0..states.len()).filter(|at| matches!(states[*at], PartState::Done | PartState::PassedOver));
+        let finished = graded().next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
         let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
         if let Some(&Stop { at, was_done, .. }) = stop {
             notes.extend(match (self.chosen.filter(|chosen| at < *chosen), self.alternative(at)) {
@@ -251,11 +275,32 @@ impl<E: Examiner> Walk<'_, E> {
             let open = with(PartState::Skipped).take(1).chain(with(PartState::Bonus));
             notes.extend(open.map(|at| format!("To do {} too, run `cargo lab watch {}`.", title(at), name(at))));
         }
-        let warned = Vec::from_iter(with(PartState::Done).map(name).filter(|name| self.memory.of(name).has_warnings));
+        let warned = Vec::from_iter(graded().map(name).filter(|name| self.memory.of(name).has_warnings));
         if !warned.is_empty() {
             notes.push(format!("Warnings may cost points: `cargo lab run {}` shows them.", warned.join(" ")));
         }
+        notes.extend(self.list_notes());
         notes
+    }
+
+    /// Returns a line for each code that the student has passed over, with its parts and the command for its report.
+    fn list_notes(&self) -> Vec<String> {
+        let mut codes: Vec<(PassedOver, Vec<String>)> = Vec::new();
+        for stage in self.stages {
+            let title = stage.name.to_uppercase();
+            for entry in self.memory.passed_over(&stage.name) {
+                match codes.iter_mut().find(|(known, _)| known.code == entry.code) {
+                    Some((_, parts)) if parts.contains(&title) => {}
+                    Some((_, parts)) => parts.push(title.clone()),
+                    None => codes.push((entry, vec![title.clone()])),
+                }
+            }
+        }
+        let line = |(PassedOver { code, run, .. }, parts): (PassedOver, Vec<String>)| {
+            let parts = parts.join(", ");
+            format!("Still to mend in {parts}: `{code}`. See `cargo lab run {} --seed {}`.", run.test, run.seed)
+        };
+        codes.into_iter().map(line).collect()
     }
 
     /// Returns the points and the warnings of a finished part, as long as its sources are those that were graded.
@@ -270,7 +315,9 @@ impl<E: Examiner> Walk<'_, E> {
             1 => " and a warning:".to_owned(),
             count => format!(" and {count} warnings:"),
         };
-        let score = format!("{} is done, with {points} points{ending}", stage.name.to_uppercase());
+        // A graded run searches for harm again, which would cost more points.
+        let result = if known.passed_over.is_empty() { "is done, with" } else { "is passed over, with at most" };
+        let score = format!("{} {result} {points} points{ending}", stage.name.to_uppercase());
         [score].into_iter().chain(warnings.into_iter().take(WARNINGS_SHOWN)).collect()
     }
 }

@@ -160,7 +160,9 @@ impl Screen {
         let hint = self.obstacle().filter(|obstacle| self.hints_shown < obstacle.hints.len()).map(|_| "h hint");
         let task = self.obstacle().filter(|obstacle| !obstacle.task.is_empty()).map(|_| "t task");
         let page = self.obstacle().and_then(|obstacle| obstacle.page.as_ref()).map(|_| "o open page");
-        let keys = [hint, task, page].into_iter().flatten().chain(["r run again", "arrows/space scroll", "q quit"]);
+        let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p pass over");
+        let always = ["r run again", "arrows/space scroll", "q quit"];
+        let keys = [hint, task, page, pass].into_iter().flatten().chain(always);
         Vec::from_iter(keys).join("   ")
     }
 }

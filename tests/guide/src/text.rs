@@ -7,7 +7,10 @@ use console::{Style, measure_text_width};
 
 use crate::message::{Obstacle, PartState, Standing};
 
+/// The answer to a student who wants to pass over any other failure.
+pub(crate) const NOT_PASSABLE: &str = "Only a broken safety rule without harm can be passed over.";
 const GRADING: &str = "No run has failed so far. The part is being graded.";
+const ONLY_PASSED_OVER: &str = "Only what you have passed over still fails. `cargo lab run` prints what that costs.";
 const DONE: &str = "Done. `cargo lab run` prints your points.";
 
 /// Returns the lines that say where the student is: the parts, the failing test with its situation, and the notes about the route.
@@ -15,6 +18,9 @@ pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
     let mut lines = parts(standing, width);
     lines.extend(match &standing.obstacle {
         Some(obstacle) => styled(&Style::new().bold(), prose(&obstacle.headline, width)),
+        None if standing.has_passed_over() && !standing.is_grading => {
+            styled(&Style::new().yellow().bold(), prose(ONLY_PASSED_OVER, width))
+        }
         None => styled(&Style::new().green().bold(), prose(if standing.is_grading { GRADING } else { DONE }, width)),
     });
     let situation = standing.obstacle.iter().map(|obstacle| &obstacle.situation).filter(|text| !text.is_empty());
@@ -34,6 +40,7 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
     for (name, state) in &standing.parts {
         let (word, style) = match state {
             PartState::Done => ("done", Style::new().green()),
+            PartState::PassedOver => ("passed over", Style::new().yellow()),
             PartState::Current => (&*bar, Style::new().bold()),
             PartState::Skipped => ("skipped", Style::new().dim()),
             PartState::Bonus => ("bonus", Style::new().dim()),

@@ -11,6 +11,7 @@ use crate::round::{self, Event, Request, Round};
 use crate::saves::Saves;
 use crate::screen::Screen;
 use crate::terminal::{Terminal, quits};
+use crate::text::NOT_PASSABLE;
 
 /// How long the loop waits for a key, before it looks at the round, the files and the terminal's size again.
 const TICK: Duration = Duration::from_millis(25);
@@ -95,6 +96,7 @@ impl Session {
         if self.is_due && !self.round.as_ref().is_some_and(Round::is_building) {
             (self.round, self.is_due, has_changed) = (None, false, true);
             self.round = Round::begin(&self.request).map_err(|trouble| self.screen.show_trouble(trouble)).ok();
+            self.request.passes_over = None;
             (self.screen.activity, self.screen.answer) = (self.round.as_ref().map(|_| "Building".to_owned()), None);
             self.screen.scroll(isize::MIN);
         }
@@ -107,6 +109,7 @@ impl Session {
             Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
             Key::Char('t' | 'T') => self.screen.toggle_task(),
             Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
+            Key::Char('p' | 'P') => self.pass_over(),
             Key::Char('r' | 'R') => self.is_due = true,
             Key::ArrowDown | Key::Enter | Key::Char('j') => self.screen.scroll(1),
             Key::ArrowUp | Key::Char('k') => self.screen.scroll(-1),
@@ -115,6 +118,17 @@ impl Session {
             Key::Home | Key::Char('g') => self.screen.scroll(isize::MIN),
             Key::End | Key::Char('G') => self.screen.scroll(isize::MAX),
             _ => {}
+        }
+    }
+
+    /// Has the next round search for the harm of the failure on the screen, and go past the failure if it finds none.
+    fn pass_over(&mut self) {
+        match self.screen.obstacle().and_then(|obstacle| obstacle.passable.clone()) {
+            Some(run) => {
+                self.request.passes_over = Some(run);
+                self.is_due = true;
+            }
+            None => self.screen.answer = Some(NOT_PASSABLE.to_owned()),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Tests the route with a student whose program is a list of the checks that it fails.
 
 use super::*;
+use crate::message::RunName;
 
 /// The parts, each with its crate and with all parts that it needs.
 const COURSE: [(&str, &str, &str); 6] = [
@@ -18,6 +19,9 @@ struct Student {
     written: &'static str,
     /// The checks that fail although their part is written, such as `tests 2a Graded`.
     failing: &'static str,
+    /// The checks whose runs go past a finding that the student has passed over, such as `steps 2a`.
+    going_past: &'static str,
+    met: Vec<PassedOver>,
     /// The crate of each save so far.
     saves: Vec<&'static str>,
     memory: Option<Memory>,
@@ -45,6 +49,9 @@ impl Student {
 
     fn check(&mut self, stage: &Stage, check: String) -> Result<(), Failed<String>> {
         self.log.push(check.clone());
+        if self.going_past.contains(&check[.."steps 2a".len()]) {
+            self.met.push(entry(if check.starts_with("steps") { Scope::Steps } else { Scope::Tests }));
+        }
         let passes = self.written.contains(&stage.name) && !self.failing.contains(&check);
         if passes { Ok(()) } else { Err(Failed { test: "test".to_owned(), seed: 17, run: stage.name.clone() }) }
     }
@@ -73,12 +80,20 @@ impl Examiner for Student {
             .map(|()| Grade { points: "9/10".to_owned(), warnings })
     }
 
+    fn take_passed_over(&mut self) -> Vec<PassedOver> {
+        std::mem::take(&mut self.met)
+    }
+
     fn announce_grading(&mut self, _: Vec<(String, PartState)>) {}
 
     fn show(&mut self, parts: Vec<(String, PartState)>, notes: Vec<String>, failed: Option<String>) {
         self.log.push(failed.map_or("ALL DONE".to_owned(), |part| format!("RED {part}")));
         (self.states, self.notes) = (parts.into_iter().map(|(_, state)| state).collect(), notes.join(" "));
     }
+}
+
+fn entry(scope: Scope) -> PassedOver {
+    PassedOver { code: "gap".to_owned(), scope, run: RunName { test: "red".to_owned(), seed: 3 } }
 }
 
 /// Returns a student who has finished these parts in an earlier round.
@@ -172,4 +187,27 @@ fn a_rare_regression_is_found_when_a_part_is_finished_and_when_all_are() {
     let mut student = after("2a 2b 3a");
     student.failing = "tests 2b Graded";
     assert!(student.round("raft", None).ends_with("tests 3a Sample, tests 2a Graded, tests 2b Graded, RED 2b"));
+}
+
+#[test]
+fn what_is_passed_over_stays_on_the_list_until_all_its_runs_are_free_of_it() {
+    let mut student = after("2a");
+    let memory = student.memory.as_mut().unwrap();
+    memory.pass_over("2a", entry(Scope::Steps));
+    memory.pass_over("2b", entry(Scope::Tests));
+    student.written = "2a 2b";
+    student.going_past = "steps 2a, tests 2b";
+    assert!(student.round("raft", None).ends_with("RED 3a"));
+    assert_eq!(student.states[2..4], [PartState::PassedOver; 2]);
+    assert!(student.notes.starts_with("2B is passed over, with at most 9/10 points."), "{}", student.notes);
+    assert!(student.notes.ends_with("Still to mend in 2A, 2B: `gap`. See `cargo lab run red --seed 3`."));
+
+    // The steps are run with all seeds at once. A sample of the tests proves nothing.
+    student.going_past = "";
+    assert!(student.round("raft", None).starts_with("steps 2a Graded, steps 2b Sample"));
+    assert_eq!(student.states[2..4], [PartState::Done, PartState::PassedOver]);
+    assert_eq!(student.memory.as_ref().unwrap().passed_over("2b"), [entry(Scope::Tests)]);
+    student.written = "2a 2b 3a";
+    assert!(student.round("kvraft", None).ends_with("ALL DONE"));
+    assert!(student.states[3] == PartState::Done && !student.notes.contains("mend"), "{}", student.notes);
 }

@@ -13,6 +13,7 @@ mod merge_results;
 mod mit_name_hints;
 mod obstacle;
 mod part_searches;
+mod passing_over;
 mod progress;
 mod replay;
 mod round;

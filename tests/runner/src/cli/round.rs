@@ -2,6 +2,8 @@
 //!
 //! `guide::route` says which tests to run. This file runs them, and writes the results as `guide::message`s.
 
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -13,16 +15,17 @@ use course_config::Course;
 use grading::check::Finding;
 use grading::suites::{LabTest, Registry, Scoring, check_course};
 use grading::watch::Strictness;
-use guide::memory::{Grade, Memory};
-use guide::message::{Message, PartState, Standing};
+use guide::memory::{Grade, Memory, PassedOver};
+use guide::message::{Message, Obstacle, PartState, RunName, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
 use super::obstacle::{is_unwritten, obstacle};
+use super::passing_over::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
-    FailFast, Jobs, Pool, Report, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
+    FailFast, Job, Jobs, Pool, Report, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
 };
 
 /// How many seeds a sample has of each step. It has one seed of each graded test.
@@ -37,6 +40,12 @@ pub(super) struct Round {
     /// Grade the part again, even if it is done
     #[arg(long)]
     reopen: bool,
+    /// Pass over the failure of this step or test, unless a search finds harm
+    #[arg(long, value_name = "TEST")]
+    pass_over: Option<String>,
+    /// The seed of that failure
+    #[arg(long, default_value_t = 0)]
+    seed: u64,
 }
 
 impl Round {
@@ -59,7 +68,23 @@ impl Round {
         let (pool, saved) =
             (Pool::new(&Setting::of(processors())), Saved::all().into_iter().collect::<Result<_, _>>()?);
         let scoring = Scoring::of_workspace()?;
-        let mut tests = Tests { registry, course, root, strictness, scoring, saved, pool, grading: None };
+        let mut tests = Tests {
+            registry,
+            course,
+            root,
+            strictness,
+            scoring,
+            saved,
+            pool,
+            grading: None,
+            passed_over: BTreeMap::new(),
+            gone_past: Vec::new(),
+            answer: None,
+        };
+        if let Some(test) = self.pass_over.and_then(|name| registry.find(&name)) {
+            tests.pass_over(test, self.seed, &mut memory)?;
+        }
+        tests.passed_over = registry.parts.iter().map(|part| (part.name, memory.passed_over(part.name))).collect();
         route::follow(&stages, self.part.as_deref(), &mut memory, &mut tests);
         Ok(ExitCode::SUCCESS)
     }
@@ -97,6 +122,12 @@ struct Tests<'a> {
     pool: Pool,
     /// What to show in place of the last failure, if the current graded run goes on for a while.
     grading: Option<Standing>,
+    /// What the student has passed over, by the name of the part.
+    passed_over: BTreeMap<&'static str, Vec<PassedOver>>,
+    /// The findings that runs have gone past, until the route asks for them.
+    gone_past: Vec<PassedOver>,
+    /// The answer to a student who has asked this round to pass over a failure.
+    answer: Option<String>,
 }
 
 impl Tests<'_> {
@@ -108,16 +139,65 @@ impl Tests<'_> {
         self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
     }
 
-    /// Makes the runs in their order, until one fails. The runs are those of one part.
+    fn passed_over_in(&self, test: &LabTest) -> &[PassedOver] {
+        self.passed_over.get(test.part.name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Searches for the harm of a red run, and notes in `memory` that the student passes over the run if it finds none.
+    fn pass_over(&mut self, test: &'static LabTest, seed: u64, memory: &mut Memory) -> Result<(), String> {
+        let Err(red) = self.run("the failed run again", vec![(test, seed)]) else { return Ok(()) };
+        let told = Cell::new(None);
+        let on_progress = |percent| {
+            if told.replace(Some(percent)) != Some(percent) {
+                send(&Message::Activity(format!("Searching for harm: {percent} %")));
+            }
+        };
+        let budget = self.course.weights.harm_search_steps;
+        let answer = passing_over::examine(&red.run.run, &mut self.pool, self.registry, budget, &on_progress)?;
+        self.answer = Some(match answer {
+            Answer::Refused(reason) => reason,
+            Answer::Granted(entry, runs) => {
+                let answer = format!("`{}` is passed over: no harm was found in {runs} runs.", entry.code);
+                memory.pass_over(test.part.name, entry);
+                answer
+            }
+        });
+        Ok(())
+    }
+
+    /// Returns the report of what fails after the violation of `red`, which the student has passed over.
+    fn later_failure(&mut self, red: Report) -> Report {
+        let job = Job { strictness: Strictness::UntilHarm, ..red.run.job };
+        let jobs = Jobs::new([(job.case, SeedRange::only(job.seed))], job.strictness);
+        let mut later = None;
+        let keep = |report: Report| {
+            later = report.run.failure().is_some().then_some(report);
+            ControlFlow::Break(())
+        };
+        // Without a worker, the first report is still true.
+        let _ = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, keep);
+        later.unwrap_or(red)
+    }
+
+    /// Makes the runs in their order, until one fails in a way that is not passed over. The runs are those of one part.
     fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<Grade, Failed<Box<Report>>> {
+        let list = runs.first().map_or(Vec::new(), |(test, _)| self.passed_over_in(test).to_vec());
         let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
-        let jobs = Jobs::new(ranges, self.strictness);
+        let mut jobs = Jobs::new(ranges, self.strictness);
+        jobs.is_graded = !list.is_empty();
+        let mut gone_past: Vec<PassedOver> = Vec::new();
         let (mut passed, mut last, mut told) = (0, None, Instant::now());
         let (mut card, mut warnings) = (Card::default(), Vec::new());
         send(&Message::Activity(format!("Running {what}")));
         let mut grading = self.grading.take();
         let each = |report: Report| {
-            if report.run.failure().is_some() || report.run.is_unknown() {
+            let then_passes = report.run.continuation.as_ref().is_some_and(|continuation| continuation.passed);
+            if let Some(entry) = passing_over::covering(&list, &report.run).filter(|_| then_passes) {
+                if gone_past.iter().all(|known| known.code != entry.code) {
+                    let run = RunName { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed };
+                    gone_past.push(PassedOver { run, ..entry.clone() });
+                }
+            } else if report.run.failure().is_some() || report.run.is_unknown() {
                 last = Some(report);
                 return ControlFlow::Break(());
             }
@@ -140,7 +220,12 @@ impl Tests<'_> {
         }
         let points = card.points(self.registry, self.scoring).first().map(report::PartPoints::score);
         let grade = Grade { points: points.unwrap_or_default(), warnings: warnings.iter().map(warning_line).collect() };
-        last.map_or(Ok(grade), |report| Err(failed(report)))
+        self.gone_past = gone_past;
+        match last {
+            None => Ok(grade),
+            Some(red) if passing_over::covering(&list, &red.run).is_some() => Err(failed(self.later_failure(red))),
+            Some(red) => Err(failed(red)),
+        }
     }
 }
 
@@ -204,9 +289,18 @@ impl Examiner for Tests<'_> {
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
-            replayed.filter(|report| report.run.failure().is_some()).map_or(Ok(()), |report| Err(failed(report)))?;
+            let Some(red) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
+            match passing_over::covering(self.passed_over_in(red.run.job.case.test), &red.run).cloned() {
+                Some(entry) if self.gone_past.iter().any(|known| known.code == entry.code) => {}
+                Some(entry) => self.gone_past.push(entry),
+                None => return Err(failed(red)),
+            }
         }
         Ok(grade)
+    }
+
+    fn take_passed_over(&mut self) -> Vec<PassedOver> {
+        std::mem::take(&mut self.gone_past)
     }
 
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>) {
@@ -214,13 +308,19 @@ impl Examiner for Tests<'_> {
     }
 
     fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Box<Report>>) {
+        notes.splice(..0, self.answer.clone());
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {
             notes.push("Your code uses std where it needs labsim: see the warnings at the end.".to_owned());
         }
         let standing = Standing { parts, notes, warnings, ..Standing::default() };
+        let passable =
+            failed.as_deref().and_then(|red| passing_over::offer(self.passed_over_in(red.run.job.case.test), red));
         let show = |report: Option<&Report>| {
-            let obstacle = report.map(|report| obstacle(report, self.registry, &self.course, &self.root));
+            let obstacle = report.map(|report| Obstacle {
+                passable: passable.clone(),
+                ..obstacle(report, self.registry, &self.course, &self.root)
+            });
             send(&Message::Standing(Box::new(Standing { obstacle, ..standing.clone() })));
         };
         let Some(failed) = failed.as_deref().filter(|failed| failed.saved.is_none()) else {

@@ -12,7 +12,7 @@ use course_config::Course;
 use std_uses::{ALLOW, Kind, StdUse};
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style};
-use crate::run::{sources, variable};
+use crate::run::{hand_in, sources, variable};
 
 /// True if `labsim::interpose!` intercepts std on this system.
 const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
@@ -22,7 +22,9 @@ const PLACES_MAX: usize = 20;
 /// The uses in the crates of the course's parts. `LAB_STD_USES=1` asks for all kinds on any system, and `0` for none.
 static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     let asked = variable("LAB_STD_USES").map(|value| value != "0");
-    let Some(root) = sources::root().filter(|_| asked != Some(false)) else { return BTreeSet::new() };
+    // On Linux the grader has no use for warnings that cost no points.
+    let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && hand_in::is_graded()));
+    let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
     let crates =
         BTreeSet::from_iter(Course::read(&root).unwrap_or_default().parts.into_iter().map(|part| part.package));
     let read = |path: &str| fs::read_to_string(root.join(path)).ok();

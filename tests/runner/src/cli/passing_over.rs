@@ -1,0 +1,98 @@
+//! Decides whether a student may pass over a red step or test in `lab watch`, and which runs a round then goes past.
+//!
+//! A broken safety rule of Raft is an inference, often from the student's own view, and may be wrong. So the student may
+//! go on if a search finds no harm. Such a finding usually recurs in most runs, so the choice covers its code in all steps
+//! or in all tests of the part. These runs then go on past the finding, and any other failure of theirs is reported.
+
+use grading::check::Harm;
+use grading::suites::Registry;
+use guide::memory::{PassedOver, Scope};
+use guide::message::RunName;
+
+use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Run};
+
+/// The search for the harm of a step has this share of a part's budget, since it has only that step to try.
+const STEP_BUDGET_DIVISOR: u64 = 10;
+
+/// The answer to a student who wants to pass over a run.
+pub(super) enum Answer {
+    /// No harm was found in this many runs.
+    Granted(PassedOver, u64),
+    /// The run stays in the way, for the reason in the text.
+    Refused(String),
+}
+
+fn scope_of(job: Job) -> Scope {
+    if job.case.test.handout_step().is_some() { Scope::Steps } else { Scope::Tests }
+}
+
+/// Returns the entry of `list`, which is that of the run's part, that covers the failure of `run`.
+pub(super) fn covering<'a>(list: &'a [PassedOver], run: &Run) -> Option<&'a PassedOver> {
+    let finding = run.finding().filter(|finding| Harm::is_needed_for(finding))?;
+    list.iter().find(|entry| entry.code == finding.code.name() && entry.scope == scope_of(run.job))
+}
+
+/// Returns the name of the run, if the student may ask to pass over its failure.
+pub(super) fn offer(list: &[PassedOver], report: &Report) -> Option<RunName> {
+    let Report { run, saved, .. } = report;
+    let is_passable = run.finding().is_some_and(Harm::is_needed_for) && covering(list, run).is_none();
+    (is_passable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
+}
+
+/// Searches for the harm of the red run `red`, with the `budget` of a part. `on_progress` gets a percentage.
+///
+/// # Errors
+///
+/// If no worker process starts.
+pub(super) fn examine(
+    red: &Run,
+    pool: &mut Pool,
+    registry: &Registry,
+    budget: u64,
+    on_progress: &dyn Fn(u64),
+) -> Result<Answer, String> {
+    let Some(finding) = red.finding().filter(|finding| Harm::is_needed_for(finding)) else {
+        return Ok(Answer::Refused("Nothing was passed over: that run breaks no safety rule now.".to_owned()));
+    };
+    let scope = scope_of(red.job);
+    let budget = if scope == Scope::Steps { budget / STEP_BUDGET_DIVISOR } else { budget };
+    let on_progress = |search: &HarmSearch| on_progress((search.steps / (budget / 100).max(1)).min(100));
+    let search = HarmSearcher::new(pool, registry, budget, &on_progress).search_part(red.job, None)?;
+    let code = finding.code.name().to_owned();
+    Ok(match search.harm {
+        Some(harm) => Answer::Refused(format!(
+            "`{code}` is not passed over, since a search has found harm: {}. `cargo lab run {} --harm` shows it.",
+            harm.clause(),
+            search.harmful.unwrap_or(search.from)
+        )),
+        None => {
+            let run = RunName { test: red.job.case.test.name.to_owned(), seed: red.job.seed };
+            Answer::Granted(PassedOver { code, scope, run }, search.runs)
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::check::{Code, Finding};
+
+    use super::*;
+
+    fn red(test: &str, code: Code) -> Report {
+        Run::sample(test, 7, Some(Finding::new(code))).into()
+    }
+
+    #[test]
+    fn only_a_broken_rule_without_harm_is_offered_and_only_once() {
+        let run = offer(&[], &red("backup_2b", Code::GapAccepted)).expect("it is no harm");
+        assert_eq!((&*run.test, run.seed), ("backup_2b", 7));
+        for code in [Code::CommandsAppliedDiffer, Code::Panic, Code::NoProgress, Code::TwoHolders] {
+            assert_eq!(offer(&[], &red("backup_2b", code)), None, "{code}");
+        }
+        let list = [PassedOver { code: Code::GapAccepted.name().to_owned(), scope: Scope::Tests, run }];
+        assert!(covering(&list, &red("rejoin_2b", Code::GapAccepted).run).is_some());
+        assert_eq!(offer(&list, &red("rejoin_2b", Code::GapAccepted)), None);
+        assert!(offer(&list, &red("rejoin_2b", Code::ConflictKept)).is_some());
+        assert!(offer(&list, &red("step_old_term_2b", Code::GapAccepted)).is_some());
+    }
+}
