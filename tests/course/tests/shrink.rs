@@ -148,7 +148,7 @@ fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
     let half = format!(" {:.1}/{points} ", f64::from(points) / 2.0);
     assert!(text.lines().any(|line| line.starts_with("total") && line.contains(&half)), "{text}");
     assert!(text.lines().count() <= 40 && text.lines().all(|line| line.len() <= 80), "{text}");
-    assert!(text.ends_with("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
+    assert!(text.contains("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
 }
 
 #[test]

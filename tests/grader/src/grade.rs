@@ -86,6 +86,12 @@ pub(crate) struct PartGrade {
     /// The points after all deductions, in tenths.
     pub(crate) tenths: u64,
     pub(crate) has_safety_violation: bool,
+    /// The number of runs in which no harm was found, if a safety rule is broken and the part is not limited.
+    #[serde(default)]
+    pub(crate) runs_without_harm: Option<u64>,
+    /// True if the time limit has cut the part's search for harm short, so that the points may be too high.
+    #[serde(default)]
+    pub(crate) is_provisional: bool,
     /// Each test of the part. The list is empty if the part could not be run.
     pub(crate) tests: Vec<TestGrade>,
 }
@@ -158,7 +164,27 @@ impl Assignment {
 impl PartGrade {
     /// Returns the result of a part whose tests could not be run.
     pub(crate) fn not_run(part: &AssignedPart) -> Self {
-        Self { name: part.name.clone(), tenths: 0, has_safety_violation: false, tests: Vec::new() }
+        Self {
+            name: part.name.clone(),
+            tenths: 0,
+            has_safety_violation: false,
+            runs_without_harm: None,
+            is_provisional: false,
+            tests: Vec::new(),
+        }
+    }
+
+    /// Returns the sentence that says what the part's safety violations cost, if it has any.
+    pub(crate) fn safety_sentence(&self) -> Option<String> {
+        let Some(runs) = self.runs_without_harm else {
+            return self.has_safety_violation.then(|| "A safety violation limits the points of this part.".to_owned());
+        };
+        let provisional = if self.is_provisional {
+            " The search for harm was cut short, so these points are provisional: the command that repeats all runs settles them."
+        } else {
+            ""
+        };
+        Some(format!("Broken safety rules cost a share of this part. No harm was found in {runs} runs.{provisional}"))
     }
 }
 

@@ -94,6 +94,7 @@ pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
     for (part, earned) in assignment.parts.iter().zip(&grade.parts).filter(|_| !grade.status.is_unread()) {
         let apart = if part.is_in_total { "" } else { " (not in the total)" };
         text += &format!("  part {}, {}: {} of {}{apart}\n", part.name, part.title, points(earned.tenths), part.of);
+        text.extend(earned.safety_sentence().map(|sentence| format!("    {sentence}\n")));
     }
     for (number, note) in grade.notes.iter().enumerate() {
         let label = if number == 0 && grade.status != Status::Graded { grade.status.words() } else { "note" };

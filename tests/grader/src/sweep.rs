@@ -58,6 +58,8 @@ struct PartLine {
     part: String,
     points: f64,
     safety_violation: bool,
+    runs_without_harm: Option<u64>,
+    settled_by: Option<String>,
 }
 
 impl Sweep {
@@ -69,6 +71,8 @@ impl Sweep {
             name: line.part,
             tenths: (line.points * 10.0).round() as u64,
             has_safety_violation: line.safety_violation,
+            runs_without_harm: line.runs_without_harm,
+            is_provisional: line.settled_by.is_some(),
             tests: Vec::new(),
         };
         let mut sweep = Self { parts: parts.into_iter().map(part).collect(), ..Self::default() };
@@ -167,6 +171,17 @@ mod tests {
         assert_eq!((sweep.parts[0].tenths, first.passed, first.failed, second.failed), (93, 1, 2, 1));
         assert_eq!(first.failure.as_ref().unwrap().command(), "cargo lab run a_2a --seed 3");
         assert!(sweep.is_out_of_time && sweep.hanging_tests.iter().eq(["a_2a"]));
+    }
+
+    #[test]
+    fn a_part_says_whether_it_is_limited_and_whether_its_search_was_cut_short() {
+        let sentence = |keys: &str| {
+            let summary = SUMMARY.replace(r#""of":20,"#, keys);
+            Sweep::read(summary.as_bytes()).unwrap().parts[0].safety_sentence().unwrap()
+        };
+        assert!(sentence("").contains("limits the points"));
+        assert!(sentence(r#""runs_without_harm":70,"#).ends_with("No harm was found in 70 runs."));
+        assert!(sentence(r#""runs_without_harm":7,"settled_by":"cargo lab run 2a","#).contains("provisional"));
     }
 
     #[test]

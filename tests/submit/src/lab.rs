@@ -34,6 +34,8 @@ pub(crate) struct Run {
     pub(crate) code: Option<String>,
     pub(crate) class: Option<String>,
     pub(crate) message: Option<String>,
+    /// Present if the run has broken a safety rule of Raft, which limits the part only with harm.
+    pub(crate) continuation: Option<serde::de::IgnoredAny>,
 }
 
 /// The program that contains the student's code.
@@ -74,7 +76,8 @@ impl Lab {
     pub(crate) fn probe(&self, tests: &[&str]) -> Result<Vec<Run>, String> {
         let mut runs = Vec::new();
         let each = |line: String| runs.extend(serde_json::from_str::<Run>(&line));
-        self.call(self.command("run").args(tests).args(["--seeds", "0..1", "--json"]), each)?;
+        let flags = ["--seeds", "0..1", "--json", "--search-steps=0"];
+        self.call(self.command("run").args(tests).args(flags), each)?;
         Ok(runs)
     }
 

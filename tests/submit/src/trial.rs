@@ -74,7 +74,7 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
             time.as_secs()
         ));
     }
-    print(&failures(&tallies, workspace.course.weights.safety_cap_percent));
+    print(&failures(&tallies, workspace.course.weights));
     Ok(lab.interruption().unwrap_or(code))
 }
 
@@ -179,7 +179,7 @@ fn seed_counts(tallies: &[Tally]) -> String {
 
 /// Returns the cost of each finding that has failed runs of a part, and the command that repeats its first run. Safety
 /// violations come last, where a reader looks.
-fn failures(tallies: &[Tally], safety_cap_percent: f64) -> String {
+fn failures(tallies: &[Tally], weights: course_config::Weights) -> String {
     let mut findings = BTreeMap::<(bool, &str, &str), Vec<(&Tally, &Run, u64)>>::new();
     for tally in tallies {
         for (code, (run, count)) in &tally.failures {
@@ -191,10 +191,15 @@ fn failures(tallies: &[Tally], safety_cap_percent: f64) -> String {
     for ((is_violation, part, code), tests) in findings {
         let points: u32 = tallies.iter().filter(|tally| tally.test.part == part).map(|tally| tally.test.points).sum();
         let (title, runs, first) = (part.to_uppercase(), tests.iter().map(|(.., count)| count).sum(), tests[0].1);
+        let kept = f64::from(points) * weights.safety_cap_percent / 100.0;
         let cost = if points == 0 {
             "which costs no points".to_owned()
+        } else if first.continuation.is_some() {
+            let share = weights.violations_percent;
+            format!(
+                "a safety violation: it costs {share} % of {title}, and with harm {title} earns at most {kept:.1} of {points} points"
+            )
         } else if is_violation {
-            let kept = f64::from(points) * safety_cap_percent / 100.0;
             format!("a safety violation: with one such run, {title} earns at most {kept:.1} of {points} points")
         } else {
             let tenths: u64 = tests.iter().map(|(tally, _, count)| tally.lost_tenths(*count)).sum();

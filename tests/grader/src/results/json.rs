@@ -58,6 +58,8 @@ fn of_grade(assignment: &Assignment, grade: &Grade) -> Value {
             "name": part.name,
             "points": total.map(|_| decimal(part.tenths)),
             "safety_violation": part.has_safety_violation,
+            "runs_without_harm": part.runs_without_harm,
+            "provisional": part.is_provisional,
             "tests": Value::from_iter(tests),
         })
     });

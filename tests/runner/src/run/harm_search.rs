@@ -90,6 +90,10 @@ pub(super) fn harm_of(run: &Run) -> Option<Harm> {
     violations(run).filter(holds).find_map(|violation| Harm::after(violation, end))
 }
 
+fn is_past(deadline: Option<Instant>) -> bool {
+    deadline.is_some_and(|deadline| deadline <= Instant::now())
+}
+
 fn until_harm(job: Job) -> Job {
     Job { strictness: Strictness::UntilHarm, ..job }
 }
@@ -112,6 +116,8 @@ pub struct HarmSearcher<'a> {
     pool: &'a mut Pool,
     registry: &'a Registry,
     budget: u64,
+    /// The time at which the search ends, even in the middle of a run.
+    deadline: Option<Instant>,
     /// The callback that shows progress after each run.
     on_progress: &'a dyn Fn(&HarmSearch),
     result: HarmSearch,
@@ -121,7 +127,7 @@ impl<'a> HarmSearcher<'a> {
     /// Prepares a search that spends up to `budget` simulator steps after the first violation, and calls `on_progress`
     /// after each run.
     pub fn new(pool: &'a mut Pool, registry: &'a Registry, budget: u64, on_progress: &'a dyn Fn(&HarmSearch)) -> Self {
-        Self { pool, registry, budget, on_progress, result: HarmSearch::default() }
+        Self { pool, registry, budget, deadline: None, on_progress, result: HarmSearch::default() }
     }
 
     /// Runs `cases` under `seeds`, or else under the seeds of a graded run, up to the first run that breaks a safety rule.
@@ -174,7 +180,7 @@ impl<'a> HarmSearcher<'a> {
             let violation = violation.clone();
             let parts = self.finished_parts(job.case.test.part)?;
             let planner = HarmPlanner::new(self.registry, &parts, job, &violation, job.seed);
-            self.search(planner, Some(&violation), None)?;
+            self.search(planner, Some(&violation))?;
         }
         if let Some(Report { run, .. }) = self.result.harmful.take_if(|report| report.saved.is_none()) {
             let shrunk = shrinks.then(|| self.pool.shrink(&run)).flatten();
@@ -193,6 +199,7 @@ impl<'a> HarmSearcher<'a> {
     ///
     /// If no worker process starts.
     pub fn search_part(mut self, first: Job, deadline: Option<Instant>) -> Result<PartSearch, String> {
+        self.deadline = deadline;
         let test = first.case.test;
         self.find_violation(&[first.case], Some(SeedRange::only(first.seed)))?;
         if self.result.harmful.is_none() {
@@ -201,7 +208,7 @@ impl<'a> HarmSearcher<'a> {
             let parts = Vec::from_iter(test.handout_step().is_none().then_some(test.part));
             let seeds_after = first.seed.wrapping_add(GRADED_SEEDS_MAX) % (u64::MAX / 2);
             let planner = HarmPlanner::new(self.registry, &parts, until_harm(first), &violation, seeds_after);
-            self.search(planner, None, deadline)?;
+            self.search(planner, None)?;
         }
         let harm = self.result.harm();
         Ok(PartSearch {
@@ -217,16 +224,10 @@ impl<'a> HarmSearcher<'a> {
 
     /// Spends the budget on the runs that `planner` chooses, up to the first run that ends in harm. If `preferred` is
     /// given, a run that begins with a violation of the same rule is worth a little more search.
-    fn search(
-        &mut self,
-        mut planner: HarmPlanner<'_>,
-        preferred: Option<&Finding>,
-        deadline: Option<Instant>,
-    ) -> Result<(), String> {
+    fn search(&mut self, mut planner: HarmPlanner<'_>, preferred: Option<&Finding>) -> Result<(), String> {
         let budget = self.budget;
         let mut limit = budget;
-        let is_late = || deadline.is_some_and(|deadline| deadline <= Instant::now());
-        while self.result.steps < limit && interrupted().is_none() && !is_late() {
+        while self.result.steps < limit && interrupted().is_none() && !is_past(self.deadline) {
             self.execute(planner.next_batch().into_iter(), |result, run| {
                 planner.learn(&run, cost_of(&run));
                 result.steps += cost_of(&run);
@@ -239,7 +240,7 @@ impl<'a> HarmSearcher<'a> {
                         result.harmful = Some(run.into());
                     }
                 }
-                result.steps >= limit || is_late()
+                result.steps >= limit
             })?;
         }
         // The commands in the report name the scenario files of these runs.
@@ -277,14 +278,19 @@ impl<'a> HarmSearcher<'a> {
         jobs: impl Iterator<Item = Job>,
         mut is_last: impl FnMut(&mut HarmSearch, Run) -> bool,
     ) -> Result<(), String> {
-        let Self { pool, result, on_progress, .. } = self;
+        let Self { pool, result, on_progress, deadline, .. } = self;
+        let mut fail_fast = FailFast::disabled();
+        fail_fast.deadline = *deadline;
         let each = |Report { run, .. }| {
+            if is_past(*deadline) {
+                return ControlFlow::Break(());
+            }
             result.count(&run);
             let is_last = is_last(result, run);
             on_progress(result);
             if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        pool.execute(jobs.map(|job| (until_harm(job), Task::Seed)), &mut FailFast::disabled(), |_, _| {}, each)
+        pool.execute(jobs.map(|job| (until_harm(job), Task::Seed)), &mut fail_fast, |_, _| {}, each)
     }
 }
 

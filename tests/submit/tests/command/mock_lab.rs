@@ -14,7 +14,7 @@ const TESTS: [(&str, &str, u32); 5] = [
 ];
 
 fn main() {
-    let words = Vec::from_iter(std::env::args().skip(1));
+    let words = Vec::from_iter(std::env::args().skip(1).filter(|word| word != "--search-steps=0"));
     let mut log = std::fs::File::options().append(true).create(true).open("calls.txt").unwrap();
     writeln!(log, "{}", words.join(" ")).unwrap();
     match &*words[0] {

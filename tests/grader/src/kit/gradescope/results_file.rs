@@ -94,7 +94,7 @@ impl Outcome {
         if earned.tests.is_empty() {
             return text + &format!("The tests of this part were not run: {}\n", grade.notes.join("; "));
         }
-        text.extend(earned.has_safety_violation.then_some("A safety violation limits the points of this part.\n"));
+        text.extend(earned.safety_sentence().map(|sentence| sentence + "\n"));
         for (test, failure) in earned.tests.iter().filter_map(|test| Some((test, test.failure.as_ref()?))) {
             let (name, failed, all) = (&test.name, test.failed, test.failed + test.passed);
             text +=

@@ -25,7 +25,14 @@ fn outcome(first_seed: u64, tenths: [u64; 3], headline: &str) -> Outcome {
         let arguments = vec![format!("test_{name}"), "--seed".into(), (first_seed + 3).to_string()];
         let failure = (tenths < 200).then(|| Example { headline: headline.into(), arguments });
         let test = TestGrade { name: format!("test_{name}"), passed: 19, failed: failure.is_some().into(), failure };
-        PartGrade { name: name.into(), tenths, has_safety_violation: false, tests: vec![test] }
+        PartGrade {
+            name: name.into(),
+            tenths,
+            has_safety_violation: false,
+            runs_without_harm: None,
+            is_provisional: false,
+            tests: vec![test],
+        }
     };
     let grade = Grade {
         hand_in: Identity::new("key".into(), "name".into(), Account::None),

@@ -67,7 +67,14 @@ fn grade(name: &str, account: Account, tenths: [u64; 3]) -> Grade {
         let (name, failed) = (format!("basic_{}", part.name), u64::from(tenths < 10 * part.of));
         let failure = (failed > 0).then(|| example("no leader in 5 s", &name));
         let tests = vec![TestGrade { name, passed: 10 - failed, failed, failure }];
-        PartGrade { name: part.name, tenths, has_safety_violation: false, tests }
+        PartGrade {
+            name: part.name,
+            tenths,
+            has_safety_violation: false,
+            runs_without_harm: None,
+            is_provisional: false,
+            tests,
+        }
     });
     let key = name.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "");
     Grade {
