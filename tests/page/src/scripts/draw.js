@@ -74,7 +74,8 @@ const pictureOf = (run, drawn, axis, colour) => {
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
     messages: bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]),
     beats: bandsOf(drawn.beats, (beat) => point(beat.event)),
-    marks: bandsOf(drawn.marks, (mark) => point(mark.event)),
+    // A warning about a thread of the test has no column.
+    marks: bandsOf(drawn.marks.filter((mark) => mark.column !== undefined), (mark) => point(mark.event)),
     notes: bandsOf(notesOf(drawn, axis), (note) => point(note.event)),
   };
 
