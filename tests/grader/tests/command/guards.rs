@@ -122,8 +122,14 @@ fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
     }
     desk.check("careful", "graded", 20.0, &[]);
     assert_eq!(desk.grade("careful")["notes"], Value::Array(Vec::new()));
-    assert!(desk.read("grades/students/file/run.html").contains("replay worst.run"));
-    assert!(desk.path("grades/students/file/worst.run").exists());
+    // Under some secret seeds a run has nothing to shrink. It then has no file, and its page names the seed.
+    for key in ["file", "faulty"] {
+        let has_file = desk.path(&format!("grades/students/{key}/worst.run")).exists();
+        let page = desk.read(&format!("grades/students/{key}/run.html"));
+        let (_, rerun) = page.split_once(r#""rerun":"cargo lab replay "#).expect("the page has a command");
+        let (arguments, _) = rerun.split_once('"').expect("the command ends");
+        assert!(if has_file { arguments == "worst.run" } else { arguments.contains("_2a --seed ") }, "{arguments}");
+    }
 }
 
 /// Runs a command on a kernel that seems to lack these system calls.
