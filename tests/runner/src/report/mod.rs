@@ -3,7 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | `run_json.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
-//! | `card.rs`, `points.rs`, `part_safety.rs` | the table of tests, and what findings cost |
+//! | `card/`, `points.rs`, `part_safety.rs` | the table of tests, and what findings cost |
 //! | `grouped_findings.rs` | the findings of many runs, grouped by mistake |
 //! | `one_screen_report.rs` | the report of one run that fits a screen |
 //! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |

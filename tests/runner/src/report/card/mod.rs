@@ -1,0 +1,255 @@
+//! Counts runs and searches for the report card, which is the table of each test's points, passed seeds and resource use.
+//!
+//! Runs with an unknown result are left out: they count neither as passed nor as failed.
+
+mod remarks;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::part_safety::{PartSafety, TestSafety};
+use super::points::{PartPoints, Points};
+use super::run_json::{RunLine, RunSummary, Verdict};
+use crate::run::{Job, PartSearch, TestCase};
+use grading::check::{Kind, ResourceUsage, Rule};
+use grading::suites::{Part, Registry, Scoring};
+use grading::watch::Goal;
+
+/// The totals of a set of runs: their verdicts, times and network traffic.
+#[derive(Clone, Debug, Default)]
+pub struct Tally {
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of failed runs.
+    pub failed: u64,
+    /// The number of runs with an unknown result.
+    pub unknown: u64,
+    /// The virtual time of all runs.
+    pub elapsed: Duration,
+    /// The sum of the wall times of all runs.
+    pub wall: Duration,
+    /// The CPU time of all runs.
+    pub cpu: Duration,
+    /// The number of RPCs in all runs.
+    pub rpcs: u64,
+    /// The bytes that crossed the network in all runs.
+    pub bytes: u64,
+}
+
+impl Tally {
+    fn add(&mut self, run: &RunLine) {
+        self.runs += 1;
+        self.failed += u64::from(run.verdict == Verdict::Fail);
+        self.unknown += u64::from(run.verdict == Verdict::Unknown);
+        self.elapsed += Duration::from_micros(run.virtual_us);
+        self.wall += Duration::from_micros(run.wall_us);
+        self.cpu += Duration::from_micros(run.cpu_us);
+        self.rpcs += run.rpcs;
+        self.bytes += run.bytes;
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.runs += other.runs;
+        self.failed += other.failed;
+        self.unknown += other.unknown;
+        self.elapsed += other.elapsed;
+        self.wall += other.wall;
+        self.cpu += other.cpu;
+        self.rpcs += other.rpcs;
+        self.bytes += other.bytes;
+    }
+
+    /// How many runs passed.
+    pub fn passed(&self) -> u64 {
+        self.runs - self.failed - self.unknown
+    }
+}
+
+/// The accumulated results of all runs of one test on the report card.
+#[derive(Debug, Default)]
+struct Row {
+    tally: Tally,
+    goals: BTreeSet<Goal>,
+    usage: BTreeMap<String, ResourceUsage>,
+    /// The virtual time and the seed of the shortest failed run.
+    shortest: Option<(Duration, u64)>,
+    /// The ids of the rules about which the test's runs had warnings.
+    warned_rules: BTreeSet<String>,
+    safety: TestSafety,
+}
+
+impl Row {
+    /// Returns how many kinds of resource, such as RPCs or bytes, the test's runs used more of than an economical Raft
+    /// needs.
+    fn wasted(&self) -> u64 {
+        self.usage.values().filter(|usage| is_waste(usage)).count() as u64
+    }
+
+    /// Returns the points that the test has earned, in proportion to its seeds that passed. The first element is before
+    /// the deduction for wasted resources, and the second after it.
+    fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
+        let known = self.tally.runs - self.tally.unknown;
+        if known == 0 {
+            return Default::default();
+        }
+        let of = u64::from(case.points());
+        let wasted = if scoring == Scoring::Thrift { self.wasted().min(10) } else { 0 };
+        let kept_runs = if matches!(scoring, Scoring::ByHarm(_)) { self.safety.kept_runs } else { 0 };
+        [10, 10 - wasted].map(|kept| Points { tenths: of * kept * (self.tally.passed() + kept_runs) / known, of })
+    }
+
+    fn note_findings(&mut self, run: &RunSummary) {
+        self.safety.note(run);
+        self.warned_rules.extend(run.warnings.iter().filter_map(|warning| warning.rule.clone()));
+        // A line of an earlier release has its thrift only in its figures. In a strict run, waste is the failure.
+        if run.verdict == Verdict::Pass && run.spent.values().any(is_waste) {
+            self.warned_rules.insert(Rule::Economy.id().to_owned());
+        }
+        if run.verdict == Verdict::Fail && !run.died {
+            let end = (Duration::from_micros(run.virtual_us), run.seed);
+            self.shortest = self.shortest.into_iter().chain([end]).min();
+        }
+    }
+}
+
+fn is_waste(usage: &ResourceUsage) -> bool {
+    usage.is_usual && usage.most > usage.allowed
+}
+
+/// A report card, to which runs are added one by one.
+#[derive(Debug, Default)]
+pub struct Card {
+    rows: BTreeMap<String, Row>,
+    total: Tally,
+    worst: Option<Kind>,
+    /// True if some runs were read from a results file that does not record coverage goals, the situations that a test
+    /// should reach. The card then reports no goal as missed.
+    lacks_goals: bool,
+    searches: Vec<PartSearch>,
+    /// The command that makes the searches for harm that this card lacks, if a command can go on from its runs.
+    pub(crate) settled_by: Option<String>,
+}
+
+impl Card {
+    /// Adds the result of a run to the report card.
+    pub fn count(&mut self, run: &RunSummary) {
+        let row = self.rows.entry(run.test.clone()).or_default();
+        row.tally.add(run);
+        row.goals.extend(&run.sights);
+        for (what, usage) in &run.spent {
+            row.usage.entry(what.clone()).or_insert(*usage).merge(*usage);
+        }
+        row.note_findings(run);
+        self.total.add(run);
+        self.worst = self.worst.into_iter().chain(run.kind).min();
+    }
+
+    /// Corrects the card when a second result arrives for a run that it has already counted. The new verdict in `run`
+    /// replaces a pass, or an unknown result if `was_unknown` is true.
+    pub(crate) fn count_again(&mut self, run: &RunSummary, was_unknown: bool) {
+        let Some(row) = self.rows.get_mut(&run.test) else { return };
+        for tally in [&mut row.tally, &mut self.total] {
+            tally.unknown -= u64::from(was_unknown);
+            tally.failed += u64::from(run.verdict == Verdict::Fail);
+        }
+        row.note_findings(run);
+        self.worst = self.worst.into_iter().chain(run.kind).min();
+    }
+
+    /// Tells the card that some runs were read from a results file that does not record coverage goals, the situations
+    /// that a test should reach. The card then reports no goal as missed.
+    pub fn lacks_sights(&mut self) {
+        self.lacks_goals = true;
+    }
+
+    /// Shortens a run's line for the results file. It removes the coverage goals that earlier runs of the test have
+    /// already reached, and the resource measurements that are no new maximum.
+    pub fn strip(&self, run: &mut RunLine) {
+        let Some(row) = self.rows.get(&run.test) else { return };
+        run.sights.retain(|goal| !row.goals.contains(goal));
+        run.spent.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
+    }
+
+    /// Returns the sums over all runs.
+    pub fn total(&self) -> &Tally {
+        &self.total
+    }
+
+    /// Returns the most severe kind of failure among the runs, which is the one with the lowest exit code. If no run
+    /// failed but a test has only unknown results, it returns `Kind::Harness`, a fault of the tests or the machine.
+    pub fn worst(&self) -> Option<Kind> {
+        let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
+        self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
+    }
+
+    /// Returns the card's rows: whole tests in registry order, and then single scenarios and scenario files.
+    fn rows(&self, registry: &Registry) -> Vec<(TestCase, &Row)> {
+        let order = Vec::from_iter(registry.with_steps());
+        let position = |case: &TestCase| order.iter().position(|test| test.name == case.test.name && case.is_whole());
+        let mut rows =
+            Vec::from_iter(self.rows.iter().filter_map(|(name, row)| Some((TestCase::find(registry, name)?, row))));
+        rows.sort_by_key(|(case, _)| position(case).unwrap_or(usize::MAX));
+        rows
+    }
+
+    /// Returns the points earned in each lab part, for the parts in which at least one test was run.
+    pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
+        let rows = self.rows(registry);
+        let of_part = |part: Part| {
+            let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));
+            let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
+            let points = rows.iter().map(|(case, row)| row.points(*case, scoring)).reduce(sum)?;
+            // What a step of a handout finds costs no points.
+            let rows = Vec::from_iter(rows.into_iter().filter(|(case, _)| case.test.handout_step().is_none()));
+            let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
+            Some(PartPoints::new(part, points, warned_rules, &self.safety(registry, part), scoring))
+        };
+        registry.parts.iter().copied().filter_map(of_part).collect()
+    }
+
+    /// Adds the result of a search for harm.
+    pub(crate) fn add_search(&mut self, search: PartSearch) {
+        self.searches.push(search);
+    }
+
+    /// Returns what the runs of `part` and its search have shown of its safety. Steps of the handouts do not count.
+    pub(super) fn safety(&self, registry: &Registry, part: Part) -> PartSafety {
+        let mut safety = PartSafety::default();
+        for (case, row) in self.rows(registry) {
+            if case.test.part.name == part.name && case.test.handout_step().is_none() {
+                safety.add_test(case, &row.safety);
+            }
+        }
+        self.searches.iter().filter(|search| search.part == part.name).for_each(|search| safety.add_search(search));
+        safety
+    }
+
+    /// Returns the runs at which the searches for harm begin that this card lacks. Only a part that was run with all its
+    /// tests is searched, so that a student who examines a few runs does not wait.
+    pub(crate) fn due_searches(&self, registry: &Registry) -> Vec<Job> {
+        let parts = registry.parts.iter().filter(|part| self.has_whole(registry, **part));
+        parts.filter_map(|part| self.unsettled(registry, *part)).collect()
+    }
+
+    fn has_whole(&self, registry: &Registry, part: Part) -> bool {
+        let mut tests = registry.all().filter(|test| test.part.name == part.name);
+        tests.all(|test| self.rows.contains_key(test.name) || test.unbegun_other_part().is_some())
+    }
+
+    /// Returns the first violation of `part`, if the part's points depend on a search that was not made.
+    fn unsettled(&self, registry: &Registry, part: Part) -> Option<Job> {
+        let has_points =
+            self.rows(registry).iter().any(|(case, _)| case.test.part.name == part.name && case.points() > 0);
+        self.safety(registry, part).unsettled().filter(|_| has_points)
+    }
+
+    /// Returns the command that settles the points of `part`, if they are provisional.
+    pub(super) fn settling_command(&self, registry: &Registry, part: Part) -> Option<String> {
+        self.unsettled(registry, part)?;
+        let own = self.settled_by.clone().filter(|_| self.has_whole(registry, part));
+        Some(own.unwrap_or_else(|| format!("cargo lab run {}", part.name)))
+    }
+}

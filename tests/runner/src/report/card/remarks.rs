@@ -1,0 +1,108 @@
+//! Words the lines below the table of the report card: what has cost points, and what the points leave open.
+
+use grading::check::ResourceUsage;
+use grading::harness::advice;
+use grading::suites::{Registry, Scoring};
+use grading::watch::Goal;
+
+use super::{Card, Row, Tally, is_waste};
+use crate::run::TestCase;
+
+impl Card {
+    /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, wasted
+    /// resources, and the cap after a safety violation. Lab parts with the same reason share a line.
+    pub(super) fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+        let Scoring::ByHarm(weights) = scoring else {
+            let rows =
+                self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
+            let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
+            let cost = format!("{tests}: each figure with a warning about thrift costs a tenth of the test's points");
+            return Vec::from_iter((!tests.is_empty()).then_some(cost));
+        };
+        let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
+        for part in self.points(registry, scoring) {
+            let rules = Vec::from_iter(part.warned_rules.iter().map(String::as_str)).join(", ");
+            let cap = format!("a safety violation, which limits a part to {} %", weights.safety_cap_percent);
+            for (reason, lost) in
+                [(format!("warnings of {rules}"), part.lost_to_warnings), (cap, part.lost_to_safety_cap)]
+            {
+                match reasons.iter_mut().find(|(known, ..)| *known == reason) {
+                    _ if lost == 0 => {}
+                    Some((_, parts, sum)) => {
+                        parts.push(part.part.name);
+                        *sum += lost;
+                    }
+                    None => reasons.push((reason, vec![part.part.name], lost)),
+                }
+            }
+        }
+        let line = |(reason, parts, lost): (String, Vec<&str>, u64)| {
+            format!("{}: {}.{} points lost for {reason}", parts.join(", "), lost / 10, lost % 10)
+        };
+        reasons.into_iter().map(line).chain(self.safety_remarks(registry, scoring)).collect()
+    }
+
+    /// Returns the lines that say what each part's broken rules cost, what harm was found, and what is provisional.
+    fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
+        for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {
+            lines.extend(self.safety(registry, points.part).remark(points));
+            let Some(command) = self.settling_command(registry, points.part) else { continue };
+            match provisional.iter_mut().find(|(known, _)| *known == command) {
+                Some((_, parts)) => parts.push(points.part.name),
+                None => provisional.push((command, vec![points.part.name])),
+            }
+        }
+        let line = |(command, parts): (String, Vec<&str>)| {
+            format!("{}: provisional until a search for harm: {command}", parts.join(", "))
+        };
+        lines.into_iter().chain(provisional.into_iter().map(line)).collect()
+    }
+
+    /// Returns two lists of lines for the long report card. The first gives the highest measured use of each resource
+    /// that has a limit, and the second warns of each resource that was wasted.
+    pub(super) fn figures(&self, registry: &Registry) -> (Vec<String>, Vec<String>) {
+        let mut figures: Vec<(&str, Vec<(TestCase, ResourceUsage)>)> = Vec::new();
+        for (case, row) in self.rows(registry) {
+            for (what, usage) in row.usage.iter().filter(|(_, usage)| !usage.is_usual || is_waste(usage)) {
+                match figures.iter_mut().find(|(known, _)| known == what) {
+                    Some((_, tests)) => tests.push((case, *usage)),
+                    None => figures.push((what, vec![(case, *usage)])),
+                }
+            }
+        }
+        let (mut limits, mut waste) = (Vec::new(), Vec::new());
+        for (what, tests) in figures {
+            let highest = tests.iter().rev().max_by_key(|(_, usage)| usage.most);
+            let Some((name, ResourceUsage { most, allowed, is_usual })) = highest else { continue };
+            if !is_usual {
+                limits.push(format!("{name}: up to {most} {what} (limit {allowed})"));
+                continue;
+            }
+            let names = Vec::from_iter(tests.iter().map(|(case, _)| case.to_string())).join(", ");
+            let needed = if *allowed == 0 { "none".to_owned() } else { format!("at most {allowed}") };
+            let advice = advice(what).map_or(String::new(), |advice| format!(": {advice}"));
+            waste.push(format!("warning: {names}: up to {most} {what}; a frugal program needs {needed}{advice}"));
+        }
+        (limits, waste)
+    }
+
+    pub(super) fn unknown_runs(&self, registry: &Registry) -> Vec<String> {
+        let rows = self.rows(registry).into_iter().filter(|(_, row)| row.tally.unknown > 0);
+        rows.map(|(case, Row { tally: Tally { unknown, runs, .. }, .. })| {
+            format!("{case}: {unknown} of {runs} runs are unknown, and left out of the points")
+        })
+        .collect()
+    }
+
+    /// Returns a note for the card if no Raft published its state to the tests. There is none if all its runs failed, as
+    /// they may have had no time to publish it.
+    pub(super) fn lack_of_views(&self, registry: &Registry) -> Option<String> {
+        let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
+        let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";
+        let has_passed =
+            self.rows(registry).iter().any(|(case, row)| case.test.setup.servers > 0 && row.tally.passed() > 0);
+        (has_passed && !has_views && !self.lacks_goals).then(|| note.to_owned())
+    }
+}
