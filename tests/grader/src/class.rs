@@ -13,7 +13,7 @@ use starter::Files;
 
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade, PartGrade, Status, points};
-use crate::grader::Grader;
+use crate::grader::{Grader, Searches};
 use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::interrupt::interrupted;
 use crate::journal::{Entry, Journal, Limits};
@@ -142,7 +142,7 @@ impl Class<'_> {
     fn grade(&self, identity: &Identity, contents: Result<Contents, Defect>) -> Result<(Grade, Files), String> {
         let deadline = Instant::now() + Duration::from_secs(self.limits.time_s.into());
         let mut build = self.grader.build(contents, deadline)?;
-        let mut grade = self.grader.grade(&mut build, identity.clone(), self.assignment, deadline)?;
+        let mut grade = self.grader.grade(&mut build, identity.clone(), self.assignment, Searches::Made, deadline)?;
         let deadline = Instant::now() + 2 * student_report::STEP_TIME_MAX;
         let mut report = student_report::report(&mut build, self.assignment, &grade, deadline)?;
         let mut returned =

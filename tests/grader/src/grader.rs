@@ -58,6 +58,13 @@ pub(crate) struct Grader {
     compiles_skeletons: OnceLock<Result<(), String>>,
 }
 
+/// Whether a part with a broken safety rule is searched for harm. Without that search its points are provisional.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Searches {
+    Made,
+    LeftOut,
+}
+
 /// A hand-in after the attempt to compile it.
 pub(crate) struct Build<'a> {
     /// `None` if no part can be run.
@@ -282,7 +289,8 @@ impl Grader {
         self.compiles_skeletons.get_or_init(attempt).clone()
     }
 
-    /// Runs the tests of an assignment on a compiled hand-in. Runs that are not done at the `deadline` count as failed.
+    /// Runs the tests of an assignment on a compiled hand-in. Runs that are not done at the `deadline` count as failed, and
+    /// a search for harm that is not done by then leaves the points provisional.
     ///
     /// # Errors
     ///
@@ -292,12 +300,13 @@ impl Grader {
         build: &mut Build,
         hand_in: Identity,
         assignment: &Assignment,
+        searches: Searches,
         deadline: Instant,
     ) -> Result<Grade, String> {
         let mut problems = build.problems.clone();
         let mut advice = build.advice.clone();
         let mut sweep = match &mut build.program {
-            Some(program) => self.sweep(program, &build.runnable, assignment, deadline, &mut problems)?,
+            Some(program) => self.sweep(program, &build.runnable, assignment, searches, deadline, &mut problems)?,
             None => Sweep::default(),
         };
         if sweep.is_out_of_time {
@@ -359,6 +368,7 @@ impl Grader {
         program: &mut Program,
         parts: &[&str],
         assignment: &Assignment,
+        searches: Searches,
         deadline: Instant,
         problems: &mut Vec<(Status, String)>,
     ) -> Result<Sweep, String> {
@@ -366,7 +376,10 @@ impl Grader {
             format!("--seeds={}", assignment.seeds()),
             format!("--limit-sweep-ms={}", deadline.saturating_duration_since(Instant::now()).as_millis()),
         ];
-        let arguments = [&["run", "--json", "--jobs=1"], &flags.each_ref().map(String::as_str)[..], parts].concat();
+        let mut arguments = [&["run", "--json", "--jobs=1"], &flags.each_ref().map(String::as_str)[..], parts].concat();
+        if searches == Searches::LeftOut {
+            arguments.push("--search-steps=0");
+        }
         let done = program.supervise(&arguments, deadline.max(Instant::now()) + WIND_UP_TIME)?;
         if matches!(done.exceeded, Some(Limit::Memory | Limit::Output)) {
             problems.push((Status::TooLarge, "the messages of the runs are too large to be counted".to_owned()));

@@ -86,7 +86,9 @@ impl Lab {
         let path = self.folder.join(format!("{}.ndjson", self.outputs.len() + 1));
         let failed = |error: std::io::Error| format!("{}: {error}", path.display());
         let (mut file, mut written, mut has_runs) = (File::create(&path).map_err(failed)?, Ok(()), false);
-        self.call(self.command("run").args(tests).args(["--seeds", &format!("{seeds:?}"), "--json"]), |line| {
+        // A search for harm in each sweep would take the time of the fresh seeds.
+        let flags = ["--seeds", &format!("{seeds:?}"), "--json", "--search-steps=0"];
+        self.call(self.command("run").args(tests).args(flags), |line| {
             if written.is_ok() {
                 written = writeln!(file, "{line}");
             }

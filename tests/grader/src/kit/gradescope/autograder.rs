@@ -14,7 +14,7 @@ use super::schedule::Schedule;
 use super::{SECRET, SETTINGS, Settings, WORKSPACE};
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade, Status};
-use crate::grader::{Build, Grader, MachineOptions};
+use crate::grader::{Build, Grader, MachineOptions, Searches};
 use crate::hand_in::{Account, HandIn, Identity};
 use crate::interrupt::note_signals;
 use crate::kit::replace;
@@ -91,7 +91,7 @@ impl Autograder {
         let assignment = self.grader.assignment(self.first_secret_seed, self.settings.seed_count);
         let mut secret = Outcome { assignment, grade: None, report: String::new() };
         write(&secret)?;
-        let grade = self.sweep(&mut build, "Your grade", &secret.assignment, start + schedule.runs)?;
+        let grade = self.sweep(&mut build, "Your grade", &secret.assignment, Searches::Made, start + schedule.runs)?;
         secret.report = student_report::summary(&secret.assignment, &grade);
         secret.grade = Some(grade.clone());
         write(&secret)?;
@@ -110,22 +110,25 @@ impl Autograder {
         let deadline = start + time * 3 / 4;
         let usual = self.grader.assignment(0, self.settings.seed_count);
         if build.program.is_none() {
-            let grade = self.sweep(build, TITLE, &usual, deadline)?;
+            let grade = self.sweep(build, TITLE, &usual, Searches::Made, deadline)?;
             let report = student_report::report(build, &usual, &grade, deadline)?;
             return Ok(Outcome { assignment: usual, grade: Some(grade), report });
         }
-        // One seed shows how long a seed takes. Other seeds may take longer, so only two thirds of the rest are planned.
-        let mut assignment = self.grader.assignment(0, Some(1));
-        let mut grade = self.sweep(build, TITLE, &assignment, deadline)?;
-        let left = deadline.saturating_duration_since(Instant::now());
-        let fitting = (left * 2 / 3).div_duration_f64(start.elapsed()) as u64;
         let seeds = &self.grader.workspace.course.seeds;
         let [least, most] = [seeds.default.min(seeds.adversary), seeds.default.max(seeds.adversary)]
             .map(|count| self.settings.seed_count.unwrap_or(count.get().into()));
+        // One seed shows how long a seed takes, unless a search for harm is timed with it. Other seeds may take longer, so
+        // only two thirds of the rest are planned.
+        let searches = if most > 1 { Searches::LeftOut } else { Searches::Made };
+        let mut assignment = self.grader.assignment(0, Some(1));
+        let mut grade = self.sweep(build, TITLE, &assignment, searches, deadline)?;
+        let left = deadline.saturating_duration_since(Instant::now());
+        let fitting = (left * 2 / 3).div_duration_f64(start.elapsed()) as u64;
         if fitting.min(most) > 1 && grade.status != Status::Hangs {
             let more = if fitting >= most { usual } else { self.grader.assignment(0, Some(fitting.min(least))) };
-            let more_grade = self.sweep(build, TITLE, &more, deadline)?;
-            if Instant::now() < deadline {
+            let more_grade = self.sweep(build, TITLE, &more, Searches::Made, deadline)?;
+            // If the deadline has only cut a search short, all runs are there.
+            if Instant::now() < deadline || more_grade.status == Status::Graded {
                 (assignment, grade) = (more, more_grade);
             } else {
                 // The plan was wrong, and the runs that it has cut off would look like mistakes of the student.
@@ -142,11 +145,12 @@ impl Autograder {
         build: &mut Build,
         title: &str,
         assignment: &Assignment,
+        searches: Searches,
         deadline: Instant,
     ) -> Result<Grade, String> {
         forget_runs(build)?;
         let identity = Identity::new(String::new(), title.to_owned(), Account::None);
-        self.grader.grade(build, identity, assignment, deadline)
+        self.grader.grade(build, identity, assignment, searches, deadline)
     }
 }
 
