@@ -2,13 +2,15 @@
 //!
 //! The first file describes the whole course, and the second says which parts and which handout one workspace has.
 //! The tests, the starter and the grader read them through this crate. It also has what the grader shares with the commands
-//! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`.
+//! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`. [`layout`] knows
+//! which folders have given code.
 //!
 //! Boundary: reads and checks the two files. Knows no test.
 
 #![warn(missing_docs, unreachable_pub)]
 
 mod course;
+pub mod layout;
 mod shard;
 mod unsafe_words;
 mod workspace;

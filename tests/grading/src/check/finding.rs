@@ -5,6 +5,7 @@
 use std::panic::Location;
 use std::time::Duration;
 
+use course_config::layout;
 use labsim::node::NodeId;
 use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
@@ -238,12 +239,9 @@ impl Finding {
 
     /// Sets the source location at fault. A location inside the framework is left out, as it does not help a student.
     pub fn place(self, place: Option<&Location<'_>>) -> Self {
-        const FRAMEWORK: [&str; 4] = ["labsim", "labrpc", "tests/grading", "tests/src"];
-        let is_given = |place: &&Location<'_>| {
-            FRAMEWORK.iter().any(|folder| std::path::Path::new(place.file()).starts_with(folder))
-        };
+        let place = place.filter(|place| !layout::is_given(place.file()));
         // The compiler writes backslashes on Windows, and reports have slashes on all systems.
-        Self { place: place.filter(|place| !is_given(place)).map(|place| place.to_string().replace('\\', "/")), ..self }
+        Self { place: place.map(|place| place.to_string().replace('\\', "/")), ..self }
     }
 
     pub fn by_omission(self) -> Self {

@@ -2,6 +2,7 @@
 //!
 //! Harm is judged without any view: from what services apply, what clients are answered, `status`, messages and disks.
 
+use course_config::layout;
 use serde::{Deserialize, Serialize};
 
 use super::{Class, Code, Finding, Rule};
@@ -51,7 +52,7 @@ impl Harm {
             end.code,
             Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit | MachineLimit
         );
-        let is_of_tests = end.code == Panic && end.place.as_ref().is_some_and(|at| at.starts_with("tests/grading"));
+        let is_of_tests = end.code == Panic && end.place.as_deref().is_some_and(layout::is_of_checks);
         let is_certain = Self::is_needed_for(violation) && !violation.rests_on_view;
         Self::of(end).or((stops && !is_of_tests && is_certain).then_some(Self::StoppedServer))
     }

@@ -258,9 +258,7 @@ pub(super) fn callers(run: &Run) -> (Option<&str>, Vec<&str>) {
 
 /// True for a frame of a stack that is not in code that the course provides.
 fn is_students(frame: &str) -> bool {
-    ["labrpc/src/", "labsim/src/", "tests/grading/src/", "tests/runner/src/"]
-        .iter()
-        .all(|given| !frame.contains(&format!(" at {given}")))
+    frame.rsplit_once(" at ").is_none_or(|(_, place)| !course_config::layout::is_given(place))
 }
 
 /// Returns the path of the run's HTML page, or the command that writes that page.

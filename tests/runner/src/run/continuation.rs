@@ -97,6 +97,17 @@ mod tests {
     }
 
     #[test]
+    fn a_panic_in_the_checks_of_any_lab_is_no_harm() {
+        let harm = |place: &str| {
+            let mut panic = Finding::new(Code::Panic);
+            panic.place = Some(place.to_owned());
+            Harm::after(&Finding::new(Code::EntriesSentDiffer), &panic)
+        };
+        assert_eq!(harm("tests/shard-tests/src/driver.rs:7:1"), None);
+        assert_eq!(harm("raft/src/tests/helpers.rs:7:1"), Some(Harm::StoppedServer));
+    }
+
+    #[test]
     fn only_a_violation_of_raft_goes_on() {
         for code in [Code::NoProgress, Code::NotLinearizable, Code::TwoHolders, Code::TwoConfigurations] {
             assert!(Continuation::job_after(&Run::sample("count_2b", 0, Some(Finding::new(code)))).is_none(), "{code}");

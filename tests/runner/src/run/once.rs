@@ -231,7 +231,7 @@ fn outcome_of(
 /// True if the failure of a shrunk run is to be ignored, because the test may depend on a fault that shrinking has
 /// removed. Such a failure may also be an `assert!` of the test, or a wait that never ends.
 fn is_excused(failure: &labsim::Failure, artifacts: &RunArtifacts) -> bool {
-    let is_in_test = failure.place.as_ref().is_some_and(|place| place.split('/').any(|folder| folder == "tests"));
+    let is_in_test = failure.place.as_deref().is_some_and(course_config::layout::is_of_a_test);
     let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
     artifacts.is_excused.load(Ordering::Relaxed) || is_own && artifacts.is_off_script.load(Ordering::Relaxed)
 }
