@@ -205,12 +205,20 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
 /// code does not affect it.
 pub fn version() -> &'static str {
     static VERSION: LazyLock<String> = LazyLock::new(|| {
-        let packages = compiled_packages();
-        let is_given = |package: &&Package| package.name == "tests/grading";
-        let digest = digest_of_files(packages.iter().filter(is_given));
-        format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest >> 32)
+        format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest_of_tests(&compiled_packages()) >> 32)
     });
     &VERSION
+}
+
+/// Returns a hash of the packages that decide a verdict: the checks of every lab, with the crates that they use.
+fn digest_of_tests(packages: &[Package]) -> u64 {
+    // The first has the manifests that a student edits, and the second only runs tests and reports on them.
+    const WITHOUT_VERDICTS: [&str; 2] = ["tests", "tests/runner"];
+    let has_verdicts = |package: &&Package| {
+        course_config::layout::is_of_checks(&format!("{}/src", package.name))
+            && !WITHOUT_VERDICTS.contains(&package.name)
+    };
+    digest_of_files(packages.iter().filter(has_verdicts))
 }
 
 /// Returns a hash of all sources that can affect a run. Programs with the same hash give the same run for a seed.
@@ -388,6 +396,18 @@ mod tests {
         save(&root, "labsim/src/log.rs", "older", 2 * HOUR);
         assert_eq!(differ(&root, &list).1, ["labsim"], "each crate of a list is built by itself");
         fs::remove_dir_all(root).expect("it can go");
+    }
+
+    #[test]
+    fn the_version_follows_the_checks_of_every_lab_and_nothing_else() {
+        let names =
+            ["tests/grading", "tests/shard-tests", "labs/paxos/checks", "labs/paxos", "raft", "tests", "tests/runner"];
+        let digest_after_edit = |edited: &str| {
+            let package = |name| Package { name, at: UNIX_EPOCH, files: vec![(u64::from(name == edited), name)] };
+            digest_of_tests(&names.map(package))
+        };
+        let changes = names.map(|name| digest_after_edit(name) != digest_after_edit(""));
+        assert_eq!(changes, [true, true, true, false, false, false, false]);
     }
 
     #[test]
