@@ -34,7 +34,7 @@ pub mod student;
 mod watch;
 mod workload;
 
-use grading::suites::{LinkedLab, Part, Setup};
+use grading::suites::{LinkedLab, Part, RunLimits, Setup};
 
 const PART_4A: Part = Part { name: "4a", title: "moving shards" };
 const PART_4B: Part = Part { name: "4b", title: "a controller fails" };
@@ -46,4 +46,5 @@ const UNRELIABLE: Setup = Setup::unreliable(0);
 
 /// The tests and the steps of parts 4A, 4B and 4C.
 pub const LAB: LinkedLab =
-    LinkedLab::new(&[part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS], steps::STEPS);
+    LinkedLab::new(&[part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS], steps::STEPS)
+        .with_limits(RunLimits::SERVICE);

@@ -19,6 +19,7 @@ mod part_2e;
 mod part_3a;
 mod part_3b;
 mod parts_and_points;
+mod run_limits;
 mod scoring;
 mod single_scenario;
 mod steps;
@@ -28,6 +29,7 @@ pub use course_config::{Weights, workspace_around};
 
 use self::parts_and_points::workspace;
 pub use self::parts_and_points::{check_course, points_digest};
+pub use self::run_limits::RunLimits;
 pub use self::scoring::{Scoring, demands_thrift};
 pub use self::steps::{HandoutStep, Passage, handout_steps, step};
 use crate::harness::Lab;
@@ -89,12 +91,18 @@ pub static LINKED_LABS: [LinkedLab];
 pub struct LinkedLab {
     tests: &'static [&'static [LabTest]],
     steps: &'static [HandoutStep],
+    limits: RunLimits,
 }
 
 impl LinkedLab {
     /// Creates a lab from its lists of tests, and the steps of all its parts.
     pub const fn new(tests: &'static [&'static [LabTest]], steps: &'static [HandoutStep]) -> Self {
-        Self { tests, steps }
+        Self { tests, steps, limits: RunLimits::USUAL }
+    }
+
+    /// Sets the limits of the lab's runs, in place of [`RunLimits::USUAL`].
+    pub const fn with_limits(self, limits: RunLimits) -> Self {
+        Self { limits, ..self }
     }
 }
 

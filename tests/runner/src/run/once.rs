@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding};
 use grading::harness::{RunArtifacts, Setup, TIME_LIMIT, Watching};
-use grading::suites::Service;
+use grading::suites::RunLimits;
 use grading::watch::FindingLog;
 use labsim::decision::Decider;
 use labsim::load;
@@ -20,21 +20,9 @@ use super::job::{Job, Mode};
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::{determinism, logger, machine_delay, printed_lines, variable};
 
-/// The CPU time that a run may use. The reference solution needs about a second, but a correct Raft that writes its
-/// whole log at each save has used more than 8 s on a slow or busy machine.
-const CPU_LIMIT: Duration = Duration::from_secs(20);
-/// The CPU time that a run of a key/value test may use. Its logs have thousands of entries, and a Raft that writes all
-/// of them at each save is slow but correct.
-const CPU_LIMIT_OF_SERVICES: Duration = Duration::from_secs(40);
-
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
-
-/// How many steps a run may take without a moment in which all threads wait, before it fails as a busy loop. Two
-/// seconds without such a moment fail it too, and a flooded channel is reported earlier. Key/value tests use labsim's
-/// own limit, since correct servers that all restart with long logs are busy for longer.
-const BUSY_LIMIT: u64 = 2_000_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
@@ -179,18 +167,16 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
 }
 
 fn config(job: Job, options: RunOptions<'_>) -> Config {
-    let has_clients = matches!(job.case.test.setup.service, Service::KeyValue { .. });
-    let cpu_limit = if has_clients { CPU_LIMIT_OF_SERVICES } else { CPU_LIMIT };
+    let RunLimits { cpu: cpu_limit, busy_steps, .. } = job.case.test.limits();
     // The tests of this limit set the variable, so that they need not wait for the default.
     let cpu_limit =
         variable("LAB_CPU_LIMIT_MS").and_then(|ms| ms.parse().ok()).map_or(cpu_limit, Duration::from_millis);
     // Recording takes time, which must not count against the run.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
-    let busy_limit = if has_clients { limits.busy_limit } else { BUSY_LIMIT };
     Config {
         rules: labsim::Rules::STRICT,
-        busy_limit,
+        busy_limit: busy_steps.unwrap_or(limits.busy_limit),
         lock_order: true,
         trace: options.trace,
         record: options.record,

@@ -1,0 +1,37 @@
+//! Defines how much a run may compute before it fails as too slow, or as a busy loop.
+
+use std::time::Duration;
+
+use super::{LINKED_LABS, LabTest, Service};
+
+/// The limits of each run of a lab.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RunLimits {
+    /// The CPU time that a run may use.
+    pub cpu: Duration,
+    /// How many steps a run may take without a moment in which all threads wait. `None` stands for labsim's own limit.
+    pub busy_steps: Option<u64>,
+}
+
+impl RunLimits {
+    /// The limits of a lab with short logs. The solution needs about a second, but a correct Raft that writes its whole
+    /// log at each save has used more than 8 s on a slow or busy machine.
+    pub const USUAL: Self = Self { cpu: Duration::from_secs(20), busy_steps: Some(2_000_000) };
+
+    /// The limits of a service on Raft. Its logs have thousands of entries, and a Raft that writes all of them at each
+    /// save is slow but correct. Correct servers that all restart with such logs are busy for longer, too.
+    pub const SERVICE: Self = Self { cpu: Duration::from_secs(40), busy_steps: None };
+}
+
+impl LabTest {
+    /// Returns the limits that this test's lab has stated, or else those that fit the service on its servers.
+    pub fn limits(&self) -> RunLimits {
+        let is_of_part = |test: &LabTest| test.part.name == self.part.name;
+        match LINKED_LABS.iter().find(|lab| lab.tests.iter().copied().flatten().any(is_of_part)) {
+            Some(lab) => lab.limits,
+            None if matches!(self.setup.service, Service::KeyValue { .. }) => RunLimits::SERVICE,
+            None => RunLimits::USUAL,
+        }
+    }
+}
