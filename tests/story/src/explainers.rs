@@ -149,15 +149,11 @@ fn explainers(code: Code) -> &'static [Explainer] {
 
 #[cfg(test)]
 mod tests {
-    use grading::check::Rule;
-
     use super::*;
 
     #[test]
     fn every_code_of_a_rule_has_steps_of_its_own() {
-        // The watcher of the sharded store narrates its events itself.
-        let narrated = Rule::ShardOwner..=Rule::Routing;
-        let needs_steps = |code: &&Code| code.rule().is_some_and(|rule| !narrated.contains(&rule));
+        let needs_steps = |code: &&Code| code.rule().is_some_and(|rule| !rule.is_narrated());
         let without = Vec::from_iter(Code::ALL.iter().filter(needs_steps).filter(|code| explainers(**code).is_empty()));
         assert!(without.is_empty(), "add these to `explainers`: {without:?}");
     }

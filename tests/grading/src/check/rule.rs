@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The text of `tests/docs/rules.md`, which has a heading and an explanation for each rule.
 pub(super) const PAGE: &str = include_str!("../../../docs/rules.md");
 
-/// The part of the Raft paper that a rule comes from.
+/// The part of the Raft paper, or the lab, that a rule comes from.
 #[derive(Clone, Copy)]
 pub(crate) enum Group {
     /// The rules of the algorithm in the paper's Figures 2 and 13, and those that it assumes there, such as ignoring
@@ -26,6 +26,16 @@ pub(crate) enum Group {
     Sharding,
     /// The rules for the clerks of a replicated service.
     Clerks,
+}
+
+impl Group {
+    /// Returns true if the watchers of these rules give their events a `narration`, from which a story is made.
+    const fn is_narrated(self) -> bool {
+        match self {
+            Self::Sharding => true,
+            Self::Algorithm | Self::Property | Self::Membership | Self::SingleServer | Self::Clerks => false,
+        }
+    }
 }
 
 macro_rules! rules {
@@ -134,6 +144,11 @@ impl Rule {
     /// Returns true for a rule of Raft or of a service on Raft, and false for a rule of the single server or of the shards.
     pub(super) fn is_of_raft(self) -> bool {
         !matches!(TABLE[self as usize].1, Group::SingleServer | Group::Sharding)
+    }
+
+    /// Returns true if the rule's watcher narrates its events itself, so that the crate `story` needs no explainer for it.
+    pub fn is_narrated(self) -> bool {
+        TABLE[self as usize].1.is_narrated()
     }
 
     /// Returns the figure and section of the paper that state the rule, or `None` if the paper does not cover it.
