@@ -2,10 +2,10 @@
 //!
 //! A record consists of lines of JSON: a header, and then one event per line
 //! (`events::write_ndjson`). Two kinds of events are about clients: `invoke` has the call in words,
-//! as `Append("0", "x 0 1 y")`, and `result` refers to that event and has the outcome as Rust
-//! prints it. All versions can be read. Older releases do not number the calls
-//! (`call`), do not keep all of them in a long run, and have a long text only in its shortened
-//! form, not whole (`text`).
+//! as `Append("0", "x 0 1 y")`, and `result` refers to that event and has the outcome in `ending` and
+//! `returned`. All versions can be read. Older releases have the outcome only as Rust prints it, do not
+//! number the calls (`call`), do not keep all of them in a long run, and have a long text only in its
+//! shortened form, not whole (`text`).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -126,20 +126,38 @@ impl Run {
         }
         operation.returned_at = at;
         let words = text(fields, "outcome")?;
-        operation.outcome = match words {
-            "Done" => Outcome::Done,
-            "Failed" => Outcome::Failed,
-            "Value(None)" => Outcome::Value(None),
-            _ => match words.strip_prefix("Value(Some(") {
-                Some(rest) => Outcome::Value(Some(literal(rest)?.0.into())),
-                None => Outcome::Unknown, // An error: it may have taken effect or not.
-            },
-        };
+        operation.outcome = if fields.get("ending").is_some() { outcome(fields)? } else { printed_outcome(words)? };
         if !may_end_in(&operation.call, &operation.outcome) {
             return Err(super::expected(&format!("an outcome of {}", operation.call), &words));
         }
         Ok(())
     }
+}
+
+/// Reads the outcome from the fields of a `result`. An ending of a later release is refused, since taking it for unknown
+/// would make a history easier to accept.
+fn outcome(fields: &Value<'_>) -> Result<Outcome, String> {
+    match text(fields, "ending")? {
+        "done" => Ok(Outcome::Done),
+        "failed" => Ok(Outcome::Failed),
+        "unknown" => Ok(Outcome::Unknown),
+        "value" if fields.get("returned").is_none() => Ok(Outcome::Value(None)),
+        "value" => Ok(Outcome::Value(Some(text(fields, "returned")?.into()))),
+        other => Err(super::expected("done, failed, unknown or value as \"ending\"", &other)),
+    }
+}
+
+/// Parses the outcome in the record of an older release.
+fn printed_outcome(words: &str) -> Result<Outcome, String> {
+    Ok(match words {
+        "Done" => Outcome::Done,
+        "Failed" => Outcome::Failed,
+        "Value(None)" => Outcome::Value(None),
+        _ => match words.strip_prefix("Value(Some(") {
+            Some(rest) => Outcome::Value(Some(literal(rest)?.0.into())),
+            None => Outcome::Unknown, // An error: it may have taken effect or not.
+        },
+    })
 }
 
 /// Parses one line of a saved run as a JSON object.

@@ -63,7 +63,7 @@ const ALWAYS_SHOWN: [&str; 13] = [
 ];
 /// The names of the event fields that are not written to the HTML page. `kind` is among them because a finding's field
 /// of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 5] = ["kind", "place", "delivery", "threads", "cycle"];
+const LEFT_OUT: [&str; 7] = ["kind", "place", "delivery", "threads", "cycle", "ending", "returned"];
 
 /// A run in the compact form that is embedded in the HTML page as JSON.
 #[derive(Serialize)]

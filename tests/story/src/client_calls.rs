@@ -12,6 +12,7 @@ use super::disputed_writes::add_state_origins;
 use super::failed_run::{Event, fact};
 use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
+use crate::events::call_results;
 use crate::events::event_descriptions::short;
 use crate::events::{Body, Message, TypedEvent};
 use grading::check::{Code, Rule};
@@ -288,8 +289,7 @@ impl<'a> Served<'a> {
 
     /// True if the clerk has returned an error.
     pub(super) fn has_failed(&self) -> bool {
-        let outcome = self.result.and_then(|result| result.raw.text_of("outcome"));
-        outcome.is_some_and(|outcome| outcome != "Done" && !outcome.starts_with("Value("))
+        self.result.is_some_and(|result| call_results::is_error(result.raw))
     }
 
     /// True if the client is left waiting for a deposed leader: the server appended the call's last request, lost its

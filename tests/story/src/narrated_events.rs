@@ -12,6 +12,7 @@ use raft_interface::ServerId;
 use super::restored_states::{Restore, entry_of, restores};
 use super::{Step, Story, headline, micros, rule_of, shortened, step, stepped};
 use crate::events::RaftEvent::{Boot, Crash, Snapshot};
+use crate::events::call_results;
 use crate::events::event_descriptions::machine;
 use crate::events::{Trace, TypedEvent};
 
@@ -127,9 +128,7 @@ fn call(record: &Record, invoke: &Event) -> Option<Step> {
     let Some(result) = record.events.iter().find(is_result) else {
         return Some(stepped(invoke, format!("C{client} calls {what}")));
     };
-    let outcome = result.text_of("outcome").unwrap_or_default();
-    let value = outcome.strip_prefix("Value(Some(").and_then(|value| value.strip_suffix("))"));
-    let value = value.map_or_else(String::new, |value| format!(" {}", end_of(value)));
+    let value = call_results::quoted_value(result).map_or_else(String::new, |value| format!(" {}", end_of(&value)));
     let (seconds, millis) = (invoke.at.as_secs(), invoke.at.subsec_millis());
     Some(stepped(result, format!("C{client}'s {what}, called at {seconds}.{millis:03}, returns{value}")))
 }

@@ -190,6 +190,7 @@ fn commands_members_and_clients_reach_the_servers() {
     let run = with_leader("write\nread\nwrite at B\nread at B");
     assert!(run.first(&json!({"kind": "invoke", "client": 0}))["what"].to_string().contains("Append"));
     assert!(run.all(&json!({"kind": "result"}))[1]["outcome"].to_string().contains("0.0,"));
+    assert!(run.first(&json!({"kind": "result", "ending": "value"}))["returned"].to_string().contains("0.0,"));
     for client in [2, 3] {
         assert_eq!(run.first(&json!({"kind": "deliver", "from": 3 + client}))["to"], run.servers()[1]);
     }

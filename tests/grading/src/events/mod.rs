@@ -26,7 +26,7 @@
 //! | `apply` | `index`, `command`, `digest` | its service receives a command to execute |
 //! | `installed` | `index` | its service has installed a snapshot |
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
-//! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome` | a client of the service makes a call, the first one with number 0; the call has its answer |
+//! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome`, `ending`, `returned` | a client of the service makes a call, the first one with number 0; the call has its answer. `outcome` is a text for people. For a key-value clerk, `ending` is `done`, `failed`, `unknown` or `value`, and `returned` is that value |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `clock` | `server`, `percent` | the server's clock runs at this speed from now on; a `due_us` is a time of that clock |
 //! | `check` | `what` | the test has made a check, and found nothing wrong |
@@ -48,4 +48,4 @@ pub use self::recorder::{
     Recorder, amend, applies, calls, checks, explains, finding, installs, invokes, kills, results, returns,
     short_digest, violation, warning,
 };
-pub(crate) use self::recorder::{drifts, group, members, published};
+pub(crate) use self::recorder::{drifts, group, members, published, results_in};

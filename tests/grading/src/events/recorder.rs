@@ -6,6 +6,7 @@ use std::time::Duration;
 use labsim::node::NodeId;
 use labsim::record::{self, Class, Field, Value};
 use labsim::time::Instant;
+use linear::Outcome;
 use raft_config::{Configuration, Servers};
 use raft_interface::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
@@ -342,6 +343,26 @@ pub fn invokes(client: u64, call: impl FnOnce() -> String) -> u64 {
 pub fn results(invoked: u64, outcome: impl FnOnce() -> String) {
     let event = record::emit_caused_by("result", &[invoked, record::last()], || {
         vec![("invoke", invoked.into()), ("outcome", outcome().into())]
+    });
+    record::set_class(event, Class::Milestone);
+}
+
+/// Records the outcome of a call of a key-value clerk, or its error. The field `outcome` is for people, and programs read
+/// `ending` and `returned`.
+pub(crate) fn results_in(invoked: u64, outcome: impl FnOnce() -> Result<Outcome, String>) {
+    let event = record::emit_caused_by("result", &[invoked, record::last()], || {
+        let outcome = outcome();
+        let (ending, returned) = match &outcome {
+            Ok(Outcome::Value(value)) => ("value", value.as_deref()),
+            Ok(Outcome::Done) => ("done", None),
+            Ok(Outcome::Failed) => ("failed", None),
+            Ok(Outcome::Unknown) | Err(_) => ("unknown", None),
+        };
+        let returned = returned.map(|value| ("returned", value.to_owned().into()));
+        let text = outcome.map_or_else(|error| error, |outcome| format!("{outcome:?}"));
+        let mut fields = vec![("invoke", invoked.into()), ("outcome", text.into()), ("ending", ending.into())];
+        fields.extend(returned);
+        fields
     });
     record::set_class(event, Class::Milestone);
 }

@@ -335,10 +335,7 @@ impl Client {
         };
 
         let answer = ask(&mut *self.clerk);
-        events::results(event, || match &answer {
-            Ok(answer) => format!("{:?}", outcome(answer)),
-            Err(error) => error.clone(),
-        });
+        events::results_in(event, || answer.as_ref().map(&outcome).map_err(String::clone));
         let mut history = self.lab.shared.clients.history.lock();
         let operation = &mut history[place];
         match answer {

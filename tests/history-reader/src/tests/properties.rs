@@ -317,6 +317,25 @@ fn a_result_that_does_not_fit_its_call_is_refused() {
     }
 }
 
+/// The text for people may change, so it does not count where a result has its typed fields.
+#[test]
+fn the_typed_fields_of_a_result_decide_its_outcome() {
+    let outcome = |call: &str, fields: &str| {
+        let record = format!(
+            r#"{{"version":2,"fingerprint":"d5","dropped":0}}
+{{"number":1,"at_us":1,"kind":"invoke","fields":{{"client":2,"what":"{call}"}}}}
+{{"number":2,"at_us":2,"kind":"result","fields":{{"invoke":1,"outcome":"any words",{fields}}}}}"#
+        );
+        read(&record, true).map(|history| history.operations[0].outcome.clone()).map_err(|error| error.to_string())
+    };
+    let get = r#"Get(\"k\")"#;
+    assert_eq!(outcome(get, r#""ending":"value","returned":"a\"b""#), Ok(linear::Outcome::Value(Some("a\"b".into()))));
+    assert_eq!(outcome(get, r#""ending":"value""#), Ok(linear::Outcome::Value(None)));
+    assert_eq!(outcome(get, r#""ending":"unknown""#), Ok(linear::Outcome::Unknown));
+    assert_eq!(outcome(r#"Put(\"k\", \"a\")"#, r#""ending":"done""#), Ok(linear::Outcome::Done));
+    assert!(outcome(get, r#""ending":"maybe""#).is_err_and(|error| error.contains("found maybe")));
+}
+
 /// All operations on a key share one copy of it, which saves memory in a long history.
 #[test]
 fn a_key_is_stored_once() {

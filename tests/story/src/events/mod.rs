@@ -24,6 +24,7 @@
 //!
 //! Boundary: reads and writes events. Judges nothing.
 
+pub(crate) mod call_results;
 pub(crate) mod cause_chains;
 pub(crate) mod derived_fields;
 pub(crate) mod event_descriptions;

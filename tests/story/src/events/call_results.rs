@@ -1,0 +1,21 @@
+//! Reads how a client's call has ended from its event `result`.
+//!
+//! The record of an earlier release has no field `ending`. Its `outcome` is the text that Rust printed for the outcome.
+
+use labsim::record::Event;
+
+/// Returns true if the clerk of a key-value service has returned an error.
+pub(crate) fn is_error(result: &Event) -> bool {
+    match (result.text_of("ending"), result.text_of("outcome")) {
+        (Some(ending), _) => ending == "unknown",
+        (None, outcome) => outcome.is_some_and(|outcome| outcome != "Done" && !outcome.starts_with("Value(")),
+    }
+}
+
+/// Returns the value that a get has returned, in quotes.
+pub(crate) fn quoted_value(result: &Event) -> Option<String> {
+    if result.text_of("ending").is_some() {
+        return result.text_of("returned").map(|value| format!("{value:?}"));
+    }
+    Some(result.text_of("outcome")?.strip_prefix("Value(Some(")?.strip_suffix("))")?.to_owned())
+}
