@@ -186,8 +186,9 @@ impl DerefMut for Run {
 
 impl From<Report> for Run {
     fn from(Report { run, saved, original, story, page, repairs, symptom, isolated_ending, .. }: Report) -> Self {
-        let Stats { is_real: real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage } =
-            run.stats;
+        let Stats {
+            is_real: real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage, ..
+        } = run.stats;
         let (mut failure, mut excused, mut unknown) = (None, None, None);
         match run.outcome {
             Outcome::Passed => {}
@@ -258,7 +259,21 @@ impl From<Run> for Report {
             Some(Died { runs_before }) => ProcessState::Died { runs_before },
             None => ProcessState::new(result.abandoned, result.fatal),
         };
-        let stats = Stats { is_real, servers, elapsed, wall, usable, cpu, steps, rpcs, bytes, hash, goals, usage };
+        let stats = Stats {
+            is_real,
+            servers,
+            elapsed,
+            wall,
+            usable,
+            cpu,
+            steps,
+            rpcs,
+            bytes,
+            hash,
+            goals,
+            usage,
+            ..Stats::default()
+        };
         let RunResult { warnings: remarks, faults, taken: decisions, output, saved, story, page, repairs, .. } = result;
         let original =
             |elapsed| Original { elapsed, decisions: result.taken_by_whole, is_fully_shrunk: !result.may_shrink };

@@ -60,7 +60,7 @@ fn a_single_scenario_is_played_as_in_the_whole_run() {
     let [single, all] = [Job { case, ..whole }, whole].map(|job| Run::once(job, Mode::Simulated));
     assert_eq!(single.finding(), None);
     // The cluster and the scenario are as in the whole run. The heal test follows.
-    assert!(single.faults[2].ends_with("heal test"), "{:?}", single.faults);
+    assert!(single.faults[2].ends_with("heal test") && single.stats.ends_in_recovery, "{:?}", single.faults);
     assert_eq!(single.faults[0], all.faults[0]);
     let without_time = |line: &String| line.split_once(' ').map(|(_, rest)| rest.to_owned());
     assert!(all.faults.iter().any(|line| without_time(line) == without_time(&single.faults[1])), "{:?}", single.faults);

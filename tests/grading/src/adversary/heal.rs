@@ -33,7 +33,14 @@ const START_US_MAX: u64 = 200;
 const ASK_AGAIN_MS: u64 = 300;
 /// The number under which the final recovery check is listed beside the numbered scenarios, so that shrinking can tell
 /// its decisions from theirs. It is larger than any scenario's number.
-pub(super) const HEAL_ROUND: u64 = 0xfe;
+const HEAL_ROUND: u64 = 0xfe;
+
+/// Notes that the run's faults are over, and that its heal test begins.
+pub(super) fn begin_recovery(lab: &Lab) {
+    lab.begin_round(HEAL_ROUND);
+    lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
+    lab.findings().note_recovery();
+}
 
 /// Repairs all faults, and fails the run unless first a bare majority and then all servers make progress.
 pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {

@@ -3,7 +3,7 @@
 
 use super::clients::Calls;
 use super::director::{Director, LAST_SCENARIO, LEADER_LIMIT_MS};
-use super::heal::{HEAL_ROUND, heal_test};
+use super::heal::{begin_recovery, heal_test};
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
 use super::rng::Rng;
@@ -41,8 +41,7 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
         let _ = play_episode(&mut director, episode, seed);
         director.repair();
     }
-    lab.begin_round(HEAL_ROUND);
-    lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
+    begin_recovery(lab);
     match callers {
         Some(callers) => callers.heal_test(&mut director),
         None => heal_test(&mut director, recipe.allowed),

@@ -44,6 +44,8 @@ struct Entries {
     fatal: Option<Finding>,
     /// The time at which the test killed all servers, if it has.
     killed: Option<Duration>,
+    /// True once an adversary has ended its faults, and waits for the cluster to recover.
+    is_in_recovery: bool,
 }
 
 impl FindingLog {
@@ -92,6 +94,16 @@ impl FindingLog {
     /// Returns true if the run goes on past safety violations that are no harm.
     pub(crate) fn goes_on_until_harm(&self) -> bool {
         self.strictness == Strictness::UntilHarm
+    }
+
+    /// Notes that an adversary has ended its faults, and now waits for the cluster to recover.
+    pub(crate) fn note_recovery(&self) {
+        self.entries.lock().is_in_recovery = true;
+    }
+
+    /// Returns true if the run has come to the end of an adversary's faults, after which the cluster has to recover.
+    pub fn is_in_recovery(&self) -> bool {
+        self.entries.try_lock().is_some_and(|entries| entries.is_in_recovery)
     }
 
     /// Notes that the test is killing all servers now.

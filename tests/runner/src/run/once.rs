@@ -133,6 +133,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         bytes: traffic.bytes(),
         goals: artifacts.sights.lock().seen().clone(),
         usage: std::mem::take(&mut artifacts.spent.lock()),
+        ends_in_recovery: log.is_in_recovery(),
         ..Stats::default()
     };
     let mut run = Run {

@@ -178,6 +178,9 @@ pub struct Stats {
     pub goals: BTreeSet<Goal>,
     /// How much the run used of each resource that has a limit, by the resource's name.
     pub usage: BTreeMap<String, ResourceUsage>,
+    /// True if the run has ended after an adversary's last fault, when the cluster had to recover.
+    #[serde(default)]
+    pub ends_in_recovery: bool,
 }
 
 /// The identity of a failure, without the details that vary between runs. Shrinking must preserve it.

@@ -140,7 +140,7 @@ impl Reduction<'_> {
             if run.failure_signature().is_some_and(|signature| self.wanted.contains(&signature)) {
                 script.seed = Some(seed);
                 self.best = script;
-                self.fails_in_recovery = run.faults.iter().any(|fault| fault.ends_with("heal test"));
+                self.fails_in_recovery = run.stats.ends_in_recovery;
                 return true;
             }
         }

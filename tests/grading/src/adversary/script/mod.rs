@@ -31,7 +31,7 @@ pub(super) use self::moments::ScriptState;
 use self::player::Player;
 use super::clients::Calls;
 use super::director::Director;
-use super::heal::{HEAL_ROUND, heal_test};
+use super::heal::{begin_recovery, heal_test};
 use super::injector::Injector;
 use super::recipes::Allowed;
 use crate::harness::Lab;
@@ -44,8 +44,7 @@ pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
     let callers = script.has_service().then(|| Calls { clients, doubled: 0.0, late: (0.0, 0) }.begin(lab));
     let mut director = player.play_steps(script).into_director();
 
-    lab.begin_round(HEAL_ROUND);
-    lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
+    begin_recovery(lab);
     match callers {
         Some(callers) => callers.heal_test(&mut director),
         None => {
