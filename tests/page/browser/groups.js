@@ -174,7 +174,7 @@ const usesOfGroups = [
   ["red/two_groups_2c.html", aGroupOpensAndCloses],
   ["red/two_groups_2c.html", aStepOpensTheGroupThatHidesIt],
   ["red/two_groups_2c.html", eachGroupHasItsOwnIsolatedServers],
-  ["red/unsynced_tickets_1a.html", aStateThatIsNotRaftsHasNamesAndValues],
+  ["red/unsynced_tickets_0a.html", aStateThatIsNotRaftsHasNamesAndValues],
   ["red/step_session_moves_4a.html", theChartShowsAMove],
   ["red/step_session_moves_4a.html", aCallIsFollowedAcrossAMove],
   ["red/step_late_install_4a.html", lateStepsHaveTheirOwnSigns],

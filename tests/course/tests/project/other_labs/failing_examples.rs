@@ -18,7 +18,7 @@ pub(crate) const LOST_DISK: LabTest = LabTest {
 };
 
 pub(crate) const UNSYNCED_TICKETS: LabTest = LabTest {
-    name: "unsynced_tickets_1a",
+    name: "unsynced_tickets_0a",
     body: |lab| take_tickets(lab, unsynced_server),
     ..ticket_server_example::TEST
 };

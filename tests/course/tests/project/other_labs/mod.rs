@@ -93,7 +93,7 @@ fn the_second_group_is_blamed_in_lost_disk_2c() {
 }
 
 #[test]
-fn a_watcher_of_the_tests_own_ends_unsynced_tickets_1a() {
+fn a_watcher_of_the_tests_own_ends_unsynced_tickets_0a() {
     let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "a request of Take", "crashes"];
     let (shrunk, header) = fails(&failing_examples::UNSYNCED_TICKETS, 10, &parts);
     assert_eq!(shrunk.matches(" crashes").count(), 1, "{shrunk}");
@@ -103,7 +103,7 @@ fn a_watcher_of_the_tests_own_ends_unsynced_tickets_1a() {
 
 #[test]
 fn the_correct_tests_pass_under_the_command_and_have_chapters() {
-    let (code, card) = lab(&["run", "two_groups_2c", "tickets_1a", "--seeds", "2", "--jobs", "1"]);
+    let (code, card) = lab(&["run", "two_groups_2c", "tickets_0a", "--seeds", "2", "--jobs", "1"]);
     assert_eq!(code, Some(0), "{card}");
     let page = red("two_groups_2c.html");
     assert_eq!(lab(&["replay", "two_groups_2c", "--seed", "0", "--html", &page.to_string_lossy()]).0, Some(0));

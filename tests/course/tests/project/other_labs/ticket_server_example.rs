@@ -7,8 +7,8 @@ use tests::harness::{Host, Testbed};
 use tests::suites::{LabTest, Part, Setup};
 
 pub(crate) const TEST: LabTest = LabTest {
-    name: "tickets_1a",
-    part: Part { name: "1a", title: "a ticket server" },
+    name: "tickets_0a",
+    part: Part { name: "0a", title: "a ticket server" },
     title: "no ticket is handed out twice",
     points: 0,
     setup: Setup::empty().flexible(0),
@@ -17,7 +17,7 @@ pub(crate) const TEST: LabTest = LabTest {
 };
 
 #[test]
-fn tickets_1a() {
+fn tickets_0a() {
     tests::run::cargo_test_of(&TEST);
 }
 
