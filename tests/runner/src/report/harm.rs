@@ -29,7 +29,8 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
         format!("harm: the first violation of this run, of {}, is the harm itself: {clause}.", rule_of(first))
     } else {
         format!(
-            "harm: this run breaks {} at {}. It goes on, and at {ended} {clause}.",
+            "harm: this run breaks {} at {}. It goes on, and at {ended} {clause}. Most rules are not checked after \
+             the first violation, so a second mistake may have done that harm.",
             rule_of(first),
             seconds(first.at)
         )
