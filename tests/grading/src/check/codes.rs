@@ -483,6 +483,8 @@ codes! {
         "a clerk does not fetch its answer from the leader";
     ChangeWithTakenNumber = "change-with-taken-number", Some(Rule::OneConfiguration), Failure, Safety,
         "a controller moves shards for a configuration whose number is taken";
+    ImpossibleView = "impossible-view", None, Warning, Safety,
+        "a `View` has an impossible value: {subject}";
 }
 
 #[cfg(test)]

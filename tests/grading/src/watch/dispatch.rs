@@ -19,6 +19,7 @@ use super::outside_witness::OutsideWitness;
 use super::pre_vote_detection::{MessageKind, PreVotes};
 use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
+use super::view_repair::{Repair, repair};
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
     ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
@@ -293,6 +294,24 @@ impl Watchers {
         startup.release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
+    /// Judges a view as the program has published it, whatever its values are. `owner` is the server whose node has created
+    /// the view's lock.
+    #[inline]
+    pub(super) fn judge_published(
+        &mut self,
+        moment: Duration,
+        owner: Option<ServerId>,
+        view: &View,
+    ) -> Result<(), Finding> {
+        let Some(Repair { view, mistake }) = repair(view, owner, self.model.count()) else {
+            return self.judge_view(moment, view);
+        };
+        let node = view.as_ref().map(|view| view.server.0);
+        // The slip is in the observer, and not in the critical section that has just ended.
+        self.warn(Finding { node, at: moment, ..Finding::new(Code::ImpossibleView) }.subject(mistake).by_omission())?;
+        view.map_or(Ok(()), |view| self.judge_view(moment, &view))
+    }
+
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
     pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
         // A call of the test goes on after a crash, and its syncs are void.
@@ -490,14 +509,15 @@ pub fn install(
     student().subscribe(Box::new(move |seen, owner, view| {
         if is_view_of(&own, owner) {
             let mut watchers = views.lock();
-            let judged = watchers.judge_view(seen.at, view);
+            let server = owner.and_then(|node| own.server(node));
+            let judged = watchers.judge_published(seen.at, server, view);
             let ChangeListeners { callbacks, untold } = &mut watchers.change_listeners;
             let changes = (!untold.is_empty()).then(|| (callbacks.clone(), std::mem::take(untold)));
             drop(watchers);
             end_if(judged);
             if let Some((callbacks, changes)) = changes {
                 for change in changes {
-                    callbacks.iter().for_each(|callback| callback(view.server.0 as usize, change));
+                    callbacks.iter().for_each(|callback| callback(server.unwrap_or(view.server).0 as usize, change));
                 }
             }
         }

@@ -17,6 +17,7 @@
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
 //! | `timing_excuses.rs` | | which findings do not count for a server that was paused, or whose clock drifts |
 //! | `late_replies.rs` | | which replies a server has certainly seen |
+//! | `view_repair.rs` | a view has a value that no server can have | |
 //! | `startup_views.rs` | | which view of a starting server is the first that counts |
 //! | `outside_witness.rs` | messages alone show a violation, in a run that goes on past violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
@@ -117,6 +118,7 @@ pub mod threads;
 mod timeout_diagnosis;
 mod timing_excuses;
 mod unjustified_refusals;
+mod view_repair;
 mod vote_majority;
 pub(crate) mod watcher;
 

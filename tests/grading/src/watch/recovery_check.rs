@@ -11,6 +11,7 @@
 //!
 //! `persist_before_send.rs` defines what a restarted server must know.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,13 +19,14 @@ use labrpc::Network;
 use labsim::disk::{self, Image};
 use labsim::node::Node;
 use labsim::rand::Stream;
-use labsim::{Config, FailureKind, simulate};
+use labsim::{Config, Failure, FailureKind, simulate};
 use parking_lot::Mutex;
 use raft_interface::{ServerId, Settings};
 
 use super::persist_before_send::{is_asked_to_store, is_excused, lacks, would_know};
 use super::server_map::ServerMap;
 use super::startup_views::StartupViews;
+use super::view_repair;
 use super::watcher::Watcher;
 use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};
 use crate::check::{Code, Finding};
@@ -222,9 +224,14 @@ impl RecoveryCheck {
         }
         let image = disk::image_of(node);
         self.cost += 1 + image.files().map(|(_, bytes)| bytes.len() as u64).sum::<u64>() / BYTES_A_START;
-        let knows = start(self.servers, model.members.first_count(), server, self.settings, image).map_err(|why| {
-            Finding::of(Code::RestartFails, server, moment).detail(format!(": {why}")).evidence([moment])
-        })?;
+        let knows =
+            start(self.servers, model.members.first_count(), server, self.settings, image).map_err(|failure| {
+                let finding = Finding::of(Code::RestartFails, server, moment).detail(format!(": {failure}"));
+                // The line of a panic says more than the critical section whose sync was sampled.
+                let is_own = |place: &String| Path::new(place).is_relative() && !course_config::layout::is_given(place);
+                let place = failure.place.filter(|place| failure.kind == FailureKind::Panic && is_own(place));
+                Finding { place, ..finding.evidence([moment]) }
+            })?;
         let knows = Arc::new(knows);
         self.cache.insert(server, (version, Arc::clone(&knows)));
         Ok(knows)
@@ -244,7 +251,7 @@ fn start(
     me: ServerId,
     settings: Settings,
     image: Image,
-) -> Result<RecoveredState, String> {
+) -> Result<RecoveredState, Failure> {
     let has_past = super::has_past(&image);
     let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
     let views = Arc::clone(&shown);
@@ -257,6 +264,8 @@ fn start(
         disk.restore(&image);
         let published = Arc::clone(&views);
         student().subscribe(Box::new(move |_, _, view| {
+            let repaired = view_repair::repair(view, Some(me), servers).and_then(|repair| repair.view);
+            let view = repaired.as_ref().unwrap_or(view);
             let mut views = published.lock();
             let is_over = !views.hold_first(view) || views.is_restored();
             drop(views);
@@ -284,7 +293,7 @@ fn start(
         (Err(failure), Some(disk)) if is_restored || failure.kind == FailureKind::Raised => {
             Ok(RecoveredState { disk, is_shown: true })
         }
-        (Err(failure), _) => Err(failure.to_string()),
+        (Err(failure), _) => Err(failure),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use labsim::node::Node;
+use labsim::rand::Stream;
 use labsim::{Config, simulate};
 use raft_config::Configuration;
 use raft_interface::{RequestVoteReply, RoleName, ServerId, Settings, View};
@@ -583,4 +584,53 @@ fn a_snapshot_has_the_configuration_of_its_last_entry() {
         })
     };
     assert_eq!((reads(3).1, reads(2).1), (None, Some(Code::SnapshotHasOtherConfiguration)));
+}
+
+/// A slip in a view is the student's to mend, so no view may end a run with a panic of the tests.
+#[test]
+fn no_view_makes_the_watchers_panic() {
+    for seed in 0..400 {
+        let strictness = if seed % 4 == 0 { Strictness::Lenient } else { Strictness::UntilHarm };
+        findings(strictness, move |play| {
+            let mut draws = Stream::new(seed, "views", 0, 0);
+            play.replicate()?;
+            for call in 100..130 {
+                let server = ServerId(draws.below(3) as u32);
+                play.watchers.judge_published(labsim::elapsed(), Some(server), &any_view(&mut draws, server))?;
+                let request = append(1, S0, id(1, 2), &[1]);
+                play.travel(call, S0, S1, RaftMessage::AppendEntries(&request))?;
+                play.travel(call, S1, S0, RaftMessage::Appended(&yes(1)))?;
+                play.watchers.judge_apply(labsim::elapsed(), server, id(1, 1))?;
+            }
+            Ok(())
+        });
+    }
+}
+
+/// Returns a view of `server` in which any field may have any small or extreme value.
+fn any_view(draws: &mut Stream, server: ServerId) -> View {
+    let mut view = leader(&[1, 1]).believes(&[(S1, 2), (S2, 0)]).commits(2);
+    view.server = server;
+    view.role = [RoleName::Follower, RoleName::Candidate, RoleName::Leader][draws.below(3) as usize];
+    view.changed.truncate(draws.below(4) as usize);
+    for _ in 0..draws.below(4) {
+        let number = [0, 1, 2, 3, 1000, u32::MAX.into(), u64::MAX - 1, u64::MAX][draws.below(8) as usize];
+        match draws.below(14) {
+            0 => view.server = ServerId(number as u32),
+            1 => view.voted_for = Some(ServerId(number as u32)),
+            2 => view.progress[0].server = ServerId(number as u32),
+            3 => view.progress[0].next = number,
+            4 => view.progress[0].matched = number,
+            5 => view.term = number,
+            6 => view.last.term = number,
+            7 => view.last.index = number,
+            8 => view.base.term = number,
+            9 => view.base.index = number,
+            10 => view.commit_index = number,
+            11 => view.last_applied = number,
+            12 => view.changed_from = number,
+            _ => view.changed.iter_mut().for_each(|entry| entry.term = number),
+        }
+    }
+    view
 }
