@@ -5,8 +5,8 @@
 use super::{
     FailedRun, Story, apply_failures, cited_calls, client_calls, custom_state_failures, election_timer_failures,
     fallback_explainer, ignored_terms, index_failures, log_failures, membership_failures, persistence_failures,
-    role_failures, snapshot_failures, stale_replies, thread_failures, timed_out_waits, traffic_failures,
-    voting_failures, wrong_commits, wrong_replies,
+    role_failures, snapshot_failures, snapshot_origins, stale_replies, thread_failures, timed_out_waits,
+    traffic_failures, voting_failures, wrong_commits, wrong_replies,
 };
 use super::{disputed_writes, stuck_clerks};
 use grading::check::Code;
@@ -101,7 +101,8 @@ fn explainers(code: Code) -> &'static [Explainer] {
             &[persistence_failures::unsaved]
         }
         SnapshotNotDelivered => &[snapshot_failures::not_delivered],
-        SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
+        SnapshotDiffers => &[snapshot_origins::read_from_disk, snapshot_failures::history],
+        SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[thread_failures::running],
         Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],
         ApplyLate => &[thread_failures::not_applied],

@@ -22,6 +22,7 @@
 //! | `narrated_events.rs` | a failure that spans several groups |
 //! | `cited_calls.rs` | the calls of a service without Raft, and their lost messages |
 //! | `snapshot_failures.rs` | what a server did with its snapshots |
+//! | `snapshot_origins.rs` | the disk from which a wrong snapshot has come |
 //! | `index_failures.rs` | how a term or an index changed, and impossible states |
 //! | `ignored_terms.rs` | a message that a server should have followed |
 //! | `membership_failures.rs` | the configurations that a server had |
@@ -80,6 +81,7 @@ mod sentences;
 mod server_table;
 mod service_findings;
 mod snapshot_failures;
+mod snapshot_origins;
 mod stale_replies;
 mod stuck_clerks;
 #[cfg(test)]

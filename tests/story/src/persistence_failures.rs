@@ -120,7 +120,7 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
 }
 
 /// Returns steps for a server's last syncs between `change` and its `crash`, or else for its last sync before `change`.
-fn last_syncs(failed: &FailedRun<'_>, change: Option<Event<'_>>, crash: Event<'_>) -> Vec<Option<Step>> {
+pub(super) fn last_syncs(failed: &FailedRun<'_>, change: Option<Event<'_>>, crash: Event<'_>) -> Vec<Option<Step>> {
     // A change may be saved before its critical section shows it.
     let since = change.map_or(0, |change| failed.trace.origin(change).unwrap_or(change).number);
     let is_its_sync = |event: &Event<'_>| {
@@ -192,7 +192,7 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
 }
 
 /// Sorts `steps`, and ends them with a server's `crash` and with its first view afterwards, `boot`.
-fn until_restart(
+pub(super) fn until_restart(
     failed: &FailedRun<'_>,
     steps: Vec<Option<Step>>,
     crash: Event<'_>,

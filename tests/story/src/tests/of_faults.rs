@@ -230,3 +230,30 @@ fn a_story_about_a_service_has_only_the_lost_replies_that_concern_it() {
     assert_eq!(lost(Code::ChangeNotMade, 1), [false, true, true]);
     assert_eq!(lost(Code::ChangeNotMade, 20), [false, true, false]);
 }
+
+#[test]
+fn a_wrong_snapshot_is_followed_through_its_leaders_to_the_save_that_a_crash_has_interrupted() {
+    let mut written = begun();
+    let snapshot = numbers([("index", 9), ("term", 1)]);
+    written.add(0, "snapshot", 0, &snapshot);
+    syncs(&mut written, 0, "snapshot", 0);
+    written.add(0, "write", 0, &[("file", "state".into())]);
+    for _ in 0..2 {
+        written.add(0, "crash", 0, &[]);
+        written.add(0, "restart", 0, &[]);
+        written.add(0, "boot", 0, &numbers([("term", 1), ("base", 9), ("base_term", 1)]));
+    }
+    let request = numbers([("term", 1), ("last", 9), ("last_term", 1)]);
+    for (from, to) in [(0, 1), (1, 2)] {
+        let call = ("InstallSnapshot", "request", to.into());
+        let sent = written.message("send", (from, to), call, 0, &request);
+        let arrival = written.message("deliver", (from, to), call, sent, &request);
+        written.add(to, "snapshot", arrival, &snapshot);
+    }
+    let story = end(written, 2, 0, &finding(Code::SnapshotDiffers, 2).index(9).subject("is another"));
+    let steps = texts(&story);
+    assert_eq!(steps[..2], ["S0 syncs `snapshot`", "S0 crashes before it has synced what it wrote to `state`"]);
+    let sent = ["S0 sends S1 a snapshot up to entry 9", "S1 sends S2 a snapshot up to entry 9"];
+    assert!(sent.iter().all(|step| steps.contains(step)), "{steps:?}");
+    assert!(story.hint.is_some_and(|hint| hint.starts_with("S0 has read this snapshot from its disk, after a crash")));
+}

@@ -1,0 +1,72 @@
+//! Follows a wrong snapshot from the service that got it back to the disk from which some server has read it.
+//!
+//! The server that notices a wrong snapshot is seldom at fault. A leader has sent it, and may have got it from another leader.
+
+use raft_interface::{Index, ServerId};
+
+use super::failed_run::Event;
+use super::persistence_failures::{crash_words, last_syncs, until_restart};
+use super::{FailedRun, Story, headline};
+use crate::events::RaftEvent::{Boot, Crash, Deliver, Snapshot, Sync};
+use crate::events::{Body, Message};
+
+/// Explains a wrong snapshot by the restart at which it first appeared. Returns `None` if it has come from no disk.
+pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
+    let index = failed.finding.index?;
+    let mut holder = failed.server()?;
+    let mut source = failed.last(holder, |event| sets_base(event, index) || sender(event, index).is_some())?;
+    let mut arrivals = Vec::new();
+    while !matches!(source.what, Boot(_)) {
+        let arrival = if source.arrived().is_some() { source } else { failed.trace.origin(source)? };
+        holder = sender(arrival, index)?;
+        let call = arrival.arrived()?.call;
+        let sent = failed.last_before(holder, arrival, |event| event.sent().is_some_and(|sent| sent.call == call))?;
+        source = failed.last_before(holder, sent, |event| sets_base(event, index))?;
+        arrivals.push(arrival);
+    }
+
+    // Later restarts only read again what an interrupted save has left.
+    let made =
+        failed.last_before(holder, source, is!(Snapshot(base) if base.index == index)).map_or(0, |made| made.number);
+    let boots = failed.events_of(holder).filter(|event| made < event.number && event.number <= source.number);
+    let with_its_crash = |boot| Some((failed.last_before(holder, boot, is!(Crash))?, boot));
+    let mut restarts = boots.filter(|event| sets_base(event, index)).filter_map(with_its_crash);
+    let interrupted = restarts.rfind(|(crash, _)| interrupts_a_save(failed, holder, crash));
+    let (crash, boot) = interrupted.or_else(|| with_its_crash(source))?;
+
+    let mut steps = until_restart(failed, last_syncs(failed, None, crash), crash, boot)?;
+    steps.extend(arrivals.iter().rev().filter_map(|arrival| failed.said(arrival)));
+    steps.push(failed.last_step(headline(failed.finding)));
+    let advice = match interrupted {
+        Some(_) => {
+            ", after a crash in the middle of a save. A snapshot and the log that goes with it have to reach the disk in one step"
+        }
+        None => ": look at what it saves, and at how `Raft::new` reads that",
+    };
+    let hint = format!("{holder} has read this snapshot from its disk{advice}");
+    Some(Story { steps, hint: Some(hint), ..failed.story([]) })
+}
+
+/// Returns true if a server's snapshot ends at `index` from this event on.
+fn sets_base(event: Event<'_>, index: Index) -> bool {
+    match &event.what {
+        Boot(whole) => whole.state.log.base.index == index,
+        Snapshot(base) => base.index == index,
+        _ => false,
+    }
+}
+
+/// Returns the leader whose snapshot up to `index` arrives in this event.
+fn sender(event: Event<'_>, index: Index) -> Option<ServerId> {
+    match event.what {
+        Deliver(Message { from, body: Body::SnapshotRequest { last }, .. }) if last.index == index => Some(from),
+        _ => None,
+    }
+}
+
+/// Returns true if a server crashes with writes that are not synced, or at the very moment of a sync.
+fn interrupts_a_save(failed: &FailedRun<'_>, server: ServerId, crash: Event<'_>) -> bool {
+    let earlier = failed.events_of(server).filter(|event| event.number < crash.number);
+    crash_words(earlier).is_some()
+        || failed.last_before(server, crash, is!(Sync { .. })).is_some_and(|sync| sync.at == crash.at)
+}
