@@ -231,6 +231,11 @@ impl Liveness {
                     "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
                 );
                 found.add(peer, fact, self.sent.get((leader, peer)).copied());
+            } else if let Some(peer) = followers().find(|peer| model.server(*peer).log.last().index > end.index) {
+                let lost = of_term(model.server(peer).log.last());
+                found.facts.push(format!(
+                    "it lacks entry {lost}, which {peer} has from an earlier leader; that entry was never committed"
+                ));
             } else {
                 let since = at(own.last.1);
                 found.facts.push(format!(
@@ -542,6 +547,9 @@ mod tests {
         [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
         let idle = "all of its log is committed everywhere, and it has appended no entry since 0.004s";
         run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
+        run.shows(&view(S2, 3, &[1, 1, 2]).commits(2).applied(2));
+        let lost = "it lacks entry 3 of term 2, which S2 has from an earlier leader; that entry was never committed";
+        run.expect_reason("NoProgress", &["S0 leads term 3", lost]);
         run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
         assert_eq!(run.why().0, "NoProgress", "its applier may be at work");
         run.cluster.moment += STALLED;
