@@ -19,6 +19,7 @@ impl Code {
         use Code::*;
         Some(match self {
             StaleAppendAccepted
+            | AppendAcceptedInLowerTerm
             | StaleVoteGranted
             | VoteRefused
             | StaleSnapshotInstalled
@@ -134,7 +135,6 @@ mod tests {
         assert_eq!(
             Vec::from_iter(findings.map(|finding| finding.code.name())),
             [
-                "append-accepted-in-lower-term",
                 "leader-without-quorum",
                 "applied-without-majority",
                 "entries-sent-differ",

@@ -366,19 +366,24 @@ impl Watchers {
     /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
     pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         self.end_startup(if event.leaves { event.from } else { event.to })?;
-        match self.pre_votes.classify(&mut self.model, event) {
-            MessageKind::Real => self.judge_real_message(event),
+        let kind = self.pre_votes.classify(&mut self.model, event);
+        let is_real = matches!(kind, MessageKind::Real);
+        match kind {
+            MessageKind::Real => self.judge_real_message(event)?,
             MessageKind::Doubtful => {
                 self.model.hear(event);
                 self.note_other_call(event.from);
-                Ok(())
             }
             MessageKind::PreVote(warning) => {
                 self.model.close(event);
                 self.note_other_call(if event.leaves { event.from } else { event.to });
-                warning.map_or(Ok(()), |warning| self.warn(*warning))
+                warning.map_or(Ok(()), |warning| self.warn(*warning))?;
             }
         }
+        let Some(witness) = &mut self.witness else { return Ok(()) };
+        let may_be_no_vote = !is_real || self.model.is_request_of_follower(event);
+        let violations = witness.hear(event, may_be_no_vote);
+        violations.into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))
     }
 
     /// Checks the RequestVotes that `server` sent before it released its lock, when it was still unclear whether they
@@ -423,9 +428,6 @@ impl Watchers {
         self.model.hear(event);
         self.liveness.hear(&self.model, event);
         ask!(self, |watcher, model| watcher.hear(model, event));
-        if let Some(witness) = self.witness.as_mut().filter(|_| !self.model.is_request_of_follower(event)) {
-            witness.hear(event).into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))?;
-        }
         if let Some(commit_index) = self.model.announces(event) {
             self.model.commit(event.from, commit_index, event.at);
         }

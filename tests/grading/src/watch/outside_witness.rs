@@ -1,7 +1,7 @@
 //! Judges a run that goes on past a violation from its messages alone.
 //!
 //! The other watchers mix views with messages, and most of them stop after a violation. The watchers here have a model
-//! of their own that never gets a view. So no slip in a view can cause their findings, or keep them from a finding.
+//! of their own that never gets a view. So no slip in a view can cause their findings, or hide any but a second vote.
 
 use std::time::Duration;
 
@@ -42,11 +42,15 @@ impl OutsideWitness {
     }
 
     /// Returns the safety violations that a message shows. Harm comes last, since it ends the run.
-    pub(super) fn hear(&mut self, event: &MessageEvent<'_>) -> Vec<Finding> {
+    ///
+    /// `may_be_no_vote` is true if the views suggest that the message belongs to a pre-vote. That can only excuse a server:
+    /// the message still counts towards a majority, but is no second vote.
+    pub(super) fn hear(&mut self, event: &MessageEvent<'_>, may_be_no_vote: bool) -> Vec<Finding> {
         self.model.hear(event);
         let watchers: [&mut dyn Watcher; 4] =
             [&mut self.votes, &mut self.majorities, &mut self.entries, &mut self.leaders];
-        let findings = watchers.into_iter().filter_map(|watcher| watcher.hear(&self.model, event).err());
+        let asked = watchers.into_iter().skip(usize::from(may_be_no_vote));
+        let findings = asked.filter_map(|watcher| watcher.hear(&self.model, event).err());
         let violations = findings.filter(|finding| finding.class() == Class::Safety);
         let violations = violations.map(|finding| finding.seen_from_outside(true)).collect();
         self.model.close(event);

@@ -586,6 +586,20 @@ fn a_snapshot_has_the_configuration_of_its_last_entry() {
     assert_eq!((reads(3).1, reads(2).1), (None, Some(Code::SnapshotHasOtherConfiguration)));
 }
 
+/// The views show a term that is too low, so they make a real election look like a pre-vote.
+#[test]
+fn a_vote_that_the_views_take_for_a_pre_vote_still_counts_for_the_witness() {
+    let (violations, end) = findings(Strictness::UntilHarm, |play| {
+        play.watchers.model.has_pre_votes = true;
+        play.show(view(S0, 1, &[]))?;
+        let request = request_vote(1, S0, id(0, 0));
+        play.call(S0, RaftMessage::RequestVote(&request), view(S1, 0, &[]), RaftMessage::Vote(&vote(1)))?;
+        play.travel(7, S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])))
+    });
+    let is_certain = |finding: &&Finding| finding.class() == Class::Safety && !finding.rests_on_view;
+    assert_eq!((violations.iter().find(is_certain), end), (None, None));
+}
+
 /// A slip in a view is the student's to mend, so no view may end a run with a panic of the tests.
 #[test]
 fn no_view_makes_the_watchers_panic() {

@@ -88,9 +88,8 @@ impl Watcher for Quorum {
         if !event.is_a_leaders() {
             return Ok(());
         }
-        // The members of a configuration other than the first are known from the logs in the views.
-        let judged = self.judge(model, event.term(), event.from, event.at);
-        judged.map_err(|finding| finding.seen_from_outside(!model.has_changes()))
+        // This rests on the views too, since they decide which requests are pre-votes, and who is a member.
+        self.judge(model, event.term(), event.from, event.at)
     }
 }
 
