@@ -219,7 +219,9 @@ fn after_errors(warnings: &[&Mistake]) -> String {
     if warnings.len() <= WARNINGS_BESIDE_ERROR {
         return warnings.iter().map(|warning| warning.brief()).collect();
     }
-    let names = Vec::from_iter(warnings.iter().map(|warning| &*warning.name)).join(", ");
+    let mut seen = BTreeSet::new();
+    let names =
+        Vec::from_iter(warnings.iter().map(|warning| &*warning.name).filter(|name| seen.insert(*name))).join(", ");
     let line = format!("{} warnings can wait until the errors are mended, or see --verbose: {names}", warnings.len());
     wrapped(&line, COLUMNS, 2).join("\n") + "\n"
 }
