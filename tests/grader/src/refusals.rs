@@ -30,7 +30,18 @@ const ERRORS: [(&str, &[&str]); 3] = [
     ("make a system call that no test needs", &["kind: Unsupported", "(os error 38)"]),
 ];
 /// The words with which sources read a file or a variable.
-const READING: [&str; 6] = ["fs::read", "File::open", "OpenOptions", "env::var", "env::{", "fs::{"];
+const READING: &[&str] = &[
+    "fs::",
+    "File::open",
+    "OpenOptions",
+    "env::var",
+    "env::{",
+    "temp_dir(",
+    "home_dir(",
+    "current_dir(",
+    "read_dir(",
+    "read_link(",
+];
 
 /// What the sandbox may have done to a hand-in.
 pub(crate) struct Refusal {
@@ -96,7 +107,7 @@ pub(crate) fn find(
     if harmless.is_some() {
         return Ok(harmless);
     }
-    Ok(place_that_reads(sources).filter(|_| has_ended_itself || has_failed_part).map(|place| Refusal {
+    Ok(place_that_reads(sources).map(|place| Refusal {
         // The sources prove nothing, but no zero is imported while the sandbox may be its cause.
         has_stopped: has_ended_itself && tests().all(|test| test.passed == 0),
         note: format!(
@@ -168,4 +179,20 @@ fn place_that_reads(sources: &Files) -> Option<String> {
         let position = String::from_utf8_lossy(bytes).lines().position(reads)?;
         Some(format!("{}:{}", path.display(), position + 1))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_read_is_found_as_a_function_and_as_a_method_of_a_path() {
+        let place =
+            |line: &str| place_that_reads(&[("raft/src/lib.rs".into(), format!("\n{line}").into_bytes())].into());
+        for line in ["std::fs::metadata(name)", "folder.read_dir()", "std::env::temp_dir().exists()", "env::var(name)"]
+        {
+            assert_eq!(place(line).as_deref(), Some("raft/src/lib.rs:2"), "{line}");
+        }
+        assert_eq!([place("disk.read(name)"), place("// std::fs::read")], [None, None]);
+    }
 }
