@@ -11,7 +11,7 @@ use scenario_file::{Action, Event, Link, Moment, Part, Repeat, Script, Step, Tar
 
 use super::rng::Rng;
 use crate::check::Finding;
-use crate::harness::{Service, Setup, for_declared_timeouts};
+use crate::harness::{Service, Setup, for_election_timeout};
 
 /// How long the second partition lasts, in milliseconds. It leaves time for two elections.
 const PARTITION_MS: u64 = 1120;
@@ -21,10 +21,17 @@ const RENEW_MS: u64 = 70;
 const COMMAND_MS: u64 = 280;
 
 /// Returns steps to add to the run that has `violation`. `setup` and `part` are the setup and the lab part of that run, and
-/// `attempt` selects one of many random choices.
+/// `attempt` selects one of many random choices. `election_timeout` is the longest timeout that the program of that run
+/// declares. The grader calls this function in a process that has the skeleton in place of that program.
 ///
 /// Returns `None` if the violation is not about a server of the test's main group.
-pub fn aimed_faults(violation: &Finding, setup: &Setup, part: Part, attempt: u64) -> Option<Script> {
+pub fn aimed_faults(
+    violation: &Finding,
+    setup: &Setup,
+    part: Part,
+    election_timeout: Duration,
+    attempt: u64,
+) -> Option<Script> {
     let server = |number: Option<u32>| number.map(|number| number as usize).filter(|number| *number < setup.servers);
     let culprit = server(violation.node).filter(|_| violation.group.is_none())?;
     let (mut rng, mut script) = (Rng::of_run(attempt), Script::default());
@@ -71,7 +78,7 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, part: Part, attempt: u64
         };
         let calls = (part != Part::Elections && ms.is_multiple_of(COMMAND_MS)).then_some(calls);
         let actions = [second.clone()].into_iter().chain(calls);
-        add(after + Duration::from_millis(for_declared_timeouts(ms)), actions.collect());
+        add(after + Duration::from_millis(for_election_timeout(election_timeout, ms)), actions.collect());
     }
     Some(script)
 }
@@ -80,4 +87,24 @@ pub fn aimed_faults(violation: &Finding, setup: &Setup, part: Part, attempt: u64
 fn some_time(rng: &mut Rng, limits_ms: &[u64]) -> Duration {
     let limit_ms = rng.one_of(limits_ms);
     Duration::from_micros(1 + rng.from(0, 1000 * limit_ms))
+}
+
+#[cfg(test)]
+mod tests {
+    use raft_interface::ServerId;
+
+    use super::*;
+    use crate::check::Code;
+
+    #[test]
+    fn the_faults_last_by_the_given_timeout_and_not_by_that_of_the_linked_program() {
+        let violation = Finding::of(Code::SecondVote, ServerId(1), Duration::from_secs(1));
+        let last_fault = |timeout_ms| {
+            let timeout = Duration::from_millis(timeout_ms);
+            let script = aimed_faults(&violation, &Setup::reliable(3), Part::Elections, timeout, 0).unwrap();
+            let Some(Step::On(_, moment, _)) = script.steps.last() else { panic!("{script}") };
+            moment.after
+        };
+        assert_eq!(last_fault(1000) - last_fault(500), Duration::from_millis(PARTITION_MS));
+    }
 }

@@ -21,7 +21,12 @@ const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 /// Scales a time limit in milliseconds up in proportion to the election timeout that the program declares.
 #[doc(hidden)]
 pub fn for_declared_timeouts(limit_ms: u64) -> u64 {
-    let longest = student().election_timeout().end.clamp(USUAL_TIMEOUT, TIMEOUT_MAX);
+    for_election_timeout(student().election_timeout().end, limit_ms)
+}
+
+/// Scales a time limit in milliseconds up for a program whose election timeout is at most `longest`.
+pub(crate) fn for_election_timeout(longest: Duration, limit_ms: u64) -> u64 {
+    let longest = longest.clamp(USUAL_TIMEOUT, TIMEOUT_MAX);
     (u128::from(limit_ms) * longest.as_millis() / USUAL_TIMEOUT.as_millis()) as u64
 }
 

@@ -7,6 +7,8 @@
 //! The other half repeats runs that have broken a rule, with added faults that are aimed at the violation. Each violation
 //! is a *target*. Cheap runs are repeated more often, and so are violations that are near to harm.
 
+use std::time::Duration;
+
 use grading::adversary::aimed_faults;
 use grading::check::{Class, Finding, Harm};
 use grading::suites::{LabTest, Part, Registry};
@@ -128,11 +130,11 @@ impl<'a> HarmPlanner<'a> {
         Self { registry, violating, seeds_after, sources, targets, aimed: Cost::default() }
     }
 
-    /// Chooses the next runs.
-    pub(super) fn next_batch(&mut self) -> Vec<Job> {
+    /// Chooses the next runs, for a program whose election timeout is at most `election_timeout`.
+    pub(super) fn next_batch(&mut self, election_timeout: Duration) -> Vec<Job> {
         let next = |_| {
             let is_due = self.aimed.estimate(1) < self.sources.iter().map(|source| source.cost.estimate(0)).sum();
-            is_due.then(|| self.next_aimed()).flatten().unwrap_or_else(|| self.next_seed())
+            is_due.then(|| self.next_aimed(election_timeout)).flatten().unwrap_or_else(|| self.next_seed())
         };
         (0..BATCH_RUNS).map(next).collect()
     }
@@ -144,14 +146,15 @@ impl<'a> HarmPlanner<'a> {
     }
 
     /// Returns a run with faults that are aimed at the next target, or `None` if no faults can be aimed at that target.
-    fn next_aimed(&mut self) -> Option<Job> {
+    fn next_aimed(&mut self, election_timeout: Duration) -> Option<Job> {
         // Steps can be added to a test, but not to a scenario file.
         let targets = self.targets.iter_mut().filter(|target| target.job.case.file.is_none());
         let target = targets.min_by_key(|target| target.load())?;
         target.attempts += 1;
         let Job { case, seed, .. } = target.job;
         let part = scenario_file::Part::named(case.test.part.name)?;
-        let mut script = aimed_faults(&target.violation, &case.setup().under(seed), part, self.aimed.chosen)?;
+        let mut script =
+            aimed_faults(&target.violation, &case.setup().under(seed), part, election_timeout, self.aimed.chosen)?;
         (script.test, script.seed) = (Some(case.to_string()), Some(seed));
         let path = scenario_of(&format!("{case}-{seed}")).replace(".scenario", AIMED);
         let file = ScenarioFile::new(self.registry, &path, &script.to_string()).ok()?;

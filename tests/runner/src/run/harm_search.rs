@@ -61,6 +61,8 @@ pub struct HarmSearch {
     pub steps: u64,
     /// The CPU time of all runs, including the trials of shrinking.
     pub cpu: Duration,
+    /// The longest election timeout that the program declares, as its runs have reported it.
+    election_timeout: Duration,
 }
 
 impl HarmSearch {
@@ -228,7 +230,7 @@ impl<'a> HarmSearcher<'a> {
         let budget = self.budget;
         let mut limit = budget;
         while self.result.steps < limit && interrupted().is_none() && !is_past(self.deadline) {
-            self.execute(planner.next_batch().into_iter(), |result, run| {
+            self.execute(planner.next_batch(self.result.election_timeout).into_iter(), |result, run| {
                 planner.learn(&run, cost_of(&run));
                 result.steps += cost_of(&run);
                 if harm_of(&run).is_some() {
@@ -301,6 +303,7 @@ impl HarmSearch {
             None => *self.runs.entry(run.job.case.test.name).or_default() += 1,
         }
         self.cpu += run.stats.cpu;
+        self.election_timeout = self.election_timeout.max(run.stats.election_timeout);
         if first_violation(run).is_some() {
             self.violating_runs += 1;
             if run.kind() == Some(Kind::Panic) {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding};
 use grading::harness::{RunArtifacts, Setup, TIME_LIMIT, Watching};
+use grading::student::STUDENTS;
 use grading::suites::RunLimits;
 use grading::watch::FindingLog;
 use labsim::decision::Decider;
@@ -134,6 +135,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         goals: artifacts.sights.lock().seen().clone(),
         usage: std::mem::take(&mut artifacts.spent.lock()),
         ends_in_recovery: log.is_in_recovery(),
+        election_timeout: STUDENTS.first().map_or(Duration::ZERO, |student| student.election_timeout().end),
         ..Stats::default()
     };
     let mut run = Run {

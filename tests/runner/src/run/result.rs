@@ -181,6 +181,9 @@ pub struct Stats {
     /// True if the run has ended after an adversary's last fault, when the cluster had to recover.
     #[serde(default)]
     pub ends_in_recovery: bool,
+    /// The longest election timeout that the program under test declares.
+    #[serde(default)]
+    pub election_timeout: Duration,
 }
 
 /// The identity of a failure, without the details that vary between runs. Shrinking must preserve it.
