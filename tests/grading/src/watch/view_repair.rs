@@ -84,7 +84,8 @@ mod tests {
     fn an_impossible_value_is_named_and_replaced_by_what_was_meant_2b() {
         let meant = View { changed_from: 3, changed: Vec::new(), ..view(S2, 4, &[1, 4]).believes(&[(S0, 0), (S1, 2)]) };
         assert!(repair(&meant, Some(S2), 3).is_none() && repair(&meant, None, 3).is_none());
-        let slips: [(&str, fn(&mut View)); 6] = [
+        type Slip = fn(&mut View);
+        let slips: [(&str, Slip); 6] = [
             ("`server` is 3", |view| view.server = ServerId(3)),
             ("`server` is 0", |view| view.server = S0),
             ("`voted_for` is 4294967295", |view| view.voted_for = Some(ServerId(u32::MAX))),
