@@ -152,8 +152,14 @@ fn a_recorded_run_is_a_history() {
     assert_eq!(json!([line["verdict"], line["operations"], line["keys"]]), json!(["linearizable", 4, 2]));
 
     // With another result it is not linearizable, and the moments are those of the run.
-    let text = String::from_utf8(text).unwrap().replace(r#"Value(Some(\"\"))"#, r#"Value(Some(\"y\"))"#);
-    piped(&text, "--model kv").exits(1).prints(&["s returned \"y\", which nobody wrote"]);
+    let text = String::from_utf8(text).unwrap();
+    let of_earlier_release = text.replace(r#""ending":"#, r#""other":"#);
+    for changed in [
+        text.replace(r#""returned":"""#, r#""returned":"y""#),
+        of_earlier_release.replace(r#"Value(Some(\"\"))"#, r#"Value(Some(\"y\"))"#),
+    ] {
+        piped(&changed, "--model kv").exits(1).prints(&["s returned \"y\", which nobody wrote"]);
+    }
     piped(&text, "--model register").refuses(" is no operation of a register: say --model kv");
 }
 

@@ -117,6 +117,11 @@ fn each_service_on_raft_has_the_higher_limits_in_its_tests_and_its_steps() {
     use tests::suites;
     for test in suites::all().chain(suites::handout_steps().map(|step| &step.test)) {
         let is_service = test.part.name.starts_with(['3', '4']) || test.name == "swarm_service_2e";
-        assert_eq!(test.limits().cpu.as_secs(), if is_service { 40 } else { 20 }, "{}", test.name);
+        assert_eq!(
+            test.limits(test.setup.under(0).service).cpu.as_secs(),
+            if is_service { 40 } else { 20 },
+            "{}",
+            test.name
+        );
     }
 }

@@ -25,12 +25,13 @@ impl RunLimits {
 }
 
 impl LabTest {
-    /// Returns the limits that this test's lab has stated, or else those that fit the service on its servers.
-    pub fn limits(&self) -> RunLimits {
+    /// Returns the limits that this test's lab has stated, or else those that fit `service`, which runs on its servers. A
+    /// swarm test and a scenario file choose that service for each run.
+    pub fn limits(&self, service: Service) -> RunLimits {
         let is_of_part = |test: &LabTest| test.part.name == self.part.name;
         match LINKED_LABS.iter().find(|lab| lab.tests.iter().copied().flatten().any(is_of_part)) {
             Some(lab) => lab.limits,
-            None if matches!(self.setup.service, Service::KeyValue { .. }) => RunLimits::SERVICE,
+            None if matches!(service, Service::KeyValue { .. }) => RunLimits::SERVICE,
             None => RunLimits::USUAL,
         }
     }

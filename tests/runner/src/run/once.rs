@@ -170,7 +170,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
 }
 
 fn config(job: Job, options: RunOptions<'_>) -> Config {
-    let RunLimits { cpu: cpu_limit, busy_steps, .. } = job.case.test.limits();
+    let RunLimits { cpu: cpu_limit, busy_steps, .. } = job.case.test.limits(job.case.setup().under(job.seed).service);
     // The tests of this limit set the variable, so that they need not wait for the default.
     let cpu_limit =
         variable("LAB_CPU_LIMIT_MS").and_then(|ms| ms.parse().ok()).map_or(cpu_limit, Duration::from_millis);
