@@ -30,4 +30,4 @@ real:
 	cargo lab run "$$(cargo lab list | awk 'NR == 1 { print $$1 }')" --real
 
 # Where the solution is: more targets, for its maintainers.
--include tests/course/targets.mk
+-include tests/tools/audit/targets.mk

@@ -1,5 +1,5 @@
 //! A build script that lists a crate's source files with their digests. The `lab` command compares the list with the
-//! files in the workspace, to detect a stale build. `tests/runner/src/run/sources.rs` says how a build gets stale.
+//! files in the workspace, to detect a stale build. `tests/tools/runner/src/run/sources.rs` says how a build gets stale.
 //!
 //! Most crates of the workspace share this script, and `tests` gets the lists of the others through their `links`
 //! keys. It runs when cargo finds its crate changed, as the compiler does. So a list says what was compiled, also

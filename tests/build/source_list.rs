@@ -12,19 +12,19 @@ const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 /// The other packages whose lists of source files are compiled into the `tests` crate, beside its own list. The `lab`
 /// command uses the lists to detect a stale build.
-const OTHERS: [&str; 7] = ["raft", "kvraft", "kvraft/shards", "kvraft/single", "tests/grading", "tests/runner", "tests/shard-tests"];
+const OTHERS: [&str; 7] = ["raft", "kvraft", "kvraft/shards", "kvraft/single", "tests/suites/raft/harness", "tests/tools/runner", "tests/suites/shards/checks"];
 /// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
 /// produce a list of their own with this build script.
 const OTHERS_OF: [(&str, &[&str]); 4] = [
     ("kvraft/shards", &["kvraft/replica", "kvraft/versioned"]),
-    ("tests/shard-tests", &["kvraft/shards/config"]),
-    ("tests/grading", &["labsim", "labrpc", "raft/config", "tests/course-config", "tests/linear", "tests/raft-interface", "tests/scenario-file"]),
-    ("tests/runner", &["tests/history-reader", "tests/page", "tests/std-uses", "tests/story"]),
+    ("tests/suites/shards/checks", &["kvraft/shards/config"]),
+    ("tests/suites/raft/harness", &["labsim", "labrpc", "raft/config", "tests/tools/course-config", "tests/linear", "tests/suites/raft/interface", "tests/suites/raft/scenario-file"]),
+    ("tests/tools/runner", &["tests/linear/history-reader", "tests/tools/page", "tests/tools/std-uses", "tests/tools/story"]),
 ];
 
 fn main() {
     let here = std::env::current_dir().expect("cargo starts this in the package's folder");
-    let Some(root) = here.ancestors().take(3).find(|folder| folder.join("tests/grading").is_dir()) else {
+    let Some(root) = here.ancestors().find(|folder| folder.join("tests/build/source_list.rs").is_file()) else {
         return println!("cargo::rerun-if-changed=Cargo.toml"); // The crate lies outside of a workspace of the labs.
     };
     let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().replace('\\', "/");
@@ -32,7 +32,7 @@ fn main() {
     if package == "tests" {
         // A workspace need not have the crate of an optional part.
         for other in OTHERS.into_iter().filter(|other| root.join(other).join("Cargo.toml").is_file()) {
-            let name = other.rsplit('/').next().unwrap_or(other);
+            let name = other.rsplit('/').next().unwrap_or(other).replace("harness", "grading").replace("checks", "shard-tests");
             let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase().replace('-', "_")));
             // The manifest of a crate may be older than this script. Then it is listed as it is now.
             sources.push(listed.unwrap_or_else(|_| list(root, other)));

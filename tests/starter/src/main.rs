@@ -106,7 +106,10 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     if words.len() <= 1 && matches!(verb, None | Some("--help" | "-h" | "help")) {
         list_own_commands();
     }
-    let has = |package: &str| workspace.join("tests").join(package).join("Cargo.toml").is_file();
+    let has = |package: &str| {
+        // Earlier releases had their tools directly in `tests`.
+        ["tests/tools", "tests"].iter().any(|tools| workspace.join(tools).join(package).join("Cargo.toml").is_file())
+    };
     // Some commands have a program of their own, which starts even if the student's code does not compile.
     let (package, program) = match verb {
         Some("watch" | "next" | "hint") if has("guide") => ("guide", "lab-guide"),

@@ -1,17 +1,17 @@
 //! Finds the parts that a workspace has, and those among them whose tests run only when they are named.
 //!
-//! `tests/grading/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
+//! `tests/suites/raft/harness/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
 //! build script of `labs`. Cargo would compile each dependency of that script a second time, so the file uses only std,
 //! and picks its few keys out of the TOML files itself. The tests report a mistake in those files when they run.
 
-#[path = "../../../grading/src/suites/bonus_detection.rs"]
+#[path = "../../../suites/raft/harness/src/suites/bonus_detection.rs"]
 mod bonus_detection;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The course that holds if `tests/course.toml` lists no parts.
-const DEFAULT_COURSE: &str = include_str!("../../../course-config/src/defaults.toml");
+const DEFAULT_COURSE: &str = include_str!("../../../tools/course-config/src/defaults.toml");
 /// The part with the key-value service, which one test of part 2E needs too.
 const SERVICE_PART: &str = "3a";
 

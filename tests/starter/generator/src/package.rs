@@ -11,7 +11,7 @@ use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
 use crate::{Files, SolutionPiece, Sources, Starter, archive, manifest_trimming, markdown_docs};
 
 /// The crate that the program shares with a starter.
-const COURSE_CONFIG: &str = "tests/course-config";
+const COURSE_CONFIG: &str = "tests/tools/course-config";
 const GENERATOR: &str = "tests/starter/generator";
 
 /// The files of a package of the installed `lab`.

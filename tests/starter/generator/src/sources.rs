@@ -17,9 +17,9 @@ pub(crate) const TEMPLATES: &str = "tests/starter/templates";
 /// The folder of the installed `lab`, with this crate in it.
 pub(crate) const PROGRAM: &str = "tests/starter";
 /// The folder of the crate that is `lab grade`.
-pub(crate) const GRADER: &str = "tests/grader";
+pub(crate) const GRADER: &str = "tests/tools/grader";
 /// The folders of the grader that only its tests need. They may quote the solution.
-const GRADER_TESTS: [&str; 2] = ["tests/grader/browser", "tests/grader/tests"];
+const GRADER_TESTS: [&str; 2] = ["tests/tools/grader/browser", "tests/tools/grader/tests"];
 /// The file that lists the parts of a course package, one on each line. Only the sources of such a package have it.
 pub(crate) const COURSE_PARTS: &str = "tests/starter/course-parts.txt";
 /// The path of the debugger guide, which quotes source lines of the Raft solution.

@@ -19,7 +19,7 @@ const LABS_HEAD: &str = "\
 //! The lab tests, as cargo and editors see them: one `#[test]` for each.
 //!
 //! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
-//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in `tests/grading/src/suites`, in
+//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in `tests/suites/raft/harness/src/suites`, in
 //! the file of its part, and that of a step is in the folder `steps` there.
 //!
 //! `../build.rs` sets the conditions: a part that the workspace lacks has no tests, and those of an optional part or a bonus

@@ -1,0 +1,255 @@
+//! Applies the course configuration to the compiled tests: it selects the lab parts and sets each test's points.
+//!
+//! The course is read once for each process. If it has a mistake, the registry has the default course, and
+//! [`check_course`] returns the mistake, which a command has to report before it grades anything.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use course_config::{COURSE_FILE, Course, Metadata, Weights, workspace_around};
+
+use super::steps::compiled_steps;
+use super::{HandoutStep, LabTest, Part, bonus_detection, compiled_tests};
+
+/// The course configuration of this workspace, with the lab parts and tests that it selects.
+pub(super) struct Workspace {
+    pub(super) course: Course,
+    /// The number of the course handout (the code given to students) that this workspace came from. `None` if it has
+    /// none, or outside a workspace.
+    pub(super) handout: Option<i64>,
+    pub(super) parts: Vec<Part>,
+    /// The tests of the selected lab parts, with their points.
+    pub(super) tests: Vec<LabTest>,
+    /// The steps of the selected lab parts.
+    pub(super) steps: Vec<HandoutStep>,
+    pub(super) root: PathBuf,
+    mistake: Option<String>,
+}
+
+/// Returns the workspace that contains the working directory, or else the one in which this program was built.
+pub(super) fn workspace() -> &'static Workspace {
+    static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
+        let around = workspace_around(&std::env::current_dir().unwrap_or_default());
+        let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../..");
+        let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|mistake| {
+            let course = Course::default();
+            Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter(), None) }
+        });
+        Workspace { handout: around.and(workspace.handout), ..workspace }
+    });
+    &WORKSPACE
+}
+
+/// Validates the workspace's `tests/course.toml`, and the lab parts that its `Cargo.toml` selects.
+///
+/// # Errors
+///
+/// If either file has a mistake. The text names the file, the mistake and the next step.
+pub fn check_course() -> Result<(), String> {
+    workspace().mistake.clone().map_or(Ok(()), Err)
+}
+
+/// Returns a hash of all tests' points and the scoring weights. Score cards with different hashes are not comparable.
+pub fn points_digest() -> String {
+    digest_of(&workspace().course, &workspace().parts)
+}
+
+/// A part that is optional or on request counts only where it is `chosen`, so an update that brings such a part keeps
+/// the digest.
+fn digest_of(course: &Course, chosen: &[Part]) -> String {
+    let mut hasher = DefaultHasher::new();
+    let counts = |part: &&course_config::Part| {
+        !(part.optional || part.on_request) || chosen.iter().any(|own| own.name == part.name)
+    };
+    course.parts.iter().filter(counts).for_each(|part| part.tests.hash(&mut hasher));
+    weights_text(course.weights).hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+/// Returns the text that stands for the weights in the digest. Stored sweeps have this digest, so the text must not change
+/// for weights that they could have. A later weight is therefore added only if it differs from its default.
+fn weights_text(weights: Weights) -> String {
+    let Weights { warning_percent, warnings_max_percent, safety_cap_percent, .. } = weights;
+    let mut text = format!(
+        "Weights {{ warning_percent: {warning_percent:?}, warnings_max_percent: {warnings_max_percent:?}, \
+         safety_cap_percent: {safety_cap_percent:?} }}"
+    );
+    let later = |weights: Weights| (weights.violations_percent, weights.harm_search_steps);
+    if later(weights) != later(Weights::default()) {
+        text += &format!(" {} {}", weights.violations_percent, weights.harm_search_steps);
+    }
+    text
+}
+
+/// Returns the reason why the tests of a lab part run only when they are named, if they do.
+pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
+    static REASONS: LazyLock<Vec<(&course_config::Part, String)>> = LazyLock::new(|| {
+        let Workspace { course, root, .. } = workspace();
+        course.parts.iter().filter_map(|part| Some((part, why_left_out(course, root, part)?))).collect()
+    });
+    let (listed, reason) = REASONS.iter().find(|(listed, _)| listed.name == part.name)?;
+    (listed.bonus || part.is_optional()).then_some(reason)
+}
+
+/// A bonus is left out until the student has begun it. An optional part is left out while it has a stub of the skeleton,
+/// since a student may turn away from it at any time.
+fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
+    let sources = |part: &course_config::Part| root.join(&part.package).join("src");
+    if part.bonus && !bonus_detection::uses(&sources(part), &part.begun_with) {
+        return Some(format!("it is a bonus that you have not begun ({})", part.page));
+    }
+    let mut needed = part.needs.iter().filter_map(|name| course.part(name)).chain([part]);
+    let has_stub = |part: &course_config::Part| bonus_detection::has_stub(&sources(part), &part.name.to_uppercase());
+    (part.optional && needed.any(has_stub))
+        .then(|| format!("it is optional, and you have not written it ({})", part.page))
+}
+
+/// Returns true if the workspace has part 3A, and its key-value service has none of the skeleton's stubs left.
+pub(super) fn has_service() -> bool {
+    static HAS_SERVICE: LazyLock<bool> = LazyLock::new(|| {
+        let Workspace { course, parts, root, .. } = workspace();
+        let part = course.part(super::PART_3A.name).filter(|own| parts.iter().any(|part| part.name == own.name));
+        part.is_some_and(|part| !bonus_detection::has_stub(&root.join(&part.package).join("src"), "3A"))
+    });
+    *HAS_SERVICE
+}
+
+/// Returns the points of a test of the lab part `listed`.
+///
+/// From handout 3 on, a swarm test that the course does not list takes half of the adversary's points, rounded down.
+/// Before that handout it has none, and the points that the course lists for it go to the adversary.
+fn points_of(test: &LabTest, listed: &course_config::Part, handout: Option<i64>) -> u32 {
+    let [adversary, swarm] = ["adversary", "swarm"].map(|kind| format!("{kind}_{}", listed.name));
+    let get = |name: &str| listed.tests.get(name).copied().map(u32::from);
+    let both = get(&adversary).unwrap_or(0) + get(&swarm).unwrap_or(0);
+    let has_swarm = compiled_tests().any(|test| test.name == swarm);
+    let of_swarm = if has_swarm && handout >= Some(3) { get(&swarm).unwrap_or(both / 2) } else { 0 };
+    match test.name {
+        name if name == swarm => of_swarm,
+        name if name == adversary => both - of_swarm,
+        name => get(name).unwrap_or(test.points),
+    }
+}
+
+impl Workspace {
+    fn read(root: &Path) -> Result<Self, String> {
+        Self::new(root, Course::read(root)?, &Metadata::read(root)?)
+    }
+
+    fn new(root: &Path, course: Course, metadata: &Metadata) -> Result<Self, String> {
+        let in_file = |file: &str, mistake: String| format!("{}: {mistake}", root.join(file).display());
+        let is_there =
+            |part: &&course_config::Part| !part.on_request || compiled_tests().any(|test| test.part.name == part.name);
+        let mut there = course.parts.iter().filter(is_there);
+        let chosen = metadata.parts.as_ref().map_or(Ok(there.clone().collect()), |names| course.select(names));
+        there.try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
+        let chosen = chosen.map_err(|mistake| in_file("Cargo.toml", format!("correct `parts`: {mistake}")))?;
+        if let Some(course_config::Part { name, .. }) = chosen.iter().find(|part| !is_there(part)) {
+            let advice = "take it out of `parts`, commit, and then add it: lab starter . --update --add";
+            return Err(in_file(
+                "Cargo.toml",
+                format!("this workspace lacks the crates of part {name}; {advice} {name}"),
+            ));
+        }
+        Ok(Self { root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
+    }
+
+    fn with_parts<'a>(
+        course: &Course,
+        chosen: impl Iterator<Item = &'a course_config::Part>,
+        handout: Option<i64>,
+    ) -> Self {
+        let (mut parts, mut tests, mut steps) = (Vec::new(), Vec::new(), Vec::new());
+        for listed in chosen {
+            let part = Part { name: listed.name.clone().leak(), title: listed.title.clone().leak() };
+            parts.push(part);
+            tests.extend(compiled_tests().filter(|test| test.part.name == part.name).map(|test| LabTest {
+                part,
+                points: points_of(test, listed, handout),
+                ..*test
+            }));
+            let of_part = compiled_steps().filter(|step| step.test.part.name == part.name);
+            steps.extend(of_part.map(|step| HandoutStep { test: LabTest { part, ..step.test }, ..*step }));
+        }
+        Self { course: course.clone(), handout, parts, tests, steps, root: PathBuf::new(), mistake: None }
+    }
+}
+
+/// Returns an error if the course lists a lab part or a test that is not compiled into this program.
+fn check_names(part: &course_config::Part) -> Result<(), String> {
+    let name = &part.name;
+    let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();
+    match part.tests.keys().find(|test| !known.contains(&test.as_str())) {
+        _ if known.is_empty() => Err(format!(
+            "there is no part `{name}`; correct the name, or write its tests in tests/suites/raft/harness/src/suites"
+        )),
+        Some(test) => Err(format!("part {name} has no test `{test}`; correct the name to one of {}", known.join(", "))),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn workspace_with(parts: &[&str], change: impl FnOnce(&mut Course)) -> Result<Workspace, String> {
+        let (mut course, mut metadata) = (Course::default(), Metadata::default());
+        change(&mut course);
+        metadata.parts = Some(parts.iter().map(|part| (*part).to_owned()).collect());
+        Workspace::new(Path::new(""), course, &metadata)
+    }
+
+    #[test]
+    fn the_course_gives_the_points_and_the_manifest_chooses_the_parts() {
+        let workspace = workspace_with(&["2B", "2a"], |course| {
+            course.parts[0].tests = [("reelection_2a".to_owned(), 77)].into();
+            course.parts[1].title = "logs".to_owned();
+        });
+        let Workspace { parts, tests, .. } = workspace.unwrap();
+        assert_eq!(parts, [super::super::PART_2A, Part { name: "2b", title: "logs" }]);
+        assert!(tests.iter().all(|test| parts.contains(&test.part)));
+        assert_eq!(Vec::from_iter(tests[..2].iter().map(|test| test.points)), [0, 77]);
+    }
+
+    #[test]
+    fn an_optional_part_changes_the_digest_only_where_it_is_chosen() {
+        let (course, mut without) = (workspace().course.clone(), workspace().course.clone());
+        without.parts.retain(|part| !part.optional && !part.on_request);
+        let [raft, warm_up] = [[super::super::PART_2A], [super::super::PART_1A]];
+        assert_eq!(digest_of(&course, &raft), digest_of(&without, &raft));
+        assert_ne!(digest_of(&course, &warm_up), digest_of(&without, &warm_up));
+    }
+
+    #[test]
+    fn the_digest_of_the_default_course_is_the_one_in_stored_sweeps() {
+        let mut course = Course::default();
+        assert_eq!(digest_of(&course, &[]), "b8cdb03fd213ada0");
+        course.weights.violations_percent = 20.0;
+        assert_ne!(digest_of(&course, &[]), "b8cdb03fd213ada0");
+    }
+
+    #[test]
+    fn the_swarm_has_half_of_the_adversarys_points_from_handout_3_on() {
+        let points = |handout, listed: Option<u16>| {
+            let mut part = Course::default().parts.swap_remove(0);
+            part.tests = [("adversary_2a".to_owned(), 7)].into();
+            part.tests.extend(listed.map(|points| ("swarm_2a".to_owned(), points)));
+            let test = |name| compiled_tests().find(|test| test.name == name).expect("it is compiled");
+            ["adversary_2a", "swarm_2a"].map(|name| points_of(test(name), &part, handout))
+        };
+        assert_eq!([None, Some(2), Some(3)].map(|handout| points(handout, None)), [[7, 0], [7, 0], [4, 3]]);
+        assert_eq!([Some(2), Some(3)].map(|handout| points(handout, Some(5))), [[12, 0], [7, 5]]);
+    }
+
+    #[test]
+    fn unknown_names_are_refused() {
+        let mistake = |parts, change: fn(&mut Course)| workspace_with(parts, change).err().expect("it is refused");
+        assert!(
+            mistake(&["2f"], |_| ()).starts_with("Cargo.toml: correct `parts`: tests/course.toml has no part `2f`")
+        );
+        assert!(mistake(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
+        let misplaced = mistake(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));
+        assert!(misplaced.starts_with("tests/course.toml: part 2a has no test `basic_3a`"), "{misplaced}");
+    }
+}

@@ -1,0 +1,261 @@
+//! Checks that a student-like program gets the expected grade when harmless quirks (habits) are switched on in it.
+//!
+//! | case | claim |
+//! |---|---|
+//! | no habit | all points, and no finding |
+//! | one habit | 95 % of the points of its parts, the findings of its header, and no other finding |
+//! | all compatible habits | 85 % of the points, and no safety violation |
+//! | each of these three | no failed run of a step of the handouts |
+//! | a mistake, with those habits | the finding of its header |
+//! | a slip in the view | 70 % of the points, and no part that is limited for harm |
+//!
+//! `grade.rs` runs the program.
+
+use std::fmt;
+
+use ::tests::check::Class;
+use ::tests::suites::handout_steps;
+
+use super::{Effect, Expectation, Grade, Grader, Habit, Program, Report};
+
+/// The total number of seeds after which `lab habits` stops running the adversary tests in search of a warning or
+/// failure that it expects but has not yet seen.
+const SEEDS_MAX: u64 = 40;
+/// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
+const SEEDS_AT_ONCE: usize = 4;
+
+/// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
+#[derive(Clone, Debug)]
+pub struct Case<'a> {
+    /// The name of this test case. It is the name of the habit or mistake under test, or else the program's name
+    /// followed by `-plain` (no habit on) or `-together` (all compatible habits on).
+    pub name: String,
+    /// The names of the habits, and of the mistake if there is one, that are switched on in the graded program for this
+    /// test case.
+    pub habits: Vec<&'a str>,
+    parts: Vec<&'a str>,
+    claim: Claim,
+    findings: &'a [Expectation],
+    /// True if only the swarm tests of the lab parts are run. They need not show the expected findings.
+    is_swarm: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Claim {
+    Plain,
+    Alone,
+    Together,
+    Mistake,
+    Slip,
+}
+
+impl<'a> Case<'a> {
+    /// Returns all test cases of `lab habits` for `program`: one with no habit switched on, one for each habit alone,
+    /// one with all compatible habits together, and one for each deliberate mistake or slip.
+    pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
+        let own = || habits.iter().filter(move |habit| habit.program == program);
+        let compatible = own().filter(|habit| habit.is_compatible && habit.effect == Effect::Quirk);
+        let compatible: Vec<&str> = compatible.map(|habit| habit.name.as_str()).collect();
+        let whole = |name, claim, habits| {
+            let name = format!("{}-{name}", program.name);
+            Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[], is_swarm: false }
+        };
+        let single = |habit: &'a Habit| {
+            let others = compatible.iter().copied().filter(|_| habit.effect == Effect::Mistake && habit.is_compatible);
+            Self {
+                name: habit.name.clone(),
+                habits: others.chain([habit.name.as_str()]).collect(),
+                parts: habit.parts.iter().map(String::as_str).collect(),
+                claim: match habit.effect {
+                    Effect::Quirk => Claim::Alone,
+                    Effect::Mistake => Claim::Mistake,
+                    Effect::Slip => Claim::Slip,
+                },
+                findings: &habit.findings,
+                is_swarm: false,
+            }
+        };
+        let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
+        cases.extend(own().filter(|habit| habit.effect == Effect::Quirk).map(single));
+        cases.push(whole("together", Claim::Together, compatible.clone()));
+        cases.extend(own().filter(|habit| habit.effect != Effect::Quirk).map(single));
+        cases
+    }
+
+    /// Restricts this case to the swarm tests, of all lab parts of `program`.
+    pub fn restrict_to_swarm(&mut self, program: Program) {
+        (self.parts, self.is_swarm) = (program.parts.to_vec(), true);
+    }
+
+    /// Grades the program with this case's habits switched on, using `seeds` seeds or by default as many as grading
+    /// does. If `seeds` is given and an expected warning or failure has not appeared, the adversary tests try more
+    /// seeds to find it. Those runs do not change the points.
+    pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
+        if self.is_swarm {
+            let tests = Vec::from_iter(self.parts.iter().map(|part| format!("swarm_{part}")));
+            let tests = Vec::from_iter(tests.iter().map(String::as_str));
+            return grader.grade(&self.habits, &tests, seeds.map(|seeds| 0..seeds));
+        }
+        let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
+        let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();
+        let adversaries: Vec<&str> = adversaries.iter().map(String::as_str).collect();
+        for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_AT_ONCE) {
+            if self.missing(&grade).next().is_none() {
+                break;
+            }
+            let further = first..SEEDS_MAX.min(first + SEEDS_AT_ONCE as u64);
+            for (report, run) in grader.grade(&self.habits, &adversaries, Some(further))?.reports {
+                grade.reports.entry(report).or_insert(run);
+            }
+        }
+        Ok(grade)
+    }
+
+    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a mistake
+    /// or a slip.
+    pub fn steps(&self, program: Program) -> Vec<&'static str> {
+        let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
+        steps
+            .filter(|_| !matches!(self.claim, Claim::Mistake | Claim::Slip) && !self.is_swarm)
+            .map(|step| step.test.name)
+            .collect()
+    }
+
+    /// Runs this case's steps. Returns a message for each step that fails, and for each warning if no habit is on.
+    pub fn step_objections(
+        &self,
+        program: Program,
+        grader: &Grader,
+        seeds: Option<u64>,
+    ) -> Result<Vec<String>, String> {
+        let steps = self.steps(program);
+        if steps.is_empty() {
+            return Ok(Vec::new());
+        }
+        let grade = grader.grade(&self.habits, &steps, seeds.map(|seeds| 0..seeds))?;
+        let warnings = grade.reports.iter().filter(|_| self.claim == Claim::Plain && grade.failures.is_empty());
+        let warnings = warnings.map(|(report, run)| format!("{report} is not expected, and comes in {run}"));
+        Ok(grade.failures.values().map(|run| format!("a step fails: {run}")).chain(warnings).collect())
+    }
+
+    /// Returns a message for each way in which `grade` differs from what this case expects.
+    pub fn objections(&self, grade: &Grade) -> Vec<String> {
+        let is_failure = |report: &Report| report.code.class() == Class::Failure;
+        let percent_min = match self.claim {
+            Claim::Plain => 100.0,
+            Claim::Alone if self.is_swarm && grade.reports.keys().any(is_failure) => 90.0,
+            Claim::Alone => 95.0,
+            Claim::Together => 85.0,
+            Claim::Slip => 70.0,
+            Claim::Mistake => 0.0,
+        };
+        let is_allowed = |report: &Report| match self.claim {
+            Claim::Alone if is_failure(report) && !self.is_swarm => false,
+            Claim::Plain | Claim::Alone => self.findings.iter().any(|expected| expected.allows(report)),
+            Claim::Together => report.code.class() != Class::Safety,
+            Claim::Mistake | Claim::Slip => true,
+        };
+        let mut objections = Vec::new();
+        if grade.points * 100.0 < grade.of * percent_min {
+            objections.push(format!("it has less than {percent_min} % of the points"));
+        }
+        if self.claim == Claim::Slip && !grade.limited.is_empty() {
+            objections.push(format!("it is limited for harm in {}", grade.limited.join(", ")));
+        }
+        objections.extend(self.missing(grade).map(|Expectation { code, function, .. }| {
+            format!("no run has reported {}", Report { code: *code, function: function.clone() })
+        }));
+        let unexpected = grade.reports.iter().filter(|(report, _)| !is_allowed(report));
+        objections.extend(unexpected.map(|(report, run)| format!("{report} is not expected, and comes in {run}")));
+        objections
+    }
+
+    fn missing(&self, grade: &Grade) -> impl Iterator<Item = &Expectation> {
+        let is_reported = |expected: &Expectation| grade.reports.keys().any(|report| expected.allows(report));
+        self.findings.iter().filter(move |expected| !self.is_swarm && expected.is_required && !is_reported(expected))
+    }
+}
+
+impl Expectation {
+    fn allows(&self, report: &Report) -> bool {
+        self.code == report.code && (self.function.is_none() || self.function == report.function)
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.code)?;
+        self.function.iter().try_for_each(|function| write!(f, " in {function}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::habits::PROGRAMS;
+    use ::tests::check::Code;
+
+    fn habits() -> Vec<Habit> {
+        let habit = |(name, findings, together, effect)| {
+            let text = format!(
+                "# {name}: x\n# Parts: 2a\n# Harm: x\n# Findings: {findings}\n# Together: {together}\n\
+                 in tests/suites/raft/solutions/handout/lib.rs\nreplace a\nwith HABIT"
+            );
+            Habit::parse(name, &text, effect).unwrap()
+        };
+        let late = ("late", "first-heartbeat-late in ask, maybe thrift, maybe no-leader", "yes", Effect::Quirk);
+        [late, ("odd", "none", "no, since x", Effect::Quirk), ("twice", "second-vote", "yes", Effect::Mistake)]
+            .map(habit)
+            .into()
+    }
+
+    #[test]
+    fn a_mistake_is_graded_with_the_compatible_habits() {
+        let habits = habits();
+        let cases = Case::all(PROGRAMS[0], &habits);
+        let on: Vec<_> = cases.iter().map(|case| format!("{}: {}", case.name, case.habits.join(" "))).collect();
+        assert_eq!(on, ["raft-plain: ", "late: late", "odd: odd", "raft-together: late", "twice: late twice"]);
+    }
+
+    #[test]
+    fn a_habit_may_rarely_fail_a_swarm_test_as_its_file_says() {
+        let habits = habits();
+        let mut late = Case::all(PROGRAMS[0], &habits).swap_remove(1);
+        late.restrict_to_swarm(PROGRAMS[0]);
+        let objections = |points, code| {
+            let reports = [(Report { code, function: None }, "x".to_owned())].into();
+            late.objections(&Grade { points, of: 20.0, reports, ..Grade::default() }).len()
+        };
+        assert_eq!(objections(18.5, Code::NoLeader), 0);
+        assert_eq!(objections(17.5, Code::NoLeader), 1, "the failure is not rare");
+        assert_eq!(objections(19.5, Code::Deadlock), 1, "the file does not name this failure");
+    }
+
+    #[test]
+    fn a_grade_is_held_against_the_claim() {
+        let habits = habits();
+        let [plain, late, _, together, twice] = &Case::all(PROGRAMS[0], &habits)[..] else { panic!("five cases") };
+        let warning = (Code::FirstHeartbeatLate, "ask");
+        for (case, points, reports, objection) in [
+            (plain, 20.0, vec![], ""),
+            (plain, 19.9, vec![], "less than 100 %"),
+            (late, 19.0, vec![warning, (Code::Thrift, "any")], ""),
+            (late, 18.9, vec![warning], "less than 95 %"),
+            (late, 20.0, vec![], "no run has reported first-heartbeat-late in ask"),
+            (late, 20.0, vec![warning, (warning.0, "tick")], "first-heartbeat-late in tick is not expected"),
+            (late, 19.5, vec![warning, (Code::NoLeader, "any")], "no-leader in any is not expected"),
+            (together, 17.0, vec![warning, (Code::NoLeader, "any")], ""),
+            (together, 16.9, vec![], "less than 85 %"),
+            (together, 20.0, vec![(Code::SecondVote, "any")], "second-vote in any is not expected"),
+            (twice, 0.0, vec![warning, (Code::SecondVote, "any")], ""),
+            (twice, 0.0, vec![warning], "no run has reported second-vote"),
+        ] {
+            let report =
+                |(code, function): (Code, &str)| (Report { code, function: Some(function.into()) }, "x".into());
+            let reports = reports.into_iter().map(report).collect();
+            let output = case.objections(&Grade { points, of: 20.0, reports, ..Grade::default() });
+            assert_eq!(output.len(), usize::from(!objection.is_empty()), "{}: {output:?}", case.name);
+            assert!(output.concat().contains(objection), "{}: {output:?}", case.name);
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Parses the files in `tests/habits`. Each describes a harmless student quirk, a bug that such quirks must not hide,
+//! or a slip in the view of a correct Raft.
+//!
+//! ```text
+//! # late-first-heartbeat: the first heartbeat comes one interval after the election
+//! #
+//! # Parts:    2a
+//! # Harm:     None: an interval is much shorter than an election timeout.
+//! # Findings: first-heartbeat-late in ask, maybe heartbeat-late
+//! # Together: yes
+//! in tests/suites/raft/solutions/handout/state.rs
+//! replace  ..
+//! with     if HABIT { .. } else { .. }
+//! ```
+//!
+//! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
+//! marks a code that need not appear. The findings of a habit are warnings. But `maybe` may also name a failure that
+//! the habit truly causes in rare runs of the swarm tests; no other test may report it.
+//!
+//! `Together` says whether the habit is graded with all others too: `yes`, or `no, since` and a reason.
+//! In the edits, `HABIT` is true if this habit is switched on.
+//!
+//! `sample_programs.rs` makes the edits.
+
+use std::path::Path;
+
+use ::tests::check::{Class, Code};
+
+use super::{FOLDER, PROGRAMS, Program};
+use crate::bank::{Edit, header_parser};
+
+/// What an edit does to its program. The extension of its file says so.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// A harmless quirk, in a `.habit` file.
+    Quirk,
+    /// A bug that breaks safety, in a `.mistake` file.
+    Mistake,
+    /// A wrong view of a Raft that is correct, in a `.slip` file. It may get any finding, but no harm.
+    Slip,
+}
+
+/// A switchable edit of a student-like program.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Habit {
+    /// The name of this habit or mistake, which is its file's name without the extension.
+    pub name: String,
+    /// The sample student program (a Raft, a key-value service or a sharded store) whose source code this habit or mistake edits.
+    pub program: Program,
+    /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or mistake switched on.
+    pub parts: Vec<String>,
+    /// The warnings or failures that the tests are expected to report when this habit or mistake is switched on. Each
+    /// is either required or merely allowed.
+    pub findings: Vec<Expectation>,
+    /// Whether this habit or mistake is also tested in combination with the program's other habits.
+    pub is_compatible: bool,
+    /// Whether this is a harmless quirk, a bug or a slip in the view.
+    pub effect: Effect,
+    /// The search-and-replace edits that add this habit or mistake to the program's source. Parsing replaces the
+    /// placeholder `HABIT` in them with a call that returns whether it is switched on at run time.
+    pub edits: Vec<Edit>,
+}
+
+/// A warning or failure that the tests must report, or are allowed to report, when a given habit or mistake is switched
+/// on in the graded program.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Expectation {
+    /// The code that identifies the kind of the expected warning or failure.
+    pub code: Code,
+    /// The function that must contain the reported source line, or `None` if any will do.
+    pub function: Option<String>,
+    /// Whether grading must report this warning or failure. Otherwise it is merely allowed.
+    pub is_required: bool,
+}
+
+impl Habit {
+    /// Parses the text of the file with this name.
+    pub fn parse(name: &str, text: &str, effect: Effect) -> Result<Self, String> {
+        let is_mistake = effect == Effect::Mistake;
+        let (_, [parts, _, findings, together]) =
+            header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
+        let mut edits = Edit::parse(text, 1)?;
+        let program = PROGRAMS.into_iter().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
+        let program = program.ok_or_else(|| format!("{} is not of a program that has habits", edits[0].file))?;
+        if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
+            return Err("no edit asks for `HABIT`, so it could not be switched off".to_owned());
+        }
+        for edit in &mut edits {
+            edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
+        }
+
+        let parts: Vec<String> = parts.split_whitespace().map(str::to_owned).collect();
+        if parts.is_empty() || parts.iter().any(|part| !program.parts.contains(&part.as_str())) {
+            return Err(format!("`Parts:` has to name some of {}", program.parts.join(" ")));
+        }
+        let findings = findings.split(", ").filter(|finding| *finding != "none");
+        let findings = findings.map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
+        let class = if is_mistake { Class::Safety } else { Class::Warning };
+        let is_rare_failure = |finding: &Expectation| !finding.is_required && finding.code.class() == Class::Failure;
+        if let Some(other) = findings.iter().find(|finding| finding.code.class() != class && !is_rare_failure(finding))
+        {
+            return Err(format!("the class of `{}` is not {}", other.code, class.name()));
+        }
+        if is_mistake && !findings.iter().any(|finding| finding.is_required) {
+            return Err("a mistake needs a finding that names it".to_owned());
+        }
+        let is_compatible = together == "yes";
+        if !is_compatible && !together.starts_with("no, since ") {
+            return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
+        }
+        Ok(Self { name: name.to_owned(), program, parts, findings, is_compatible, effect, edits })
+    }
+}
+
+impl Expectation {
+    fn parse(text: &str) -> Result<Self, String> {
+        let optional = text.strip_prefix("maybe ");
+        let rest = optional.unwrap_or(text);
+        let (code, function) = rest.split_once(" in ").map_or((rest, None), |(code, function)| (code, Some(function)));
+        let code = Code::from_name(code).ok_or_else(|| format!("`{code}` is no code of a finding"))?;
+        Ok(Self { code, function: function.map(str::to_owned), is_required: optional.is_none() })
+    }
+}
+
+/// Reads all habits, then all deliberate mistakes, and then all slips from `tests/habits`. They are returned in the order
+/// in which their source edits must be applied.
+pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
+    let read = |extension, effect| {
+        header_parser::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, effect))
+    };
+    let mut habits = read("habit", Effect::Quirk)?;
+    habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
+    Ok([habits, read("mistake", Effect::Mistake)?, read("slip", Effect::Slip)?].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "\
+# late: a heartbeat is late
+#
+# Parts:    2a 2b
+# Harm:     None.
+# Findings: first-heartbeat-late in ask,
+#           maybe heartbeat-late
+# Together: yes
+in tests/suites/raft/solutions/handout/state.rs
+replace  now
+with     if HABIT { later } else { now }
+";
+
+    #[test]
+    fn a_habit_is_read_with_its_switch() {
+        let habit = Habit::parse("late", TEXT, Effect::Quirk).unwrap();
+        assert_eq!((habit.program, habit.parts.join(" "), habit.is_compatible), (PROGRAMS[0], "2a 2b".into(), true));
+        let required = Expectation { code: Code::FirstHeartbeatLate, function: Some("ask".into()), is_required: true };
+        let optional = Expectation { code: Code::HeartbeatLate, function: None, is_required: false };
+        assert_eq!(habit.findings, [required, optional]);
+        assert_eq!(habit.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
+    }
+
+    #[test]
+    fn a_wrong_header_is_refused() {
+        for (from, to, error) in [
+            ("2a 2b", "2a 3a", "has to name some of 2a"),
+            ("maybe heartbeat-late", "maybe late", "`late` is no code"),
+            ("maybe heartbeat-late", "two-leaders", "the class of `two-leaders` is not warning"),
+            ("maybe heartbeat-late", "no-leader", "the class of `no-leader` is not warning"),
+            ("Together: yes", "Together: no", "neither `yes` nor"),
+            ("HABIT", "true", "could not be switched off"),
+            ("tests/suites/raft/solutions/handout", "raft/src", "not of a program that has habits"),
+        ] {
+            let found = Habit::parse("late", &TEXT.replacen(from, to, 1), Effect::Quirk).unwrap_err();
+            assert!(found.contains(error), "{to:?}: {found}");
+        }
+        assert!(Habit::parse("late", TEXT, Effect::Mistake).unwrap_err().contains("is not safety"));
+    }
+}

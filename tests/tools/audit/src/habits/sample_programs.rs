@@ -1,0 +1,79 @@
+//! Defines the student-like programs that are graded with harmless quirks (habits) edited into them.
+
+use std::path::Path;
+
+use super::Habit;
+use crate::bank::make_edits;
+use starter::Files;
+
+/// A correct program that was written from the handouts, and can stand in for a crate of the solution.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Program {
+    /// The program's name in the output of `lab habits`.
+    pub name: &'static str,
+    /// The folder with the program's sources.
+    pub folder: &'static str,
+    /// The source folder of the solution that this program replaces in the scratch copy.
+    pub replaces: &'static str,
+    /// The lab parts whose tests grade this program.
+    pub parts: &'static [&'static str],
+}
+
+/// The student-like programs: a Raft, and a key-value service and a sharded store that run on the solution's Raft.
+pub const PROGRAMS: [Program; 3] = [
+    Program {
+        name: "raft",
+        folder: "tests/suites/raft/solutions/handout",
+        replaces: "raft/src",
+        parts: &["2a", "2b", "2c", "2d"],
+    },
+    Program {
+        name: "service",
+        folder: "tests/suites/kv/solutions/handout",
+        replaces: "kvraft/src",
+        parts: &["3a", "3b"],
+    },
+    Program {
+        name: "shards",
+        folder: "tests/suites/shards/solutions/handout",
+        replaces: "kvraft/shards/src",
+        parts: &["4a", "4b", "4c"],
+    },
+];
+
+/// The name of the environment variable that tells the graded program which habits to switch on. Its value is a
+/// comma-separated list of their names.
+pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
+
+impl Program {
+    /// Puts this sample student program in place of the solution's crate in `files`, the contents of a workspace copy.
+    /// First applies the source edits of all `habits` that belong to this program.
+    pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
+        for habit in habits.iter().filter(|habit| habit.program == *self) {
+            make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
+        }
+        files.retain(|path, _| !path.starts_with(self.replaces));
+        let moved = |(path, bytes): (&std::path::PathBuf, &Vec<u8>)| {
+            Some((Path::new(self.replaces).join(path.strip_prefix(self.folder).ok()?), bytes.clone()))
+        };
+        files.extend(files.iter().filter_map(moved).collect::<Files>());
+        let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
+        lib.ok_or_else(|| format!("{}/lib.rs is not there", self.folder))?.extend(switch().bytes());
+        Ok(())
+    }
+}
+
+/// Returns the source code of the function `has_habit`, which is appended to the graded program and tells it whether a
+/// habit is switched on. That function does not call labsim, so checking a habit adds no simulator step to a run.
+fn switch() -> String {
+    format!(
+        "
+fn has_habit(name: &str) -> bool {{
+    static ON: std::sync::LazyLock<std::collections::BTreeSet<String>> = std::sync::LazyLock::new(|| {{
+        std::env::var({VARIABLE:?}).unwrap_or_default().split(',').map(str::to_owned).collect()
+    }});
+    ON.contains(name)
+}}
+"
+    )
+}

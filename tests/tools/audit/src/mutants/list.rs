@@ -1,0 +1,195 @@
+//! Reads the list of mutants, and records their results in it.
+//!
+//! After a comment about the draw, each mutant has a header and an [`Edit`]. A survivor's header also says why the
+//! mutant is harmless.
+//!
+//! ```text
+//! # Mutant 7: replace > with >= in State::advance_commit
+//! # Result: survives 900 runs
+//! # Harmless: The commit index is set to the value that it has already.
+//! in tests/suites/raft/solutions/handout/state.rs
+//! replace  if by_majority > self.commit_index
+//! with     if by_majority >= self.commit_index
+//! ```
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::bank::{Edit, header_parser};
+
+/// The path of the list of mutants, relative to the workspace root.
+pub const FILE: &str = "tests/suites/raft/solutions/handout.mutants";
+/// The first line of the list, with the version of its format.
+const FIRST_LINE: &str = "# Mutants of tests/suites/raft/solutions/handout, for `cargo lab mutants`. Version 1";
+/// The text with which the header of each mutant begins.
+const MUTANT: &str = "# Mutant ";
+/// The text with which the line of a mutant's result begins.
+const RESULT: &str = "# Result: ";
+
+/// What a graded run makes of a mutant.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// A run fails.
+    Fails,
+    /// No run fails, but a run has a warning.
+    Warned,
+    /// All runs pass without a warning.
+    Survives,
+    /// The compiler refuses the mutant, so it says nothing about the tests.
+    DoesNotCompile,
+}
+
+impl Verdict {
+    /// All verdicts, in the order of the summary.
+    pub const ALL: [Self; 4] = [Self::Fails, Self::Warned, Self::Survives, Self::DoesNotCompile];
+
+    /// Returns the words with which a result of this verdict begins.
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Fails => "fails",
+            Self::Warned => "is warned",
+            Self::Survives => "survives",
+            Self::DoesNotCompile => "does not compile",
+        }
+    }
+}
+
+/// One change of the Raft, with the result that the list has for it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Mutant {
+    /// The mutant's position in the draw, from 1 on.
+    pub number: usize,
+    /// The description that cargo-mutants gives of the change.
+    pub title: String,
+    /// The recorded verdict.
+    pub verdict: Verdict,
+    /// Why the change does no harm. Each survivor needs such a reason.
+    pub harmless: Option<String>,
+    /// The change of the source.
+    pub edits: Vec<Edit>,
+}
+
+/// The list of mutants of a workspace.
+#[derive(Debug)]
+pub struct MutantList {
+    /// The mutants, in the order of the draw.
+    pub mutants: Vec<Mutant>,
+    path: PathBuf,
+}
+
+impl MutantList {
+    /// Reads the list of a workspace.
+    ///
+    /// # Errors
+    ///
+    /// If the list is malformed, or a mutant no longer fits the source that it changes.
+    pub fn load(workspace: &Path) -> Result<Self, String> {
+        let path = workspace.join(FILE);
+        let text = fs::read_to_string(&path).map_err(|error| format!("{FILE}: {error}"))?;
+        let lines: Vec<&str> = text.lines().collect();
+        if lines.first() != Some(&FIRST_LINE) {
+            return Err(format!("{FILE} has to begin with the line: {FIRST_LINE}"));
+        }
+        let starts: Vec<usize> = (0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)).collect();
+        let read = |(number, start): (usize, &usize)| {
+            let block = lines[*start..starts.get(number).copied().unwrap_or(lines.len())].join("\n");
+            let mutant = Mutant::parse(number, block.trim_end(), start + 1);
+            let mutant = mutant.and_then(|mutant| mutant.check_fit(workspace).map(|()| mutant));
+            mutant.map_err(|error| format!("{FILE}:{}: mutant {number}: {error}", start + 1))
+        };
+        Ok(Self { mutants: (1..).zip(&starts).map(read).collect::<Result<_, _>>()?, path })
+    }
+
+    /// Replaces the result of the mutant `number` in the file.
+    pub fn record(&self, number: usize, result: &str) -> Result<(), String> {
+        let text = fs::read_to_string(&self.path).map_err(|error| format!("{FILE}: {error}"))?;
+        let (mut lines, new_line) = (Vec::from_iter(text.lines()), format!("{RESULT}{result}"));
+        let line = lines.iter_mut().filter(|line| line.starts_with(RESULT)).nth(number - 1);
+        *line.ok_or_else(|| format!("{FILE} has no result of mutant {number}"))? = &new_line;
+        fs::write(&self.path, lines.join("\n") + "\n").map_err(|error| format!("{FILE}: {error}"))
+    }
+}
+
+impl Mutant {
+    fn parse(number: usize, text: &str, first_line: usize) -> Result<Self, String> {
+        let label = format!("Mutant {number}");
+        let (title, result, harmless) = match header_parser::parse(text, &label, ["Result:", "Harmless:"]) {
+            Ok((title, [result, reason])) => (title, result, Some(reason)),
+            Err(_) => header_parser::parse(text, &label, ["Result:"]).map(|(title, [result])| (title, result, None))?,
+        };
+        let verdict = Verdict::ALL.into_iter().find(|verdict| result.starts_with(verdict.words()));
+        let unknown = || format!("a result begins with one of: {}", Verdict::ALL.map(Verdict::words).join(", "));
+        Ok(Self {
+            number,
+            title,
+            verdict: verdict.ok_or_else(unknown)?,
+            harmless,
+            edits: Edit::parse(text, first_line)?,
+        })
+    }
+
+    fn check_fit(&self, workspace: &Path) -> Result<(), String> {
+        self.edits.iter().try_for_each(|edit| {
+            let source = fs::read_to_string(workspace.join(&edit.file));
+            let changed = edit.apply(&source.map_err(|error| format!("{}: {error}", edit.file))?);
+            changed.map(drop).map_err(|error| format!("{error}\nadapt the edit to the source, or draw a new list"))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TWO_MUTANTS: &str = "
+# Mutant 1: replace < with > in f
+# Result: fails: no-leader in reelection_2a --seed 0
+in f.rs
+replace  a < b
+with     a > b
+
+# Mutant 2: replace < with <= in f
+# Result: survives
+# Harmless: The two numbers
+#           always differ.
+in f.rs
+replace  a < b
+with     a <= b
+";
+
+    fn workspace(list: &str, source: &str) -> tempfile::TempDir {
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir_all(root.path().join("tests/suites/raft/solutions")).unwrap();
+        fs::write(root.path().join(FILE), list).unwrap();
+        fs::write(root.path().join("f.rs"), source).unwrap();
+        root
+    }
+
+    #[test]
+    fn recording_a_result_changes_only_its_line() {
+        let text = format!("{FIRST_LINE}\n{TWO_MUTANTS}");
+        let root = workspace(&text, "if a < b {}");
+        let list = MutantList::load(root.path()).unwrap();
+        let read = Vec::from_iter(list.mutants.iter().map(|mutant| (mutant.verdict, mutant.harmless.as_deref())));
+        assert_eq!(read, [(Verdict::Fails, None), (Verdict::Survives, Some("The two numbers always differ."))]);
+
+        list.record(2, "is warned: somewhere").unwrap();
+        let recorded = fs::read_to_string(root.path().join(FILE)).unwrap();
+        assert_eq!(recorded, text.replace("survives", "is warned: somewhere"));
+    }
+
+    #[test]
+    fn a_list_that_is_malformed_or_does_not_fit_is_refused() {
+        let text = format!("{FIRST_LINE}\n{TWO_MUTANTS}");
+        for (list, source, expected) in [
+            (text.clone(), "if b > a {}", ":3: mutant 1: f.rs has 0 times"),
+            (text.clone(), "a < b && a < b", "adapt the edit"),
+            (text.replace("Version 1", "Version 2"), "a < b", "has to begin with"),
+            (text.replace("survives", "lives"), "a < b", ":9: mutant 2: a result begins with"),
+            (text.replace("Mutant 2", "Mutant 3"), "a < b", "is not `# Mutant 2"),
+        ] {
+            let error = MutantList::load(workspace(&list, source).path()).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

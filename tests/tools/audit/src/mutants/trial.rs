@@ -1,0 +1,142 @@
+//! Builds a mutant in the scratch copy, and runs the graded tests on it up to the first failure.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use grading::suites::{self, LabTest};
+use grading::watch::Strictness;
+use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Setting, TestCase};
+use starter::Files;
+
+use super::list::{Mutant, Verdict};
+use crate::bank::{ScratchCopy, make_edits};
+use crate::habits::{PROGRAMS, Program};
+
+/// The Raft that is mutated.
+const RAFT: Program = PROGRAMS[0];
+/// The wall time after which a run counts as hanging. The longest run of the unchanged Raft takes about two seconds.
+const WALL_LIMIT: Duration = Duration::from_secs(20);
+/// The settings that shorten the build of the three crates that are built again for each mutant.
+const QUICK_BUILD: &[&str] = &[
+    "profile.dev.package.raft.debug=false",
+    "profile.dev.package.kvraft.debug=false",
+    "profile.dev.package.kvraft.opt-level=0",
+    "profile.dev.package.tests.debug=false",
+    "profile.dev.package.tests.strip='debuginfo'",
+];
+
+/// Returns the tests that grade a mutant, which are those of the parts 2A to 2D. The swarm tests come last, so
+/// that a change of their generator leaves most recorded results true.
+fn graded_tests() -> Vec<&'static LabTest> {
+    let mut tests = Vec::from_iter(suites::all().filter(|test| RAFT.parts.contains(&test.part.name)));
+    tests.sort_by_key(|test| test.generated_script(0).is_some());
+    tests
+}
+
+/// Builds and grades mutants, one after the other.
+#[derive(Debug)]
+pub struct Grader {
+    copy: ScratchCopy,
+    jobs: Jobs,
+    workers: usize,
+}
+
+impl Grader {
+    /// Prepares to run the tests in `workers` processes. Each test gets the seeds of a graded run, but at most `seeds`.
+    pub fn new(copy: ScratchCopy, seeds: Option<u64>, workers: usize) -> Self {
+        Self {
+            copy: copy.with_cargo_config(QUICK_BUILD),
+            jobs: seed_by_seed(&graded_tests(), seeds.unwrap_or(u64::MAX)),
+            workers,
+        }
+    }
+
+    /// Returns the verdict on `mutant`, and its result in words. The result names the first failure, or else the first
+    /// warning, with its run. For a survivor it has the number of runs.
+    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String), String> {
+        match self.copy.build_changed(|files| stand_in(mutant, files)) {
+            Ok(lab) => self.run(lab),
+            Err(error) if error.contains(&format!("--> {}/", RAFT.replaces)) => {
+                Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned()))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn run(&self, lab: PathBuf) -> Result<(Verdict, String), String> {
+        let limits = Limits { wall: WALL_LIMIT, ..Limits::default() };
+        let mut pool = Pool::new(&Setting { program: Some(lab), limits, ..Setting::of(self.workers) });
+        let mut result = Ok((Verdict::Survives, format!("{} {} runs", Verdict::Survives.words(), self.jobs.len())));
+        let each = |Report { run, .. }: Report| {
+            let found = |verdict: Verdict, code| Ok((verdict, format!("{}: {code} in {}", verdict.words(), run.job)));
+            match (&run.outcome, run.warnings.first()) {
+                (Outcome::Failed(failure), _) => result = found(Verdict::Fails, failure.finding.code),
+                (Outcome::Unknown(why), _) => result = Err(format!("{} has no verdict: {why}", run.job)),
+                (_, Some(warning)) if matches!(result, Ok((Verdict::Survives, _))) => {
+                    result = found(Verdict::Warned, warning.code);
+                }
+                _ => {}
+            }
+            let goes_on = matches!(result, Ok((Verdict::Survives | Verdict::Warned, _)));
+            if goes_on { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+        pool.sweep(&self.jobs, &mut FailFast::default(), |_, _| {}, each)?;
+        result
+    }
+}
+
+/// Puts `mutant` in place of the solution's Raft in `files`. The service is built again for each mutant and never runs,
+/// so its skeleton takes the place of its solution.
+fn stand_in(mutant: &Mutant, files: &mut Files) -> Result<(), String> {
+    make_edits(files, &mutant.edits)?;
+    for (folder, replaced) in [(RAFT.folder, RAFT.replaces), ("kvraft/skeleton/src", "kvraft/src")] {
+        files.retain(|path, _| !path.starts_with(replaced));
+        let moved = |(path, bytes): (&PathBuf, &Vec<u8>)| {
+            Some((Path::new(replaced).join(path.strip_prefix(folder).ok()?), bytes.clone()))
+        };
+        files.extend(files.iter().filter_map(moved).collect::<Files>());
+    }
+    Ok(())
+}
+
+/// Lists the runs of a graded run that have a seed below `seeds`. All tests run one seed before any test runs the
+/// next, since most mutants fail some test under every seed.
+fn seed_by_seed(tests: &[&'static LabTest], seeds: u64) -> Jobs {
+    let seeds = tests.iter().map(|test| test.seeds()).max().unwrap_or(0).min(seeds);
+    let runs = (0..seeds).flat_map(|seed| {
+        let tests = tests.iter().filter(move |test| seed < test.seeds());
+        tests.map(move |test| (TestCase::whole(test), SeedRange::only(seed)))
+    });
+    Jobs::new(runs, Strictness::Lenient)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bank::Edit;
+
+    #[test]
+    fn a_mutant_gets_the_runs_of_a_graded_run_seed_by_seed() {
+        let tests = graded_tests();
+        let jobs = seed_by_seed(&tests, u64::MAX);
+        assert_eq!(jobs.len(), tests.iter().map(|test| test.seeds()).sum::<u64>());
+        assert!(jobs.iter().is_sorted_by_key(|job| job.seed));
+        assert_eq!(seed_by_seed(&tests, 2).len(), 2 * tests.len() as u64);
+    }
+
+    #[test]
+    fn the_mutant_takes_the_place_of_the_solution() {
+        let edits = Edit::parse("in tests/suites/raft/solutions/handout/lib.rs\nreplace <\nwith >", 1).unwrap();
+        let mutant = Mutant { number: 1, title: String::new(), verdict: Verdict::Fails, harmless: None, edits };
+        let sources = [
+            ("tests/suites/raft/solutions/handout/lib.rs", "a < b"),
+            ("raft/src/lib.rs", ""),
+            ("raft/src/peer.rs", ""),
+        ];
+        let mut files: Files = sources.into_iter().map(|(path, text)| (path.into(), text.into())).collect();
+        stand_in(&mutant, &mut files).unwrap();
+        files.retain(|path, _| path.starts_with("raft"));
+        assert_eq!(Vec::from_iter(files), [("raft/src/lib.rs".into(), b"a > b".to_vec())]);
+    }
+}

@@ -1,0 +1,69 @@
+//! Tests that every crate asks its dependencies for the same features, so that one build serves all crates.
+//!
+//! Cargo builds a package anew for each set of features, and all that uses it. Whoever ran
+//! `cargo lab run` and then wants one example of labsim would wait for a minute.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use tests::run::sources;
+
+use super::dependencies::{CRATES, package};
+use super::root;
+
+/// Returns the packages, with their features, that a build of the crates in `selection` and their tests needs.
+fn packages(selection: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--offline", "--locked", "--edges", "normal,build,dev", "--prefix", "none", "--no-dedupe"]);
+    let told = cargo.args(["--format", "{p} {f}"]).args(selection).current_dir(root()).output().expect("cargo starts");
+    assert!(told.status.success(), "{}", String::from_utf8_lossy(&told.stderr));
+    String::from_utf8(told.stdout).expect("cargo prints text").lines().map(str::to_owned).collect()
+}
+
+#[test]
+fn every_crate_wants_what_all_of_them_want() {
+    let whole = packages(&["--workspace"]);
+    // The tests of these crates build a few small packages again, which no crate of ours depends on.
+    for (name, _) in CRATES.iter().filter(|(name, _)| {
+        ![
+            "tests/linear",
+            "tests/linear/history-reader",
+            "tests/tools/course-config",
+            "tests/suites/raft/scenario-file",
+            "tests/tools/std-uses",
+            "tests/tools/grader",
+            "kvraft/cluster",
+            "kvraft/shards/config",
+        ]
+        .contains(name)
+    }) {
+        let own = packages(&["--package", package(name)]);
+        assert!(own.len() > 10, "{name}: {own:?}");
+        // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
+        // The next three come with tempfile, which only tests use too.
+        let is_shared = |package: &&String| {
+            !["labs-bridge ", "rustix ", "linux-raw-sys ", "once_cell "].iter().any(|name| package.starts_with(name))
+        };
+        let others: Vec<_> = own.difference(&whole).filter(is_shared).collect();
+        assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see tests/tools/features");
+    }
+}
+
+/// The lists of source files that the build script compiled into this test binary match the files in the workspace.
+/// `lab` uses these lists to detect a stale build.
+#[test]
+fn a_program_knows_its_own_sources() {
+    let packages = sources::listed_packages();
+    let names: Vec<_> = packages.iter().map(|(name, _)| *name).collect();
+    let crates = ["raft", "kvraft", "kvraft/shards", "kvraft/single"];
+    assert_eq!(
+        names,
+        [&["tests"], &crates[..], &["tests/suites/raft/harness", "tests/tools/runner", "tests/suites/shards/checks"]]
+            .concat()
+    );
+    let count: usize = packages.iter().map(|(_, files)| files).sum();
+    assert!(packages.iter().all(|(_, files)| *files > 2) && count > 200, "{packages:?}");
+    // The files may be edited while this test runs.
+    let differ = sources::difference().map_or(0, |difference| difference.count());
+    assert!(differ < count / 2, "{differ} of {count} files differ");
+}

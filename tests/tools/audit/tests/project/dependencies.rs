@@ -1,0 +1,298 @@
+//! Tests that dependencies go one way only: `labsim <- labrpc <- raft <- kvraft <- tests <- tests/tools/audit`.
+//!
+//! Cargo refuses a cycle between crates, but not other unwanted dependencies. Nothing else checks the modules within
+//! `labsim` and `tests`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::root;
+
+/// The folder of each crate, with the workspace crates that it may depend on.
+pub(crate) const CRATES: &[(&str, &[&str])] = &[
+    ("labsim", &[]),
+    ("labrpc", &["labsim"]),
+    ("raft/config", &["labsim", "labrpc"]),
+    ("raft", &["labsim", "labrpc", "raft-config"]),
+    ("kvraft/replica", &["labsim", "labrpc", "raft-config", "raft"]),
+    ("kvraft", &["labsim", "labrpc", "raft-config", "raft", "replica"]),
+    ("kvraft/versioned", &["labsim", "labrpc"]),
+    ("kvraft/single", &["labsim", "labrpc", "versioned"]),
+    ("kvraft/shards/config", &[]),
+    ("kvraft/shards", &["labsim", "labrpc", "raft", "replica", "shard-config", "versioned"]),
+    ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
+    ("tests/linear", &[]),
+    ("tests/linear/history-reader", &["linear"]),
+    ("tests/suites/raft/interface", &["labsim"]),
+    ("tests/tools/course-config", &[]),
+    ("tests/suites/raft/scenario-file", &[]),
+    ("tests/tools/std-uses", &[]),
+    (
+        "tests/suites/raft/harness",
+        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
+    ),
+    ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config"]),
+    ("tests/tools/story", &["labsim", "grading", "raft-config", "raft-interface"]),
+    ("tests/tools/page", &["labsim"]),
+    ("tests/tools/guide", &["course-config"]),
+    ("tests/tools/submit", &["course-config", "std-uses"]),
+    ("tests/tools/grader", &["course-config"]),
+    (
+        "tests/tools/runner",
+        &[
+            "labsim",
+            "linear",
+            "course-config",
+            "history-reader",
+            "scenario-file",
+            "std-uses",
+            "grading",
+            "story",
+            "page",
+            "guide",
+        ],
+    ),
+    (
+        "tests",
+        &[
+            "labsim",
+            "labrpc",
+            "raft",
+            "kvraft",
+            "shards",
+            "single",
+            "versioned",
+            "linear",
+            "history-reader",
+            "grading",
+            "shard-tests",
+            "story",
+            "runner",
+        ],
+    ),
+    (
+        "tests/tools/audit",
+        &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"],
+    ),
+];
+
+/// The top-level modules of the grading and runner crates, in layer order. Each may use only those before it.
+const MODULES: &[(&str, &[&str])] = &[
+    (
+        "tests/suites/raft/harness/src",
+        &["check", "events", "watch", "testbed", "single_server", "harness", "adversary", "suites"],
+    ),
+    ("tests/tools/runner/src", &["run", "report", "cargo_test", "cli"]),
+];
+
+/// The layers of labsim from the bottom up, with their modules. Each module may use only those before it.
+const LAYERS: &[(&str, &[&str])] = &[
+    ("base types", &["base"]),
+    ("tables", &["world"]),
+    ("engines", &["sim", "real"]),
+    ("dispatch", &["dispatch", "interposed"]),
+    ("services", &["rand", "time", "record", "environment", "watch", "note"]),
+    ("decisions", &["decision", "shrink"]),
+    ("threads", &["sync", "thread", "channel", "std_like"]),
+    ("machines", &["disk", "node", "links"]),
+    ("runs", &["run", "check"]),
+];
+
+/// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
+const UNSAFE_FILES: [&str; 6] = [
+    "labsim/src/sim/current_simulation.rs",
+    "labsim/src/interposed.rs",
+    "labsim/src/sim/fiber.rs",
+    "labsim/src/sim/signals.rs",
+    "labsim/src/thread/scope.rs",
+    "tests/tools/audit/src/hostile/endings.rs",
+];
+
+/// Returns the Cargo package name of the crate in `folder`, such as `raft-config` for `raft/config`. The folder must be
+/// listed in `CRATES`.
+pub(crate) fn package(folder: &str) -> &str {
+    match folder {
+        "raft/config" => "raft-config",
+        "kvraft/shards/config" => "shard-config",
+        _ => folder.rsplit('/').next().unwrap_or(folder),
+    }
+}
+
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Every Rust file below `folder`, with its text.
+fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
+        let path = entry.expect("the folder can be read").path();
+        if path.is_dir() {
+            found.extend(sources(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let text = read(&path);
+            found.push((path, text));
+        }
+    }
+    found
+}
+
+/// The names of the packages that a manifest depends on, also those that only its tests need.
+fn dependencies(manifest: &str) -> Vec<&str> {
+    let mut about_dependencies = false;
+    let mut names = Vec::new();
+    for line in manifest.lines() {
+        if let Some(section) = line.strip_prefix('[') {
+            about_dependencies = section.trim_end_matches(']').ends_with("dependencies");
+        } else if about_dependencies && let Some((name, rest)) = line.split_once(['=', '.']) {
+            // A package may have another name here.
+            let package = rest.split_once("package = \"").and_then(|(_, rest)| rest.split('"').next());
+            names.push(package.unwrap_or(name.trim()));
+        }
+    }
+    names
+}
+
+#[test]
+fn crates_know_only_those_to_their_left() {
+    for (name, may_know) in CRATES {
+        let manifest = read(&root().join(name).join("Cargo.toml"));
+        // Tests may need more: those of the tests run the solution.
+        let known = dependencies(manifest.split("[dev-dependencies]").next().unwrap_or_default());
+        for (other, _) in CRATES {
+            let other = package(other);
+            let knows = known.contains(&other);
+            assert!(!knows || may_know.contains(&other), "{name} depends on {other}");
+        }
+        assert_eq!(known.is_empty(), *name == "tests/linear", "{name} depends on {known:?}: was its manifest read?");
+    }
+}
+
+#[test]
+fn raft_and_kvraft_depend_on_nothing_that_blocks_or_chooses() {
+    for name in ["raft", "kvraft"] {
+        let manifest = read(&root().join(name).join("Cargo.toml"));
+        for banned in ["parking_lot", "crossbeam-channel", "rand", "rand_chacha", "tokio", "corosensei"] {
+            assert!(!dependencies(&manifest).contains(&banned), "{name} depends on {banned}; labsim has it");
+        }
+        let clippy = read(&root().join(name).join("clippy.toml"));
+        assert!(clippy.contains("std::sync::Mutex") && clippy.contains("std::thread::sleep"), "{name}/clippy.toml");
+    }
+}
+
+#[test]
+fn modules_of_tests_know_only_those_above_them() {
+    for (src, modules) in MODULES {
+        for (level, module) in modules.iter().enumerate() {
+            let files = sources(&root().join(src).join(module));
+            assert!(!files.is_empty(), "{module} is empty");
+            for (path, text) in files {
+                for below in &modules[level + 1..] {
+                    let knows = text.contains(&format!("crate::{below}"));
+                    assert!(!knows, "{} knows {below}", path.display());
+                }
+            }
+        }
+    }
+}
+
+/// Returns the names that follow the path prefix `root`, such as `crate::`, in `text`. Ignores comments and `$crate`
+/// paths.
+fn named_below(root: &str, text: &str) -> Vec<String> {
+    let code: String = text.lines().filter_map(|line| line.split("//").next()).collect();
+    let first = |path: &str| path.trim().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect::<String>();
+    let names = |rest: &str| match rest.strip_prefix('{').and_then(|list| list.split_once('}')) {
+        Some((list, _)) => list.split_terminator(',').map(first).collect(),
+        None => vec![first(rest)],
+    };
+    code.replace("$crate", "").split(root).skip(1).flat_map(names).collect()
+}
+
+#[test]
+fn modules_of_labsim_know_only_those_below_them() {
+    /// Names at labsim's crate root that have no layer of their own, each with the module that it counts as in this
+    /// dependency check. They are exported macros, and the module `compat`, which keeps the former names of items in
+    /// `shrink`.
+    const ALIASES: [(&str, &str); 4] =
+        [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
+    let level = |name: &str| {
+        let name = ALIASES.iter().find(|(exported, _)| *exported == name).map_or(name, |(_, module)| module);
+        LAYERS.iter().flat_map(|(_, modules)| *modules).position(|module| *module == name)
+    };
+    let (src, mut dependencies) = (root().join("labsim/src"), 0);
+    for (path, text) in sources(&src).into_iter().filter(|(path, _)| !path.ends_with("lib.rs")) {
+        let file = path.strip_prefix(&src).expect("it is in there").to_string_lossy();
+        let modules: Vec<_> = file.trim_end_matches(".rs").split('/').filter(|name| *name != "mod").collect();
+        let own = level(modules[0]).unwrap_or_else(|| panic!("{file} is in no layer"));
+        // In a module within the file, `super` is the file itself.
+        let by_super =
+            named_below(&"super::".repeat(modules.len()), &text).into_iter().filter(|name| level(name).is_some());
+        for name in named_below("crate::", &text).into_iter().chain(by_super) {
+            let is_other_engine = (modules[0], &*name) == ("real", "sim");
+            assert!(level(&name).is_some_and(|level| level <= own) && !is_other_engine, "{file} knows crate::{name}");
+            dependencies += 1;
+        }
+    }
+    assert!(dependencies > 200, "only {dependencies} were recognised");
+}
+
+#[test]
+fn unsafe_code_stays_where_it_is() {
+    for (name, _) in CRATES {
+        for (path, text) in sources(&root().join(name).join("src")) {
+            let has_unsafe = text.lines().any(|line| {
+                let code = line.split("//").next().unwrap_or_default();
+                code.contains("unsafe {") || code.contains("unsafe impl") || code.contains("unsafe fn")
+            });
+            let is_its_place = UNSAFE_FILES.iter().any(|file| path.ends_with(file));
+            assert!(!has_unsafe || is_its_place, "unsafe in {}", path.display());
+        }
+    }
+}
+
+#[test]
+fn files_of_labrpc_know_only_those_before_them_in_its_table() {
+    let src = root().join("labrpc/src");
+    let lib = read(&src.join("lib.rs"));
+    let cells = lib.lines().filter_map(|line| line.strip_prefix("//! | ")?.split('|').next());
+    let order: Vec<_> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
+    let level = |name: &str| order.iter().position(|file| file.split(['.', '/']).next() == Some(name));
+    let mut dependencies = 0;
+    for (path, text) in sources(&src).into_iter().filter(|(path, _)| !path.ends_with("lib.rs")) {
+        let file = path.strip_prefix(&src).expect("it is in there").to_string_lossy();
+        let own = file.split(['.', '/']).next().and_then(level).unwrap_or_else(|| panic!("lib.rs lacks {file}"));
+        for name in named_below("crate::", &text) {
+            assert!(level(&name).is_some_and(|level| level <= own), "{file} knows crate::{name}");
+            dependencies += 1;
+        }
+    }
+    assert!(dependencies > 30, "only {dependencies} were recognised");
+}
+
+/// Only Linux draws the keys of std's hash tables from the seed. There, a table that is merely created shifts the later
+/// draws, so its run has another hash than on other systems.
+#[test]
+fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
+    let course = course_config::Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
+    let given = [
+        "labsim",
+        "labrpc",
+        "raft/config",
+        "tests",
+        "tests/suites/raft/harness",
+        "tests/suites/raft/interface",
+        "tests/suites/raft/scenario-file",
+    ];
+    for name in given.into_iter().chain(course.parts.iter().map(|part| part.package.as_str())) {
+        for (path, text) in sources(&root().join(name).join("src")) {
+            let mut code = text.lines().filter_map(|line| line.split("//").next());
+            // A message may name the type, and then a space follows.
+            let has_table = |line: &&str| {
+                ["HashMap", "HashSet", "RandomState"].iter().any(|table| {
+                    line.split(table).skip(1).any(|rest| !rest.starts_with(' ') || rest.starts_with(" as "))
+                })
+            };
+            assert_eq!(code.find(has_table), None, "{}: use BTreeMap or BTreeSet", path.display());
+        }
+    }
+}

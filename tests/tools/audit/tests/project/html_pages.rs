@@ -1,0 +1,247 @@
+//! Tests the HTML pages that visualize runs. Also writes pages and their expected states for the tests in
+//! `.ci/browser`.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labsim::record::{Event, Record};
+use labsim::sync::Mutex;
+use labsim::thread;
+use serde_json::{Value, json};
+use tests::events::{Fold, Life};
+use tests::harness::Lab;
+use tests::run::run_recorded;
+use tests::suites::{LabTest, PART_2A, Setup};
+use tests::{report, suites};
+
+use super::lab_command::lab;
+use super::root;
+
+/// How many evenly spaced events of a run are sampled. At each of them, the browser tests compare the server states on
+/// the run's HTML page with the expected ones.
+const MOMENTS: usize = 20;
+
+const MARKUP: &str = "</script><b id=markup>x";
+
+fn life(life: &Life) -> Value {
+    json!({
+        "term": life.term, "role": life.role, "vote": life.vote, "base": life.base, "entries": life.entries,
+        "commit": life.commit, "applied": life.applied, "saved": life.saved, "disk": life.disk, "progress": life.progress,
+    })
+}
+
+/// Returns what a run's HTML page must show: server states at sampled events, and counts of delivered and lost
+/// messages.
+fn expected(record: &Record, servers: usize) -> Value {
+    let mut fold = Fold::new(servers);
+    let mut states = Vec::new();
+    let every = (record.events.len() / MOMENTS).max(1);
+    for (place, event) in record.events.iter().enumerate() {
+        fold.step(event);
+        if place % every == every - 1 {
+            let lives: Vec<_> = fold.servers.iter().map(|server| server.as_ref().map(life)).collect();
+            states.push(json!({"number": event.number, "lives": lives, "down": fold.down, "cut": fold.cut.len()}));
+        }
+    }
+    let is_between = |event: &&Event| {
+        ["from", "to"].iter().all(|end| event.number_of(end).is_some_and(|server| server < servers as u64))
+    };
+    let count = |kind: &str| record.events.iter().filter(|event| event.kind == kind).filter(is_between).count();
+    json!({"states": states, "arrived": count("deliver"), "lost": count("loss")})
+}
+
+/// Writes the page data and the expected states of many runs to JavaScript files for the browser tests, which then need
+/// not open a separate HTML page for each run. The environment variable `LAB_PAGES` sets the number of runs.
+#[test]
+fn generated_runs_are_written_for_the_browser() {
+    let folder = root().join("target/pages/generated");
+    let _ = fs::remove_dir_all(&folder);
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    let wanted = std::env::var("LAB_PAGES").map_or(40, |count| count.parse().expect("LAB_PAGES is a number"));
+    let tests: Vec<_> = suites::all().filter(|test| ["2a", "2b", "2c", "2d", "2e"].contains(&test.part.name)).collect();
+    for number in 0..wanted {
+        let (test, seed) = (tests[number % tests.len()], number as u64);
+        let (result, record) = run_recorded(test, seed);
+        let mut page = Vec::new();
+        report::write_page(&result, &record, &mut page).expect("memory takes it");
+        let page = String::from_utf8(page).expect("a page is text");
+        let (_, run) = page.split_once("id=\"run\">").expect("it has the run");
+        let (run, _) = run.split_once("</script>").expect("it ends");
+        let expected = expected(&record, test.setup.under(seed).servers);
+        let script = format!("given = {{ run: {run}, expected: {expected} }};\n");
+        fs::write(folder.join(format!("{}-{seed}.js", test.name)), script).expect("the folder takes files");
+    }
+}
+
+/// Returns the path `target/pages/red/NAME` for a failed run's HTML page or event log, and deletes any old file there.
+pub(crate) fn red(name: &str) -> PathBuf {
+    let folder = root().join("target/pages/red");
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    let _ = fs::remove_file(folder.join(name));
+    folder.join(name)
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
+    let whole = fs::read_to_string(root().join("tests/tools/audit/tests/records/2.ndjson")).expect("it is there");
+    let first_lines: String = whole.split_inclusive('\n').take(30).collect();
+    let files = [
+        ("newer", whole.replacen("\"version\":2", "\"version\":9", 1), "version 9 of the format"),
+        (
+            "damaged",
+            first_lines + r#"{"number":999,"at_us":0,"node":0,"kind":"crash"}"#,
+            "line 31: event 999 has an earlier time",
+        ),
+    ];
+    for (name, text, cause) in files {
+        let [file, page] = ["ndjson", "html"].map(|ending| red(&format!("{name}.{ending}")));
+        fs::write(&file, &text).expect("the folder takes files");
+        let replay = |html: &PathBuf| lab(&["replay", &file.to_string_lossy(), "--html", &html.to_string_lossy()]);
+        let output = replay(&page);
+        assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
+        assert!(fs::read_to_string(&page).expect("it was written").contains(cause), "{name}");
+        assert!(String::from_utf8_lossy(&replay(&file).stderr).contains("would replace"), "{name}");
+        assert!(fs::read_to_string(&file).is_ok_and(|now| now == text), "{name}");
+    }
+}
+
+#[test]
+fn a_page_replaces_neither_a_history_nor_a_new_record() {
+    let (file, text) = (
+        red("history.edn"),
+        "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value nil}\n",
+    );
+    fs::write(&file, text).expect("the folder takes files");
+    let name = &*file.to_string_lossy();
+    for words in
+        [&["history", name, "--model", "register"][..], &["replay", "reelection_2a", "--seed", "0", "--ndjson", name]]
+    {
+        let output = lab(&[words, &["--html", name]].concat());
+        assert!(String::from_utf8_lossy(&output.stderr).contains("would replace"), "{output:?}");
+        assert_eq!((output.status.code(), &*fs::read_to_string(&file).expect("it is there")), (Some(2), text));
+    }
+}
+
+#[test]
+fn the_page_of_a_deadlock_has_both_orders() {
+    fn body(lab: &Lab) {
+        lab.check_one_leader();
+        let locks = Arc::new([Mutex::new(()), Mutex::new(())]);
+        for (first, name) in ["ticker", MARKUP].into_iter().enumerate() {
+            let locks = Arc::clone(&locks);
+            thread::spawn(name, move || {
+                thread::sleep(Duration::from_millis(10 + 10 * first as u64));
+                let _both = (locks[first].lock(), locks[1 - first].lock());
+            });
+        }
+        lab.run_for(Duration::from_secs(1));
+    }
+    const TEST: &LabTest = &LabTest {
+        name: "deadlock",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3),
+        must_see: &[],
+        body,
+    };
+    let (result, record) = run_recorded(TEST, 0);
+    let orders = &result.story.as_ref().expect("it has failed").lock_orders;
+    assert_eq!(orders.iter().map(|order| &*order.thread).collect::<Vec<_>>(), ["ticker", MARKUP]);
+    let mut page = fs::File::create(red("deadlock.html")).expect("the folder takes files");
+    report::write_page(&result, &record, &mut page).expect("the file takes it");
+}
+
+#[test]
+fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
+    fn body(lab: &Lab) {
+        lab.check_one_leader();
+        lab.thrift(7, 2, "biscuits");
+        lab.run_for(Duration::from_millis(200));
+    }
+    const TEST: &LabTest = &LabTest {
+        name: "warned",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3),
+        must_see: &[],
+        body,
+    };
+    let (result, record) = run_recorded(TEST, 0);
+    let mut page = Vec::new();
+    report::write_page(&result, &record, &mut page).expect("memory takes it");
+    assert!(String::from_utf8_lossy(&page).contains("warning for the run: thrift"));
+    fs::write(red("warning.html"), page).expect("the folder takes files");
+}
+
+/// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
+#[test]
+fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
+    let path = |name: &str, ending: &str| red(&format!("{name}.{ending}")).display().to_string();
+    for name in ["step_session_moves_4a", "join_basic_4a"] {
+        assert!(lab(&["replay", name, "--seed", "0", "--html", &path(name, "html")]).status.success(), "{name}");
+    }
+    let [record, page] = ["ndjson", "html"].map(|ending| path("step_late_install_4a", ending));
+    assert!(lab(&["replay", "step_late_install_4a", "--seed", "0", "--ndjson", &record]).status.success());
+    assert!(lab(&["replay", &record, "--html", &page]).status.success());
+    let page = fs::read_to_string(page).expect("it was written");
+    assert!(page.contains("refuses the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
+    assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
+}
+
+/// `lab replay` can show a saved record in either version of the file format. Both sample files record a run in which
+/// server S0 withdraws its vote.
+#[test]
+fn a_file_is_shown_whichever_release_has_written_it() {
+    for version in [1, 2] {
+        let file = root().join(format!("tests/tools/audit/tests/records/{version}.ndjson"));
+        let page = red(&format!("version-{version}.html"));
+        let log = lab(&["replay", &file.to_string_lossy(), "--log", "short", "--html", &page.to_string_lossy()]);
+        assert_eq!(log.status.code(), Some(10), "as the run itself: {log:?}");
+        let log = String::from_utf8_lossy(&log.stdout);
+        assert!(log.contains("withdraws its vote of term 1"), "{log}");
+        let page = fs::read_to_string(page).expect("it was written");
+        for part in ["S0 votes for S2 in term 1", "S0 withdraws its vote of term 1", "OneVotePerTerm"] {
+            assert!(page.contains(part), "version {version}: {part}");
+        }
+    }
+}
+
+#[test]
+fn pages_have_the_run_and_nothing_else() {
+    let folder = root().join("target/pages");
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    let runs = [
+        ("initial_election_2a", 0),
+        ("many_elections_2a", 3),
+        ("backup_2b", 1),
+        ("figure8_2c", 2),
+        ("adversary_2c", 5),
+        ("snapshot_install_unreliable_2d", 4),
+        ("unreliable_one_key_3a", 0),
+    ];
+    for (name, seed) in runs {
+        let test = suites::find(name).expect("the test is there");
+        let (result, mut record) = run_recorded(test, seed);
+        assert_eq!((&result.broken, record.dropped), (&None, 0), "{name}");
+        // A student's note may have any text.
+        let last = record.events.last().expect("there are events").clone();
+        let fields = vec![("topic", "test".into()), ("text", MARKUP.into())];
+        record.events.push(Event { number: last.number + 1, kind: "note", fields, ..last });
+        let mut page = Vec::new();
+        report::write_page(&result, &record, &mut page).expect("memory takes it");
+        let text = String::from_utf8(page).expect("a page is text");
+        // A name, and a pattern of the picture itself.
+        let own = text.replace("http://www.w3.org/2000/svg", "").replace("url(#", "");
+        for outside in ["http://", "https://", "src=", "@import", "url("] {
+            assert!(!own.contains(outside), "{name}: {outside}");
+        }
+        assert!(text.contains("markup>x") && !text.contains(MARKUP), "{name}: the text is not markup");
+        fs::write(folder.join(format!("{name}.html")), text).expect("the folder takes files");
+        let states = expected(&record, test.setup.under(seed).servers).to_string();
+        fs::write(folder.join(format!("{name}.json")), states).expect("the folder takes files");
+    }
+}

@@ -1,0 +1,51 @@
+//! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
+
+mod adversary;
+mod adversary_with_cluster_settings;
+mod blocked_threads;
+mod bug_files;
+mod build_consistency;
+mod copied_file_freshness;
+mod course_file;
+mod dependencies;
+mod former_names;
+mod graded_harm;
+mod habit_files;
+mod handout_picture_freshness;
+mod handout_stages;
+mod handout_steps;
+mod harm_search;
+mod history_command;
+mod html_pages;
+mod lab_command;
+mod markdown_pages;
+mod message_hook_example;
+mod mutant_list;
+mod muted_leader_example;
+mod other_labs;
+mod other_systems;
+mod packages;
+mod recorded_events;
+mod resumed_sweeps;
+mod rule_citations;
+mod runner_api;
+mod scenario_command;
+mod scenario_manual;
+mod scenario_steps;
+mod shrunk_runs;
+mod single_server;
+mod stale_read_example;
+mod starter;
+mod testbed;
+mod tests_readme;
+mod unanswered_calls;
+mod warnings_and_strictness;
+mod what_if_lines;
+mod workspace_update;
+
+use std::path::Path;
+
+/// Returns the root folder of the repository.
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("this package is three folders below it")
+}

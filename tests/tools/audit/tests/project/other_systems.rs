@@ -1,0 +1,174 @@
+//! Tests what can be tested on Linux of the support for other systems. `.ci/systems` emulates those systems.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use course::cli_testing::Cli;
+use course_config::{COURSE_FILE, Course};
+use serde_json::Value;
+use starter::{Files, Sources, Starter, collect, write_over};
+
+use super::lab_command::solution;
+use super::root;
+use super::starter::{Workspace, starter};
+
+/// Returns the repository's files from which a starter is made, and its `.gitattributes`.
+fn repository() -> Files {
+    let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
+    let mut files =
+        collect(root(), course.starter.copied.iter().map(String::as_str).chain([".gitattributes"])).unwrap();
+    let untracked = Sources::read(root()).unwrap().untracked.unwrap_or_default();
+    files.retain(|path, _| !untracked.contains(path));
+    files
+}
+
+/// Commits `files`, and returns a clone with the settings of Git for Windows.
+fn cloned_on_windows(files: &Files) -> Workspace {
+    let (origin, clone) = (Workspace::empty(), Workspace::empty());
+    write_over(files, origin.0.path()).unwrap();
+    origin.git(&["init", "--quiet"]);
+    origin.git(&["add", "--all", "--force"]);
+    origin.git(&["commit", "--quiet", "--no-gpg-sign", "--message", "all"]);
+    let from = origin.0.path().to_str().unwrap();
+    clone.git(&["clone", "--quiet", "-c", "core.symlinks=false", "-c", "core.autocrlf=true", from, "."]);
+    clone
+}
+
+#[track_caller]
+fn assert_makes_the_same_starter(clone: &Workspace) {
+    let expected = starter("");
+    let names = Vec::from_iter(expected.parts().iter().map(|part| &part.name));
+    let made = Starter::new(&Sources::read(clone.0.path()).unwrap(), &names).unwrap();
+    let paths = made.files().keys().chain(expected.files().keys());
+    let differ = BTreeSet::from_iter(paths.filter(|path| made.files().get(*path) != expected.files().get(*path)));
+    assert!(differ.is_empty(), "{differ:?}");
+}
+
+/// Such a clone builds as this one does, since it has the same bytes.
+#[test]
+fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
+    for (files, is_repository) in [(repository(), true), (starter("").files().clone(), false)] {
+        let clone = cloned_on_windows(&files);
+        for (path, bytes) in &files {
+            assert!(fs::read(clone.0.path().join(path)).unwrap() == *bytes, "{} differs", path.display());
+        }
+        if is_repository {
+            assert_makes_the_same_starter(&clone);
+        }
+    }
+}
+
+/// An instructor's clone may be older than `.gitattributes`, and may have links of its own.
+#[test]
+fn a_clone_with_crlf_and_without_links_makes_the_same_starter() {
+    let mut files = repository();
+    files.remove(Path::new(".gitattributes"));
+    files.insert("raft/skeleton/src/interface.rs".into(), b"../../src/interface.rs".to_vec());
+    let clone = cloned_on_windows(&files);
+    assert!(fs::read_to_string(clone.0.path().join("Makefile")).unwrap().contains("\r\n"));
+    #[cfg(unix)]
+    std::os::unix::fs::symlink("nowhere", clone.0.path().join("raft/src/.#lib.rs")).unwrap();
+    assert_makes_the_same_starter(&clone);
+}
+
+#[test]
+fn every_file_can_exist_on_windows_and_macos() {
+    const DEVICES: [&str; 8] = ["con", "prn", "aux", "nul", "com1", "com2", "lpt1", "lpt2"];
+    let mut lower_case = BTreeSet::new();
+    for path in repository().keys() {
+        let name = path.to_str().unwrap().to_lowercase();
+        assert!(
+            !path.ancestors().any(|above| root().join(above).is_symlink() && above != Path::new("")),
+            "{name} is a link"
+        );
+        let is_device = |word: &str| DEVICES.contains(&word.split('.').next().unwrap_or_default());
+        assert!(!name.split('/').any(is_device) && !name.contains(['<', '>', ':', '"', '\\', '|', '?', '*']), "{name}");
+        assert!(lower_case.insert(name), "{} differs from another name only in case", path.display());
+    }
+}
+
+#[test]
+fn the_project_and_the_starter_have_the_same_valid_container() {
+    let (path, starter) = (".devcontainer/devcontainer.json", starter("2a"));
+    let bytes = fs::read(root().join(path)).unwrap();
+    assert!(bytes == starter.files()[Path::new(path)], "the copy in tests/starter/templates differs");
+    let container: Value = serde_json::from_slice(&bytes).unwrap();
+    // These properties are in the reference at containers.dev.
+    let known = ["name", "image", "capAdd", "hostRequirements", "postCreateCommand", "customizations"];
+    assert!(container.as_object().unwrap().keys().all(|key| known.contains(&key.as_str())), "{container}");
+    // std is intercepted only with glibc.
+    assert!(container["image"].as_str().unwrap().ends_with("-bookworm"), "{container}");
+}
+
+#[cfg(unix)]
+#[test]
+fn workers_start_through_an_emulator() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let lab = solution();
+    lab.write("emulator", "#!/bin/sh\necho \"$2\" >started\nexec \"$@\"\n");
+    let emulator = lab.folder.join("emulator");
+    fs::set_permissions(&emulator, fs::Permissions::from_mode(0o755)).unwrap();
+    lab.with("LAB_EMULATOR", emulator).run("run initial_election_2a --seeds 2 --jobs 1").exits(0);
+    assert_eq!(lab.read("started").trim(), runner::run::VERB);
+}
+
+/// `LAB_STD_USES=1` has Linux report what the other systems report by themselves.
+#[test]
+fn uses_of_std_are_reported_and_cost_nothing() {
+    let lab = solution();
+    let run = |lab: &Cli| lab.run("run initial_election_2a --seeds 1 --json").exits(0);
+    // The program is run among the files that it was built from. Its course has a crate with two uses.
+    write_over(&repository(), &lab.folder).unwrap();
+    let asked = lab.with("LAB_STD_USES", "1");
+    assert!(!run(&asked).stderr.contains("warning"), "the solution has no such use");
+    lab.write(COURSE_FILE, lab.read(COURSE_FILE).replace("crate = \"kvraft\"", "crate = \"mine\""));
+    lab.write("mine/src/lib.rs", "use std::thread::sleep as nap;\nmod timer;\nfn f() { nap(D) }");
+    lab.write("mine/src/timer.rs", "fn f() {\n    super::nap(D);\n    std::time::Instant::now();\n}");
+
+    let warned = run(&asked).warns(&[
+        "warning[std-sleep]",
+        "--> mine/src/lib.rs:3:10",
+        "fn f() { nap(D) }",
+        "also at: mine/src/timer.rs:2:5",
+        "help: write labsim::thread::sleep",
+        "--> mine/src/timer.rs:3:5",
+        "help: write labsim::time::Instant",
+    ]);
+    let quiet = run(&lab.with("LAB_STD_USES", if cfg!(target_os = "linux") { "" } else { "0" }));
+    assert!(!quiet.stderr.contains("warning"), "{quiet}");
+    assert!(
+        quiet.json()[1]["points"].is_number() && quiet.json()[1]["points"] == warned.json()[1]["points"],
+        "{quiet}"
+    );
+
+    // A lock is reported on every system.
+    lab.write("mine/src/timer.rs", "struct Votes(std::sync::Mutex<u8>);");
+    run(&lab.with("LAB_STD_USES", "")).warns(&[
+        "warning[std-lock]",
+        "--> mine/src/timer.rs:1:14",
+        "write labsim::sync::",
+    ]);
+}
+
+/// The other correct programs of the repository look unlike the solution.
+#[test]
+fn no_other_correct_program_is_warned_of() {
+    let skeletons = ["raft/skeleton/src", "kvraft/shards/skeleton/src"];
+    for folder in [
+        "tests/suites/raft/solutions/actor",
+        "tests/suites/raft/solutions/handout",
+        "tests/suites/kv/solutions/handout",
+    ]
+    .into_iter()
+    .chain(skeletons)
+    {
+        let read = |path: &str| fs::read_to_string(root().join(path)).ok();
+        let lib = format!("{folder}/lib.rs");
+        assert_eq!(std_uses::find(&lib, &read), [], "{folder}");
+        // Each of them tells the time or starts threads, and with std's that is found.
+        let with_std = |path: &str| read(path).map(|text| text.replace("labsim::", "std::"));
+        assert!(folder.contains("skeleton") || !std_uses::find(&lib, &with_std).is_empty(), "{folder}");
+    }
+}

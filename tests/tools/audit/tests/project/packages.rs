@@ -1,0 +1,240 @@
+//! Tests the packages of the installed `lab`: what each carries, and that a course package gives no solution away.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use flate2::read::MultiGzDecoder;
+use starter::{Files, Package, Sources, Starter, collect};
+use tempfile::TempDir;
+
+use super::lab_command::{stderr, stdout};
+use super::root;
+use super::starter::{
+    ALL_PARTS, EXCEPTIONS, OF_LAB_4, code_lines, of_lab_4, passages, refuses, sources, starter, succeeds,
+};
+
+/// The folders with a solution of Raft, or with pieces of one.
+const RAFTS: [&str; 4] = ["raft/src", "tests/suites/raft/solutions", "tests/bugs", "tests/habits"];
+/// The folders with a solution of another crate.
+const SERVICES: [&str; 4] = ["kvraft/src", "kvraft/single/src", "kvraft/shards/src", "tests/services"];
+/// The folders with the pieces of solutions that lab 4 builds on.
+const PIECES: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
+
+/// The end of the declaration of `ApplyMsg`, which the page about the interface prescribes.
+const INTERFACE: &str = "Snapshot { index: Index, term: Term, data: Bytes }, }";
+
+fn lab_package(place: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
+    command.arg("package").arg(place).current_dir(root());
+    command
+}
+
+/// Returns the sources that the `lab` of a package carries.
+fn carried(package: &Package) -> Sources {
+    Sources::unpack(&package.files()[Path::new(Package::SOURCES_FILE)]).expect("it is an archive")
+}
+
+/// Adds a file to `files`. If its first bytes are those of gzip or tar, adds all files inside of it instead.
+fn unpack(path: PathBuf, bytes: Vec<u8>, files: &mut Files) {
+    let whole = |reader: &mut dyn Read| {
+        let mut bytes = Vec::new();
+        reader.read_to_end(&mut bytes).expect("the archive is whole");
+        bytes
+    };
+    if bytes.starts_with(b"\x1f\x8b") {
+        unpack(path, whole(&mut MultiGzDecoder::new(&bytes[..])), files);
+    } else if bytes.get(257..262) == Some(b"ustar") {
+        for entry in tar::Archive::new(&bytes[..]).entries().expect("it is an archive") {
+            let mut entry = entry.expect("the archive is whole");
+            unpack(path.join(entry.path().expect("it has a name")), whole(&mut entry), files);
+        }
+    } else {
+        // Any other format could hide text from the search. A picture has nothing after its last chunk.
+        let is_picture = bytes.starts_with(b"\x89PNG") && bytes.ends_with(b"IEND\xae\x42\x60\x82");
+        assert!(is_picture || str::from_utf8(&bytes).is_ok(), "{} cannot be searched", path.display());
+        files.insert(path, bytes);
+    }
+}
+
+fn without_whitespace(text: &str) -> String {
+    text.split_whitespace().collect()
+}
+
+/// Returns the passages of the files in `folders` without their whitespace, each with its file. A passage that a
+/// skeleton has too is no secret: the test of the starter looks at those.
+fn secrets(folders: &[&str]) -> BTreeMap<String, PathBuf> {
+    let skeletons = sources().files.into_iter().filter(|(path, _)| path.iter().any(|name| name == "skeleton"));
+    let given: String = skeletons.map(|(_, bytes)| code_lines(&String::from_utf8_lossy(&bytes)).concat()).collect();
+    let given = without_whitespace(&given);
+    let mut secrets = BTreeMap::new();
+    for folder in folders {
+        let before = secrets.len();
+        for (path, bytes) in collect(root(), [*folder]).expect("the folder is there") {
+            let text = String::from_utf8_lossy(&bytes);
+            // The lines of a diff begin with a sign, and the header of a bug or a habit is prose.
+            let lines =
+                text.lines().filter(|line| !line.starts_with("# ")).map(|line| line.trim_start_matches(['+', '-']));
+            let found = passages(Vec::from_iter(lines).join("\n").as_bytes());
+            let found = found
+                .iter()
+                .filter(|passage| !EXCEPTIONS.iter().chain([&INTERFACE]).any(|words| passage.contains(words)));
+            let found = found.map(|passage| without_whitespace(passage)).filter(|passage| !given.contains(passage));
+            secrets.extend(found.map(|passage| (passage, path.clone())));
+        }
+        assert!(secrets.len() > before + 20, "{folder} has hardly any passages");
+    }
+    secrets
+}
+
+/// Searches an archive for the `secrets`, however they are indented or wrapped, and also in comments. Returns a line for
+/// each file and each file of the solution that it quotes.
+fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>) -> BTreeSet<String> {
+    /// Passages are looked up by their first bytes.
+    const START: usize = 16;
+    let mut by_start = std::collections::HashMap::<&[u8], Vec<_>>::new();
+    secrets.iter().for_each(|secret| by_start.entry(&secret.0.as_bytes()[..START]).or_default().push(secret));
+    // Most places in a file begin no passage, and a table of three bytes says so quickly.
+    let slot = |bytes: &[u8]| (bytes[0] as usize) << 16 | (bytes[1] as usize) << 8 | bytes[2] as usize;
+    let mut may_begin = vec![false; 1 << 24];
+    by_start.keys().for_each(|start| may_begin[slot(start)] = true);
+    let (mut files, mut leaks) = (Files::new(), BTreeSet::new());
+    unpack(PathBuf::new(), archive, &mut files);
+    assert!(files.len() > 400, "the search saw only {} files", files.len());
+    for (path, bytes) in &files {
+        let Ok(text) = str::from_utf8(bytes) else { continue };
+        let comments = text.lines().filter_map(|line| line.trim().strip_prefix("//"));
+        let comments = comments.map(|comment| comment.trim_start_matches(['/', '!']));
+        let text = without_whitespace(&String::from_iter(code_lines(text).into_iter().chain(comments))).into_bytes();
+        for at in (0..text.len().saturating_sub(START)).filter(|at| may_begin[slot(&text[*at..])]) {
+            let candidates = by_start.get(&text[at..at + START]).into_iter().flatten();
+            for (passage, origin) in candidates.filter(|(passage, _)| text[at..].starts_with(passage.as_bytes())) {
+                leaks.insert(format!("{} has, of {}: {passage}", path.display(), origin.display()));
+            }
+        }
+    }
+    leaks
+}
+
+#[test]
+fn a_course_package_has_no_passage_of_any_solution() {
+    let (sources, folder) = (sources(), TempDir::new().expect("there is room"));
+    let all = secrets(&[&RAFTS[..], &SERVICES, &PIECES].concat());
+    let file = folder.path().join("new/raftlab.tar.gz");
+    assert!(succeeds(&mut lab_package(&file)).contains("It carries no solution."));
+    let grading = Package::for_grading(&sources, &["2a", "2b"]).unwrap();
+    for archive in [fs::read(&file).expect("it was written"), grading.archive()] {
+        assert_eq!(leaks(archive, &all), BTreeSet::new());
+    }
+
+    // A course on services gets Raft, and nothing else. This also shows that the search finds a solution.
+    assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("It carries the solution of raft,"));
+    let found = leaks(fs::read(&file).expect("it was written"), &all);
+    let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| {
+        ["raft/src/", "labsim/docs/debugger.md"].iter().any(|file| leak.contains(&format!("course.tar.gz/{file}")))
+    });
+    assert!(raft.len() > 1000 && others.is_empty(), "{} passages of Raft, and {others:#?}", raft.len());
+}
+
+/// A single quoted line, a hint or a test can give a solution away too, and the search finds only passages.
+#[test]
+fn a_course_package_has_only_what_its_starter_has() {
+    let sources = sources();
+    for parts in ["1a,1b,2a,2b,2c,2d,2e,3a,3b", "2a,2b", "3a,3b", "4a,4b,4c", ALL_PARTS] {
+        let names = Vec::from_iter(parts.split(','));
+        let (carried, expected) = (carried(&Package::for_course(&sources, &names).unwrap()), starter(parts));
+        assert_eq!(carried.part_names().unwrap(), names);
+        assert!(Starter::new(&carried, &names).unwrap().files() == expected.files(), "the starter of {parts} differs");
+        let given = BTreeSet::from_iter(expected.files().values());
+        let others = carried.files.iter().filter(|(_, bytes)| !given.contains(bytes)).map(|(path, _)| path);
+        // The generator fits these files to the parts.
+        let fitted = ["Cargo.toml", "Cargo.lock", "README.md", "labs.rs", "parts.rs", "course-parts.txt"];
+        let others = others.filter(|path| !fitted.iter().any(|name| path.ends_with(name)));
+        let others = Vec::from_iter(others.filter(|path| !path.starts_with("raft/skeleton")));
+        assert!(others.is_empty(), "the package of {parts} has more than its starter: {others:?}");
+        assert!(
+            !expected
+                .files()
+                .keys()
+                .any(|path| path.starts_with("tests/starter") || path.starts_with("tests/tools/grader"))
+        );
+    }
+}
+
+#[test]
+fn a_course_package_makes_starters_of_its_own_parts_only() {
+    let parts = ["2a", "2b", "2c", "2d", "3a"];
+    let carried = carried(&Package::for_course(&sources(), &parts).unwrap());
+    assert!(Starter::new(&carried, &["2a"]).unwrap().files() == starter("2a").files());
+    for (part, reason) in [("3a", "which you write yourself in this course"), ("1a", "2d, 3a, and lacks part 1a")] {
+        let error = Starter::new(&carried, &[part]).expect_err("it is refused");
+        assert!(error.contains(reason), "{error}");
+    }
+    assert!(Package::for_course(&carried, &parts).expect_err("it is refused").contains("the instructor's `lab`"));
+}
+
+#[test]
+fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store() {
+    let sources = sources();
+    let of_course = |parts: &str| carried(&Package::for_course(&sources, &Vec::from_iter(parts.split(','))).unwrap());
+    let usual = sources.default_part_names().unwrap().join(",");
+    let without = of_course(&usual);
+    assert_eq!(of_lab_4(&without.files), [""; 0]);
+    let error = Starter::new(&without, &Vec::from_iter(ALL_PARTS.split(','))).expect_err("it is refused");
+    assert!(error.contains("lacks part 4a") && error.contains("ask your instructor"), "{error}");
+
+    // A student who names no parts sees no solution of a part that is still to be written.
+    for (parts, default) in [("4a,4b", "4a,4b"), ("2a,2b,2c,2d,4a", "2a,2b,2c,2d,4a"), (ALL_PARTS, &usual)] {
+        let with = of_course(parts);
+        assert_eq!(of_lab_4(&with.files), OF_LAB_4);
+        assert!(!with.files.keys().any(|path| path.starts_with("kvraft/shards/src")));
+        assert_eq!(with.default_part_names().unwrap().join(","), default);
+    }
+    let folder = TempDir::new().expect("there is room");
+    let told = succeeds(lab_package(folder.path()).args(["--parts", "4a"]));
+    assert!(told.contains("the solution of raft, and parts of the solutions of 3A and 1A"), "{told}");
+}
+
+#[test]
+fn the_instructors_lab_makes_the_same_packages_as_a_clone() {
+    let sources = sources();
+    let instructors = Package::for_instructor(&sources).unwrap();
+    assert_eq!(instructors.solved_crates(), ["raft"]);
+    let carried = carried(&instructors);
+    assert!(Package::for_instructor(&carried).unwrap().files() == instructors.files());
+    for part in ["3a", "4a"] {
+        let [ours, theirs] = [&sources, &carried].map(|sources| Package::for_course(sources, &[part]).unwrap());
+        assert!(ours.files() == theirs.files(), "{part}");
+    }
+    assert_eq!(carried.default_part_names(), sources.default_part_names());
+}
+
+#[test]
+fn each_package_has_the_lock_file_that_it_needs_and_students_get_no_grader() {
+    let folder = TempDir::new().expect("there is room");
+    for (name, flags) in [("instructor", &["--instructor"][..]), ("course", &[])] {
+        let package = folder.path().join(name);
+        succeeds(lab_package(&package).args(flags));
+        let mut cargo = Command::new(env!("CARGO"));
+        let told =
+            cargo.args(["tree", "--locked", "--prefix", "none"]).current_dir(&package).output().expect("it starts");
+        assert!(
+            told.status.success() && !stderr(&told).contains("warning"),
+            "{name}: {}\nafter a change of dependencies, run: make installed-lock",
+            stderr(&told)
+        );
+        let lock = fs::read_to_string(package.join("Cargo.lock")).expect("it was written");
+        let has_grader = [
+            package.join("tests/tools/grader").exists(),
+            stdout(&told).contains("\ngrader "),
+            lock.contains("landlock"),
+        ];
+        assert_eq!(has_grader, [name == "instructor"; 3], "{name}");
+    }
+    refuses(&mut lab_package(&folder.path().join("course")), "is not empty");
+    refuses(&mut lab_package(&folder.path().join("course.zip")), "end the name with .tar.gz");
+    refuses(lab_package(&folder.path().join("other")).args(["--parts", "2b"]), "name that part too");
+    assert_eq!(fs::read_dir(&folder).expect("it is there").count(), 2);
+}

@@ -1,0 +1,372 @@
+//! Tests which files `cargo lab starter` puts into a student's workspace, and which it withholds.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use course_config::COURSE_FILE;
+use starter::{Files, Sources, Starter};
+use tempfile::{NamedTempFile, TempDir};
+
+use super::lab_command::{stderr, stdout};
+use super::root;
+
+pub(crate) fn sources() -> Sources {
+    Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Builds a student workspace in memory for these comma-separated lab parts, or the default starter if there are none.
+pub(crate) fn starter(parts: &str) -> Starter {
+    let sources = sources();
+    let names = if parts.is_empty() { sources.default_part_names().unwrap().join(",") } else { parts.to_owned() };
+    Starter::new(&sources, &Vec::from_iter(names.split(','))).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// All parts of the course, with those that a starter has only on request.
+pub(crate) const ALL_PARTS: &str = "1a,1b,2a,2b,2c,2d,2e,3a,3b,4a,4b,4c";
+
+pub(crate) fn text(starter: &Starter, path: &str) -> String {
+    String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
+}
+
+/// Code that the student's skeleton may share with the solution. The test for leaked solution code ignores any passage
+/// that contains one of these strings.
+pub(crate) const EXCEPTIONS: [&str; 5] = [
+    "RequestVoteReply, ServerId, Term,",
+    "let (apply_tx, apply_rx) = ",
+    "pub type GetReply",
+    "pub fn service(",
+    "pub fn status(",
+];
+
+/// Splits a source file into overlapping passages of three code lines, and returns those long enough to prove copying.
+pub(crate) fn passages(bytes: &[u8]) -> Vec<String> {
+    const LETTERS_MIN: usize = 50;
+    let is_long = |passage: &String| passage.chars().filter(char::is_ascii_alphanumeric).count() >= LETTERS_MIN;
+    code_lines(&String::from_utf8_lossy(bytes)).windows(3).map(|lines| lines.join(" ")).filter(is_long).collect()
+}
+
+/// Returns the lines of a file without their indentation, except for comments, attributes and imports.
+pub(crate) fn code_lines(text: &str) -> Vec<&str> {
+    // A debugger puts the line's number first.
+    let lines = text.lines().map(|line| line.split_once('\t').map_or(line, |(_, code)| code).trim());
+    let is_code = |line: &&str| !["//", "#[", "use ", "pub use ", "mod "].iter().any(|start| line.starts_with(start));
+    lines.filter(|line| !line.is_empty()).filter(is_code).collect()
+}
+
+#[test]
+fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
+    let mut sources = sources();
+    let solutions = ["kvraft/src/store.rs", "kvraft/replica/src/replica.rs", "kvraft/shards/src/shard.rs"];
+    let count = |files: &Files| solutions.iter().filter(|path| files.contains_key(Path::new(path))).count();
+    let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
+    let (service, rest) = (course.find("[[part]]\nname = \"3a\"").unwrap(), course.find("\n[starter]").unwrap());
+    sources.files.insert(COURSE_FILE.into(), [&course[..service], &course[rest..]].concat().into_bytes());
+    assert_eq!(count(&sources.files), solutions.len());
+    assert_eq!(count(Starter::new(&sources, &["2a"]).unwrap().files()), 0);
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert_eq!(count(&sources.files), 0);
+    assert!(Starter::new(&sources, &["2a"]).is_ok());
+}
+
+#[test]
+fn no_passage_of_the_solution_is_given_away() {
+    let sources = sources();
+    let own = ["raft/src", "kvraft/src", "kvraft/single/src", "kvraft/shards/src"];
+    let all = [&own[..], &["kvraft/replica/src", "kvraft/versioned/src"]].concat();
+    for (parts, secret, least) in [("", &all[..], 1500), ("3a", &all[1..], 300), (ALL_PARTS, &own, 1500)] {
+        let starter = starter(parts);
+        let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
+        let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
+        // A skeleton has some files of the solution whole.
+        let is_in_skeleton = |bytes: &Vec<u8>| {
+            sources.files.iter().any(|(path, given)| given == bytes && path.iter().any(|name| name == "skeleton"))
+        };
+        let solution = solution.filter(|(_, bytes)| !is_in_skeleton(bytes));
+        let mut solution: BTreeSet<String> = solution.flat_map(|(_, bytes)| passages(bytes)).collect();
+        solution.retain(|passage| !EXCEPTIONS.iter().any(|words| passage.contains(words)));
+        assert!(solution.len() >= least, "{} passages are hardly a solution", solution.len());
+        // A skeleton may share declarations with the solution, but no statements.
+        let mut given = Vec::new();
+        for (path, bytes) in starter.files() {
+            let is_given_away =
+                |passage: &String| solution.contains(passage) && (!is_secret(path) || passage.contains(';'));
+            given.extend(
+                passages(bytes).into_iter().filter(is_given_away).map(|found| format!("{}: {found}", path.display())),
+            );
+        }
+        assert!(given.is_empty(), "the starter has passages of the solution:\n{}", given.join("\n"));
+    }
+}
+
+#[test]
+fn raft_is_given_to_whoever_begins_after_it() {
+    let (raft, service) = (starter("2B,2a"), starter("3a"));
+    let election = text(&service, "raft/src/election.rs");
+    assert!(election.contains("fn begin_election") && !election.contains("not implemented yet"));
+    assert!(text(&service, "kvraft/src/clerk.rs").contains("3A: not implemented yet: kvraft/docs/3a.md"));
+    let election = text(&raft, "raft/src/election.rs");
+    assert!(!election.contains("fn begin_election") && election.contains("2A: not implemented yet: raft/docs/2a.md"));
+    for (starter, here, not_here) in [(&service, "basic_3a", "speed_3b"), (&raft, "basic_agree_2b", "persist1_2c")] {
+        let labs = text(starter, "tests/labs/tests/labs.rs");
+        assert!(labs.contains(&format!("fn {here}()")) && !labs.contains(&format!("fn {not_here}()")));
+    }
+    assert!(text(&raft, "Cargo.toml").contains(r#"parts = ["2a", "2b"]"#));
+    assert_eq!(text(&raft, "tests/src/parts.rs").matches("name: ").count(), 2);
+}
+
+/// A student workspace with only some lab parts has pages and tests for only those parts.
+#[test]
+fn a_starter_of_some_parts_is_about_them() {
+    let [all, first, service] = ["", "2a,2b", "3a,3b"].map(starter);
+    let [whole, cut] = [&all, &first].map(|starter| text(starter, "raft/README.md"));
+    assert!(whole.contains("| [2C](docs/2c.md) |") && all.files().contains_key(Path::new("raft/docs/2c.md")));
+    assert!(cut.contains("| [2B](docs/2b.md) |") && !cut.contains("docs/2c.md"), "{cut}");
+    assert!(!first.files().contains_key(Path::new("raft/docs/2c.md")));
+    assert!(text(&first, "README.md").contains("You write `raft/src`, and nothing else"));
+    assert!(text(&first, "kvraft/README.md").contains("not in your course"));
+    let has_tests = |starter: &Starter| starter.files().keys().any(|path| path.starts_with("kvraft/tests"));
+    assert!(has_tests(&all) && has_tests(&service) && !has_tests(&first));
+
+    let given = text(&service, "raft/README.md");
+    assert!(given.contains("with labs 2A to 2E solved") && !given.contains("2A]"), "{given}");
+    assert!(text(&service, "README.md").contains("Begin with [kvraft/README.md](kvraft/README.md):"));
+}
+
+#[test]
+fn the_warm_up_is_there_only_with_one_of_its_parts() {
+    let has_warm_up = |starter: &Starter| {
+        let files = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "README.md"].map(|file| text(starter, file));
+        let words = ["kvraft/single", "\"single\"", "\"single\"", "kvraft/single"];
+        let has_files = starter.files().keys().any(|path| path.starts_with("kvraft/single"));
+        let is_named = Vec::from_iter(files.iter().zip(words).map(|(file, word)| file.contains(word)));
+        assert_eq!(is_named, [has_files; 4]);
+        has_files
+    };
+    let [all, first, raft] = ["", "1a", "2a,2b,2c,2d,2e,3a,3b"].map(starter);
+    assert_eq!([&all, &first, &raft].map(has_warm_up), [true, true, false]);
+    assert!(text(&all, "README.md").contains("You may skip labs 1A and 1B, and begin with [2A](raft/docs/2a.md)"));
+    assert!(text(&first, "kvraft/single/src/clerk.rs").contains("1A: not implemented yet"));
+    assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
+    assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | not in your course"));
+
+    // An instructor's file that has never heard of the warm-up hands out neither its skeleton nor its solution.
+    let mut sources = sources();
+    sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
+    let parts = Vec::from_iter(sources.course().unwrap().parts.into_iter().map(|part| part.name));
+    assert!(!has_warm_up(&Starter::new(&sources, &parts).unwrap()));
+}
+
+/// The folders that a starter has only with the sharded store.
+pub(crate) const OF_LAB_4: [&str; 4] =
+    ["kvraft/shards", "kvraft/replica", "kvraft/versioned", "tests/suites/shards/checks"];
+
+/// Returns those folders of [`OF_LAB_4`] in which `files` have a file.
+pub(crate) fn of_lab_4(files: &Files) -> Vec<&'static str> {
+    OF_LAB_4.into_iter().filter(|folder| files.keys().any(|path| path.starts_with(folder))).collect()
+}
+
+#[test]
+fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
+    let manifests = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "kvraft/Cargo.toml", "README.md"];
+    for usual in ["", "1a", "3a,3b"].map(starter) {
+        assert_eq!(of_lab_4(usual.files()), [""; 0]);
+        let named = manifests.map(|file| text(&usual, file)).concat();
+        for word in ["replica", "versioned", "shard-", "kvraft/shards"] {
+            assert!(!named.contains(word), "{word} is named");
+        }
+    }
+    let [given, own, all] = ["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS].map(starter);
+    for starter in [&given, &own, &all] {
+        assert_eq!(of_lab_4(starter.files()), OF_LAB_4);
+        assert!(text(starter, "kvraft/shards/src/clerk.rs").contains("4A: not implemented yet"));
+        assert!(text(starter, "kvraft/src/clerk.rs").contains("3A: not implemented yet"));
+        assert_eq!(text(starter, "raft/src/election.rs").contains("fn begin_election"), std::ptr::eq(starter, &given));
+    }
+    // The student's service and warm-up have to do without the pieces.
+    let depends = |package: &str, name: &str| text(&all, &format!("{package}/Cargo.toml")).contains(name);
+    assert!(depends("kvraft/shards", "replica") && depends("kvraft/shards", "versioned."));
+    assert!(!depends("kvraft", "replica") && !depends("kvraft/single", "versioned."));
+    assert!(!own.files().contains_key(Path::new("kvraft/shards/docs/4b.md")));
+    let readme = text(&given, "README.md");
+    assert!(readme.contains("You build a sharded store on several groups of Raft, which is given."), "{readme}");
+    assert!(readme.contains("| [kvraft/shards](kvraft/shards/README.md) | yours: labs 4A to 4C |"), "{readme}");
+
+    // An instructor's file that has never heard of the pieces hands out none.
+    let mut sources = sources();
+    sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
+    let usual = Starter::new(&sources, &sources.default_part_names().unwrap()).unwrap();
+    assert_eq!(of_lab_4(usual.files()), [""; 0]);
+}
+
+#[test]
+fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
+    let mut sources = sources();
+    let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
+    let course = course.replace(r#"given_solved = ["raft"]"#, r#"given_solved = ["kvraft/single"]"#);
+    let course = course.replace("page = \"raft/docs/2a.md\"", "page = \"raft/docs/2a.md\"\nneeds = [\"1b\"]");
+    sources.files.insert(COURSE_FILE.into(), course.into_bytes());
+    let starter = Starter::new(&sources, &["2a"]).unwrap();
+    assert_eq!(of_lab_4(starter.files()), ["kvraft/versioned"]);
+    assert!(text(&starter, "kvraft/single/Cargo.toml").contains("versioned.workspace"));
+}
+
+#[test]
+fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
+    for (parts, warning) in [("4a,4b,4c", None), ("3a,4a", Some("parts of the solution of 3A (in kvraft/replica),"))] {
+        let workspace = Workspace::empty();
+        let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
+        let told = stderr(&output);
+        assert!(output.status.success() && told.contains(warning.unwrap_or_default()), "{told}");
+        assert_eq!(told.contains("solution"), warning.is_some(), "{told}");
+        succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
+    }
+}
+
+#[test]
+fn marks_are_refused_with_their_line() {
+    for (file, mark) in [("raft/src/log.rs", "    // BEGIN 2B"), ("kvraft/README.md", "<!-- BEGIN 3A -->")] {
+        let mut sources = sources();
+        let text = sources.files.get_mut(Path::new(file)).expect("it is there");
+        text.splice(0..0, format!("first\n{mark}\n").into_bytes());
+        let error = Starter::new(&sources, &["2a"]).expect_err("it has a mark");
+        let begin = format!("{file}, line 2: `{}`", mark.trim());
+        assert!(error.starts_with(&begin) && error.contains("change the files there"), "{error}");
+    }
+}
+
+#[test]
+fn a_part_comes_with_the_parts_that_it_needs() {
+    let sources = sources();
+    for (parts, lack) in [
+        (&["2b"][..], "part 2b needs part 2a"),
+        (&["2a", "2c"], "part 2c needs part 2b"),
+        (&["2a", "3a"], "part 3a needs part 2d"),
+        (&["3b"], "part 3b needs part 3a"),
+        (&[], "name at least one part"),
+    ] {
+        let error = Starter::new(&sources, parts).err().unwrap_or_else(|| panic!("{parts:?} were taken"));
+        assert!(error.contains(lack), "{error}");
+    }
+}
+
+#[test]
+fn the_course_says_which_solutions_leave_the_repository() {
+    let mut sources = sources();
+    let has = |sources: &Sources, folder: &str| sources.files.keys().any(|path| path.starts_with(folder));
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert!(has(&sources, "raft/src") && !has(&sources, "kvraft/src") && !has(&sources, "kvraft/single/src"));
+
+    let secret = b"[starter]\ncopied = []\nleft_out = []\ngiven_solved = []";
+    sources.files.insert(COURSE_FILE.into(), secret.into());
+    sources.remove_secret_solutions(&sources.course().unwrap());
+    assert!(!has(&sources, "raft/src") && Starter::new(&sources, &["2a"]).is_ok());
+    assert!(Starter::new(&sources, &["3a"]).expect_err("it needs Raft").contains("`given_solved`"));
+}
+
+#[test]
+fn a_misspelled_name_of_what_is_left_out_is_refused() {
+    let folder = TempDir::new().expect("there is room");
+    let course = b"[starter]\ncopied = []\nleft_out = [\"tests/bgus\"]\ngiven_solved = []";
+    let files = [(COURSE_FILE.into(), course.into()), ("raft/skeleton/Cargo.toml".into(), Vec::new())];
+    starter::write_over(&files.into(), folder.path()).expect("there is room");
+    assert!(Sources::read(folder.path()).expect_err("it is refused").contains("`left_out` names tests/bgus"));
+}
+
+/// A temporary folder for a student's workspace.
+pub(crate) struct Workspace(pub(crate) TempDir);
+
+impl Workspace {
+    pub(crate) fn empty() -> Self {
+        Self(TempDir::new().expect("there is room"))
+    }
+
+    /// Returns a `lab starter` command that writes into this folder.
+    pub(crate) fn command(&self) -> Command {
+        let mut command = lab_starter(root());
+        command.arg(self.0.path());
+        command
+    }
+
+    pub(crate) fn has(&self, file: &str) -> bool {
+        self.0.path().join(file).exists()
+    }
+
+    pub(crate) fn git(&self, arguments: &[&str]) -> String {
+        let mut git = Command::new("git");
+        git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE").current_dir(&self.0);
+        succeeds(git.args(["-c", "user.name=a", "-c", "user.email=a@b"]).args(arguments))
+    }
+}
+
+fn lab_starter(workspace: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
+    command.arg("starter").current_dir(workspace);
+    command
+}
+
+/// Runs `command`, asserts that it succeeds, and returns its standard output.
+#[track_caller]
+pub(crate) fn succeeds(command: &mut Command) -> String {
+    let output = command.output().expect("the command starts");
+    assert!(output.status.success(), "{command:?}: {}", stderr(&output));
+    stdout(&output)
+}
+
+/// Runs `command`, and asserts that it exits with code 2 and prints `message` to standard error.
+#[track_caller]
+pub(crate) fn refuses(command: &mut Command, message: &str) {
+    let output = command.output().expect("the command starts");
+    assert!(output.status.code() == Some(2) && stderr(&output).contains(message), "{command:?}: {output:?}");
+}
+
+#[test]
+fn a_starter_is_a_repository_of_its_own() {
+    let (workspace, scratch) = (Workspace::empty(), Workspace::empty());
+    let [other_repository, ignored, copy] = ["repository", "ignored", "copy"].map(|name| scratch.0.path().join(name));
+    // The command runs as in a hook of another repository, and git is told to ignore what students need.
+    fs::write(&ignored, "Cargo.lock\n.vscode/\n").expect("it can be written");
+    let mut command = workspace.command();
+    command.env("GIT_DIR", &other_repository).env_remove("GIT_INDEX_FILE").env("GIT_CONFIG_COUNT", "1");
+    succeeds(command.env("GIT_CONFIG_KEY_0", "core.excludesFile").env("GIT_CONFIG_VALUE_0", &ignored));
+    assert!(!other_repository.exists(), "the starter was committed there");
+    for file in ["README.md", "raft/README.md", "kvraft/README.md", COURSE_FILE, ".cargo/config.toml", "LICENSE"] {
+        assert!(workspace.has(file), "{file}");
+    }
+    for solution in ["raft/src/log.rs", "tests/bugs", "tests/habits", "tests/suites/raft/solutions", "tests/services"] {
+        assert!(!workspace.has(solution), "{solution} is handed out");
+    }
+    assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
+    assert!(workspace.git(&["ls-files"]).contains("\nCargo.lock\n"));
+    // The lock has a package too many if a crate that is left out turns on an optional dependency of a crate that stays.
+    succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
+
+    refuses(&mut workspace.command(), "is not empty; name a folder that does not exist yet");
+    assert_eq!(workspace.git(&["status", "--short"]), "");
+    refuses(lab_starter(workspace.0.path()).arg(&copy), "this workspace may be a starter itself");
+    assert!(!copy.exists());
+}
+
+#[test]
+fn a_wrong_folder_is_refused() {
+    let name = root().file_name().and_then(|name| name.to_str()).expect("it has a name");
+    let file = NamedTempFile::new().expect("there is room");
+    for (arguments, message) in [
+        (&[][..], "<DIR>"),
+        (&["target/inside"], "name a folder outside of it"),
+        (&[&format!("../{name}/target/inside")], "name a folder outside of it"),
+        (&[&file.path().to_string_lossy()], "Not a directory"),
+        (&["/proc/nothing/here"], "/proc/nothing"),
+        (&["x", "--parts", "2f"], "there are 1a, 1b, 2a, 2b, "),
+        (&["x", "--parts", "2b"], "name that part too"),
+        (&["x", "--add", "4a"], "--update"),
+    ] {
+        refuses(lab_starter(root()).args(arguments), message);
+    }
+    assert!(!root().join("target/inside").exists() && !root().join("x").exists());
+    // A relative path may lead out of the workspace.
+    let beside = TempDir::new_in(root().join("..")).expect("there is room");
+    succeeds(lab_starter(root()).arg(Path::new("..").join(beside.path().file_name().expect("it has a name"))));
+    assert!(beside.path().join("raft/README.md").exists());
+}

@@ -1,0 +1,35 @@
+//! Tests what scenario files and swarm tests report about a Raft that commits entries of older terms.
+
+use std::path::Path;
+
+use course::bank::{self, Assertions, ScratchCopy};
+use course::cli_testing::Cli;
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn figure_8_and_the_file_of_a_swarm_run_find_the_mistake() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
+    let (copy, bank) = (ScratchCopy::open(root).unwrap(), bank::load(root).unwrap());
+    let program = copy.build(bank.iter().find(|bug| bug.matches("02")).unwrap(), Assertions::Removed).unwrap();
+    let mut lab = Cli::new(program, env!("CARGO_TARGET_TMPDIR"));
+    lab.folder = copy.root();
+
+    let figure = lab.run("run raft/scenarios/figure8.scenario --json").exits(10).json();
+    assert!(figure.iter().filter(|run| run["rule"] == "Leaders.4").count() >= 15, "{figure:?}");
+
+    let runs = lab.run("run swarm_2c --seeds 10 --json").exits(10).json();
+    let failed = runs.iter().find(|run| run["rule"] == "Leaders.4").unwrap();
+    let seed = failed["seed"].as_str().unwrap();
+    let file = format!("target/lab/swarm_2c-{seed}.scenario");
+    let report = lab.run(&format!("run swarm_2c --seed {seed}")).exits(10);
+    let report = report.prints(&["= steps: ", &format!("= scenario: cargo lab run {file}\n")]);
+    assert!(report.stdout.lines().count() <= 50 && !report.stdout.contains("--only"), "{report}");
+    let text = lab.read(&file);
+    let steps = text.split_once("\n\n").unwrap().1.lines();
+    assert!(steps.clone().all(|step| report.stdout.contains(step)), "{text}{report}");
+    assert_eq!(lab.run(&format!("run {file} --json")).exits(10).json()[0]["code"], failed["code"]);
+
+    lab.run(&format!("run swarm_2c --seed {seed} --no-shrink")).exits(10).prints(&[&file]);
+    assert_eq!(lab.run(&format!("run {file} --json")).json()[0]["hash"], failed["hash"]);
+    lab.run(&format!("shrink swarm_2c --seed {seed} --steps 1000000")).exits(10).prints(&[&file]);
+}

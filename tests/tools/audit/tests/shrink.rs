@@ -1,0 +1,267 @@
+//! Tests the commands that shrink, save and compare runs, using a Raft whose leader believes stale replies.
+
+#![cfg_attr(not(unix), allow(unused_imports, reason = "the tests that send signals need Unix"))]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+
+use course::bank::{self, Assertions, ScratchCopy};
+use tests::harness::{Lab, Setup};
+use tests::suites::{LabTest, PART_2A};
+
+const FAILING: &str = "adversary_2b --seed 0";
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap()
+}
+
+/// A temporary copy of the workspace in which a test runs `lab` commands as a student would, together with the `lab`
+/// binary that was built from its sources.
+struct Student {
+    folder: PathBuf,
+    program: PathBuf,
+}
+
+impl Student {
+    fn new() -> Self {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(std::thread::current().name().unwrap());
+        let _ = fs::remove_dir_all(&folder);
+        fs::create_dir_all(folder.join("raft/runs")).unwrap();
+        Self { folder, program: PathBuf::new() }.fixed()
+    }
+
+    fn with_bug() -> Self {
+        static BUILT: LazyLock<(PathBuf, ScratchCopy)> = LazyLock::new(|| {
+            let (copy, bank) = (ScratchCopy::open(root()).unwrap(), bank::load(root()).unwrap());
+            (copy.build(bank.iter().find(|bug| bug.matches("07")).unwrap(), Assertions::Removed).unwrap(), copy)
+        });
+        Self::new().with(&BUILT.0, &root().join("target/bank/tree"))
+    }
+
+    fn fixed(self) -> Self {
+        self.with(Path::new(env!("CARGO_BIN_EXE_course")), root())
+    }
+
+    fn with(self, program: &Path, tree: &Path) -> Self {
+        for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"] {
+            copy(&tree.join(name), &self.folder.join(name));
+        }
+        Self { program: program.to_owned(), ..self }
+    }
+
+    fn command(&self, words: &str) -> Command {
+        let mut command = Command::new(&self.program);
+        command.env_remove("CARGO_TARGET_DIR");
+        command.args(words.split(' ')).current_dir(&self.folder).env_remove("CARGO_MANIFEST_DIR");
+        command
+    }
+
+    #[track_caller]
+    fn lab(&self, words: &str, code: i32, parts: &[&str]) -> String {
+        expect(&mut self.command(words), code, parts)
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.folder.join(path)).unwrap()
+    }
+
+    fn write(&self, path: &str, text: &str) {
+        fs::write(self.folder.join(path), text).unwrap();
+    }
+}
+
+fn copy(from: &Path, to: &Path) {
+    let Ok(entries) = fs::read_dir(from) else { return fs::copy(from, to).map(drop).unwrap() };
+    fs::create_dir_all(to).unwrap();
+    entries
+        .flatten()
+        .filter(|entry| entry.file_name() != "target")
+        .for_each(|entry| copy(&entry.path(), &to.join(entry.file_name())));
+}
+
+/// Runs `command`, and returns its output. Asserts that it exits with `code` and prints each string in `parts`.
+#[track_caller]
+fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
+    let output = command.output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{text}");
+    for part in parts {
+        assert!(text.contains(part), "nothing of `{part}` in: {text}");
+    }
+    text
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
+    let (student, file) = (Student::with_bug(), "target/lab/adversary_2b-0.run");
+    let parts = [
+        "faults and no preemption; the whole run has ",
+        "it passes without this, at ",
+        " are held back\n",
+        "links are repaired",
+        "--only 3 --seeds 200",
+    ];
+    let report = student.lab(&format!("run {FAILING} --verbose"), 10, &parts);
+    assert!(
+        report.contains(&format!("again: cargo lab run {file}\n"))
+            && report.split("\n\n").next().unwrap().lines().count() <= 40
+    );
+    assert!(student.read("target/lab/adversary_2b.html").contains("\"neighbour\":"));
+    let failure = report.lines().nth(1).unwrap();
+    for words in [
+        format!("run {file}"),
+        format!("run {file} --debug"),
+        format!("replay {file} --html a.html --ndjson a.ndjson"),
+        "replay a.ndjson".to_owned(),
+    ] {
+        student.lab(&format!("{words} --verbose"), 10, &[failure, "it passes without this"]);
+    }
+    assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
+    student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);
+    let whole = student.lab(
+        &format!("run {FAILING} --no-shrink --verbose"),
+        10,
+        &[&format!("again: cargo lab run {FAILING}\n")],
+    );
+    assert!(!whole.contains(failure) && !whole.contains("smaller"), "{whole}");
+
+    student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);
+    student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {FAILING} fails with StaleReply")]);
+    student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does next:\n  A: "]);
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
+    let student = Student::with_bug();
+    let parts = [
+        "a safety violation, which limits a part to 50 %",
+        "error[stale-match-index]",
+        "--> raft/src/replication.rs:",
+        "^^^",
+    ];
+    let text = student.lab("run 2b --seeds 1", 10, &parts);
+    let points: u32 = tests::suites::all().filter(|test| test.part.name == "2b").map(|test| test.points).sum();
+    let half = format!(" {:.1}/{points} ", f64::from(points) / 2.0);
+    assert!(text.lines().any(|line| line.starts_with("total") && line.contains(&half)), "{text}");
+    assert!(text.lines().count() <= 40 && text.lines().all(|line| line.len() <= 80), "{text}");
+    assert!(text.contains("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
+}
+
+#[test]
+fn two_seeds_are_compared_in_words() {
+    let student = Student::new();
+    student.lab("diff reelection 3 4", 1, &["S1 votes for S2 in term 1", "S1 becomes a candidate in term 1"]);
+    student.lab("diff reelection 3 3", 0, &["the same events"]);
+    student.lab("diff 3 4", 2, &["of which test"]);
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
+    let student = Student::with_bug();
+    student.lab(
+        &format!("shrink {FAILING} -o 1.run --jobs 1"),
+        10,
+        &["each line is needed", "is released", "links are repaired", "has counted it in term"],
+    );
+    student.lab(&format!("shrink {FAILING} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
+    assert_eq!(student.read("1.run"), student.read("3.run"));
+    student.lab(&format!("shrink {FAILING} -o 0.run --steps 0"), 10, &["the budget is spent"]);
+    student.lab("shrink 0.run -o 0.run", 10, &["each line is needed", "is now in 0.old1"]);
+    student.lab("run 0.old1 --verbose", 10, &["243 faults"]);
+    student.lab(&format!("shrink {FAILING} -o raft/runs/mine"), 2, &["ends in .run"]);
+    let story = student.read("1.run");
+    let needed = format!("[{}]", story.lines().find_map(|line| line.strip_prefix("passes without: ")).unwrap());
+    student.write("less.run", &Vec::from_iter(story.lines().filter(|line| !line.ends_with(&needed))).join("\n"));
+    student.lab("run less.run", 0, &["passed less.run, without 1 of the decisions"]);
+    student.lab(&format!("shrink {FAILING} -o raft/src/lib.rs"), 2, &["is no run"]);
+    student.lab("replay 1.run --ndjson 1.run", 2, &["would replace"]);
+    student.lab("shrink reelection --seed 1", 2, &["this run does not fail"]);
+    student.lab("run 1.run --seed 1", 2, &["name files alone"]);
+}
+
+#[cfg(unix)]
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn ctrl_c_keeps_the_best_run_so_far() {
+    use std::os::unix::process::CommandExt;
+
+    let student = Student::with_bug();
+    // The signal has to come during the search, whose time depends on the machine.
+    let is_stopped = |millis| {
+        let mut command = student.command(&format!("shrink {FAILING} -o best.run --jobs 1"));
+        let child = command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        std::thread::sleep(std::time::Duration::from_millis(millis));
+        Command::new("bash").args(["-c", &format!("kill -INT -- -{}", child.id())]).output().unwrap();
+        let output = child.wait_with_output().unwrap();
+        output.status.code() == Some(130) && String::from_utf8_lossy(&output.stdout).contains("the best so far")
+    };
+    assert!((0..33).map(|attempt| 20 << (attempt % 11)).any(is_stopped));
+    student.lab("run best.run", 10, &["StaleReply"]);
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
+    let (student, file, sweep) = (Student::with_bug(), "raft/runs/stale.run", "run adversary_2b --seeds 1..2");
+    let points = student.lab(&format!("{sweep} --json"), 0, &["\"failed\":0"]).lines().count();
+    student.lab(&format!("shrink {FAILING} -o {file}"), 10, &[]);
+    let parts = ["a saved run fails: cargo lab run raft/runs/stale.run", "again: cargo lab run raft/runs/stale.run"];
+    student.lab(sweep, 10, &parts);
+    let json = student.lab(&format!("{sweep} --json"), 10, &["\"failed\":0"]);
+    assert_eq!(json.lines().filter(|line| line.starts_with('{')).count() + 1, points, "it is in no grade");
+    student.lab("run --failed", 10, &["a saved run fails"]);
+    student.lab("run reelection --seeds 2", 0, &[]);
+
+    let student = student.fixed();
+    student.lab(sweep, 0, &["passed raft/runs/stale.run\n"]);
+    student.write(file, &(student.read(file) + "1.0 `gone` is preempted [preemption 1 1]"));
+    student.lab(sweep, 0, &["no longer fits the program: \"`gone` is preempted\" does not happen any more"]);
+    student.write(file, &student.read(file).replace("adversary_2b", "mine_2b"));
+    student.lab(sweep, 0, &["there is no such test"]);
+    student.write(file, "nonsense");
+    student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
+}
+
+/// Under `cargo test`, a failing run is shrunk and saved, and the saved runs in `raft/runs` are replayed as regression
+/// tests. To check this, the test runs its own binary again as a child process, where it acts as a failing lab test.
+#[test]
+fn cargo_test_shrinks_and_tries_saved_runs_2a() {
+    fn body(lab: &Lab) {
+        println!("one run");
+        (0..3).for_each(|server| lab.crash(server));
+        lab.expect(labsim::seed() != Some(9) || lab.is_up(1), "Persistent", String::new);
+    }
+    static TEST: LabTest = LabTest {
+        name: "runs_2a",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3).flexible(3),
+        must_see: &[],
+        body,
+    };
+    if std::env::var_os("INNER").is_some() {
+        return tests::run::cargo_test_of(&TEST);
+    }
+    let (student, file) =
+        (Student { program: std::env::current_exe().unwrap(), ..Student::new() }, "target/lab/runs_2a-9.run");
+    let test = |variables: &[(&str, &str)], code, parts: &[&str]| {
+        expect(
+            student.command(TEST.name).env("INNER", "1").env("LAB_VERBOSE", "1").envs(variables.iter().copied()),
+            code,
+            parts,
+        )
+    };
+    let report = test(&[("LAB_SEED", "9")], 101, &["made smaller, to 1 fault and no preemption", "S1 crashes", file]);
+    assert!(report.lines().filter(|line| line.ends_with("one run")).count() <= 2, "what trials print is not shown");
+    test(&[("LAB_SEED", "9"), ("LAB_SHRINK", "0")], 101, &["again: cargo lab run runs_2a --seed 9"]);
+    test(&[("LAB_RUN", file)], 101, &["S1 crashes"]);
+    test(&[], 0, &[]);
+    student.write("raft/runs/nine.run", &student.read(file));
+    test(&[], 101, &["this is the run of raft/runs/nine.run"]);
+}

@@ -1,0 +1,271 @@
+//! Compiles one hand-in against the framework, and starts `lab` on it. All of that happens in a cell of the sandbox.
+//!
+//! The cell has the folder `workspace`, with the hand-in's sources, and the folder `built`, with what the compiler makes.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use starter::Files;
+
+use crate::files::at;
+use crate::framework::{Framework, Unit, stem_of};
+use crate::sandbox::{Call, Cell, Finished, Limit, Policy, Role};
+
+/// The variable that tells a supervisor how to start its worker (`tests/tools/runner/src/run/hand_in.rs`).
+const HAND_IN: &str = "LAB_HAND_IN";
+/// The most CPU time of one call of the compiler. The solution's Raft needs a few seconds.
+const COMPILER_CPU_MAX: Duration = Duration::from_secs(120);
+/// The folder in the cell's workspace where a supervisor keeps its files.
+const RESULTS: &str = "target";
+
+/// A hand-in in its cell.
+pub(crate) struct Program<'a> {
+    framework: &'a Framework,
+    cell: Cell<'a>,
+    memory_mib: u64,
+    /// The CPU time that all processes for this hand-in have used.
+    pub(crate) cpu: Duration,
+}
+
+/// The refusal of the compiler.
+pub(crate) struct CompileError {
+    /// The folder of the crate that does not compile, which need not be the student's own.
+    pub(crate) folder: String,
+    pub(crate) messages: String,
+}
+
+impl<'a> Program<'a> {
+    /// Writes the files of a workspace into the cell.
+    pub(crate) fn new(
+        framework: &'a Framework,
+        cell: Cell<'a>,
+        files: &Files,
+        memory_mib: u64,
+    ) -> Result<Self, String> {
+        let program = Self { framework, cell, memory_mib, cpu: Duration::ZERO };
+        program.write(files)?;
+        for folder in [program.built(), program.root().join(RESULTS)] {
+            fs::create_dir(&folder).map_err(at(&folder))?;
+        }
+        Ok(program)
+    }
+
+    /// Adds files to the cell's workspace, or replaces them.
+    pub(crate) fn write(&self, files: &Files) -> Result<(), String> {
+        starter::write_over(files, &self.root())
+    }
+
+    fn root(&self) -> PathBuf {
+        self.cell.path().join("workspace")
+    }
+
+    fn built(&self) -> PathBuf {
+        self.cell.path().join("built")
+    }
+
+    /// Compiles the hand-in's sources of the crates in `own`, and links them with the tests. The other crates are those of
+    /// the grading workspace. The outer error is a fault of the machine.
+    pub(crate) fn compile(
+        &mut self,
+        own: &BTreeSet<String>,
+        deadline: Instant,
+    ) -> Result<Result<(), CompileError>, String> {
+        let mut compiled = BTreeSet::new();
+        for unit in &self.framework.description.units {
+            let is_own = own.contains(&unit.folder);
+            if !is_own && !unit.dependencies().any(|stem| compiled.contains(stem)) {
+                self.copy_given(unit)?;
+                continue;
+            }
+            if let Some(messages) = self.compile_unit(unit, is_own, deadline)? {
+                return Ok(Err(CompileError { folder: unit.folder.clone(), messages: self.without_paths(&messages) }));
+            }
+            compiled.insert(unit.stem());
+        }
+        Ok(Ok(()))
+    }
+
+    /// Takes a crate as the framework has compiled it.
+    fn copy_given(&self, unit: &Unit) -> Result<(), String> {
+        ["rlib", "rmeta"].iter().try_for_each(|ending| {
+            let name = format!("lib{}.{ending}", unit.stem());
+            let given = self.framework.given_libraries().join(&name);
+            fs::copy(&given, self.built().join(name)).map(drop).map_err(at(&given))
+        })
+    }
+
+    /// Calls the compiler, and returns its messages if it fails.
+    fn compile_unit(&mut self, unit: &Unit, is_own: bool, deadline: Instant) -> Result<Option<String>, String> {
+        let Framework { toolchain, .. } = self.framework;
+        let root = if is_own { self.root() } else { self.framework.workspace() };
+        let mut readable = vec![root.clone(), self.framework.libraries(), toolchain.sysroot.clone()];
+        readable.extend(if unit.is_program() { linker_folders() } else { Vec::new() });
+        let (writable, memory_mib) = (vec![self.built()], self.memory_mib);
+        let policy = Policy { role: Role::Tool, readable, writable, memory_mib, cpu: COMPILER_CPU_MAX };
+        let done = self.cell.run(&policy, &toolchain.compiler(), deadline, |rustc| {
+            self.add_arguments(unit, rustc);
+            if is_own {
+                rustc
+                    .arg("--forbid=unsafe_code")
+                    .args(toolchain.version.contains("nightly").then_some("-Zallow-features="));
+            }
+            if !is_own {
+                // A report names the workspace's files as the student's own report does.
+                rustc.arg(format!("--remap-path-prefix={}=", root.display()));
+            }
+            if unit.is_program() {
+                rustc.envs(std::env::var_os("PATH").map(|path| ("PATH", path))).env("TMPDIR", self.built());
+            }
+            rustc.envs(&unit.environment).env("CARGO_MANIFEST_DIR", root.join(&unit.folder)).current_dir(&root)
+        })?;
+        self.cpu += done.cpu;
+        Ok(match done.exceeded {
+            Some(Limit::Memory) => Some(format!("error: the compiler needs more than {memory_mib} MiB of memory\n")),
+            _ if done.exceeded.is_some() || done.cpu >= COMPILER_CPU_MAX => {
+                Some("error: the compiler has not ended within its time limit\n".to_owned())
+            }
+            _ if is_fault_of_machine(unit, &done) => {
+                return Err(format!("the compiler has failed ({}): {}", done.status, self.without_paths(&done.stderr)));
+            }
+            _ if done.status.code().is_none() => {
+                Some(format!("error: the compiler has died ({})\n{}", done.status, done.stderr))
+            }
+            _ if !done.status.success() => Some(done.stderr),
+            _ if is_own => self.foreign_file(unit)?.map(|path| format!("error: `{path}` is no part of the hand-in\n")),
+            _ => None,
+        })
+    }
+
+    /// Adds cargo's arguments for `unit`, with the folders of this cell and with messages for people.
+    fn add_arguments(&self, unit: &Unit, rustc: &mut Command) {
+        let is_in_cell = |stem| self.framework.description.units.iter().any(|unit| Some(&*unit.stem()) == stem);
+        let mut words = unit.arguments.iter().map(String::as_str).peekable();
+        while let Some(word) = words.next() {
+            match (word, words.peek().and_then(|value| value.split_once('='))) {
+                ("--out-dir", _) | ("-L", Some(("dependency", _))) | ("-C", Some(("debuginfo", _))) => _ = words.next(),
+                ("--extern", Some((name, path))) => {
+                    let library = Path::new(path.rsplit('/').next().unwrap_or(path));
+                    let folder = if is_in_cell(stem_of(library)) { self.built() } else { self.framework.libraries() };
+                    rustc.arg(word).arg(format!("{name}={}", folder.join(library).display()));
+                    words.next();
+                }
+                _ if ["--error-format", "--json", "--diagnostic-width"].iter().any(|flag| word.starts_with(flag)) => {}
+                _ => _ = rustc.arg(word),
+            }
+        }
+        for folder in [self.built(), self.framework.libraries()] {
+            rustc.arg("-L").arg(format!("dependency={}", folder.display()));
+        }
+        // A report needs lines and no variables. Several hand-ins are compiled at once, so each gets one thread.
+        rustc.args(["-Cdebuginfo=line-tables-only", "-Ccodegen-units=1", "--color=never", "--allow=warnings"]);
+        rustc.arg("--out-dir").arg(self.built());
+    }
+
+    /// Returns a file outside of the cell's workspace that the compiler has read, by the list that it writes for `make`.
+    /// The sandbox lets it read the toolchain, and under another user all public files.
+    fn foreign_file(&self, unit: &Unit) -> Result<Option<String>, String> {
+        let (list, root) = (self.built().join(format!("{}.d", unit.stem())), self.root());
+        let list = String::from_utf8_lossy(&fs::read(&list).map_err(at(&list))?).into_owned();
+        // After the rules for its outputs, the list has a line `PATH:` for each input, and then comments.
+        let inputs = list.lines().filter(|line| !line.starts_with("# ")).filter_map(|line| line.strip_suffix(':'));
+        let is_own = |path: &String| root.join(path).canonicalize().is_ok_and(|path| path.starts_with(&root));
+        Ok(inputs.map(|path| path.replace("\\ ", " ")).find(|path| !is_own(path)))
+    }
+
+    /// Removes the grader's folders from a text, since they differ from one call to the next.
+    fn without_paths(&self, text: &str) -> String {
+        let folders = [self.root(), self.cell.path().to_owned(), self.framework.workspace()];
+        folders.iter().fold(text.to_owned(), |text, folder| text.replace(&format!("{}/", folder.display()), ""))
+    }
+
+    /// Returns the policy and the path of the `lab` that contains the student's code.
+    fn worker(&self, deadline: Instant) -> (Policy, PathBuf) {
+        let program = self.built().join(self.framework.description.units.last().map(Unit::stem).unwrap_or_default());
+        let (readable, memory_mib) = (vec![self.root(), program.clone(), "/proc".into()], self.memory_mib);
+        let cpu = deadline.saturating_duration_since(Instant::now());
+        (Policy { role: Role::Worker, readable, writable: Vec::new(), memory_mib, cpu }, program)
+    }
+
+    /// Runs the supervisor with these arguments. It makes all runs in the worker, under the limit on memory.
+    pub(crate) fn supervise(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
+        let (worker, program) = self.worker(deadline);
+        let words = self.cell.words(&worker, &program)?;
+        let command = shlex::try_join(words.iter().map(String::as_str)).map_err(|error| error.to_string())?;
+        let supervisor = self.framework.supervisor();
+        let readable = [worker.readable, vec![supervisor.clone(), self.cell.launcher()]].concat();
+        let policy = Policy { role: Role::Tool, readable, writable: vec![self.root().join(RESULTS)], ..worker };
+        let limit = format!("--limit-memory-mib={}", self.memory_mib);
+        let limit = (arguments.first() == Some(&"run")).then_some(limit.as_str());
+        self.start(&policy, &supervisor, &[arguments, limit.as_slice()].concat(), &command, deadline)
+    }
+
+    /// Runs the worker by itself with these arguments. The student's code may have written all that it prints.
+    pub(crate) fn run_unsupervised(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
+        let (policy, program) = self.worker(deadline);
+        self.start(&policy, &program, arguments, "", deadline)
+    }
+
+    /// Runs the worker by itself, and kills it at its first call of this kind that the sandbox refuses, or of any kind.
+    pub(crate) fn run_watched(
+        &mut self,
+        call: Option<Call>,
+        arguments: &[&str],
+        deadline: Instant,
+    ) -> Result<Finished, String> {
+        let (policy, program) = self.worker(deadline);
+        self.start(&Policy { role: Role::Watched(call), ..policy }, &program, arguments, "", deadline)
+    }
+
+    fn start(
+        &mut self,
+        policy: &Policy,
+        program: &Path,
+        arguments: &[&str],
+        worker_command: &str,
+        deadline: Instant,
+    ) -> Result<Finished, String> {
+        let root = self.root();
+        let done = self
+            .cell
+            .run(policy, program, deadline, |lab| lab.args(arguments).env(HAND_IN, worker_command).current_dir(root))?;
+        self.cpu += done.cpu;
+        Ok(done)
+    }
+
+    /// Returns the path of a file in the folder that the supervisor can write to. No worker can.
+    pub(crate) fn results_file(&self, name: &str) -> PathBuf {
+        self.root().join(RESULTS).join(name)
+    }
+}
+
+/// Returns true if a call of the compiler has failed for a reason that need not lie in the sources, such as a full disk.
+fn is_fault_of_machine(unit: &Unit, done: &Finished) -> bool {
+    let status = done.status.to_string();
+    let was_killed = ["SIGKILL", "SIGBUS"].iter().any(|signal| status.contains(signal));
+    let lacks_room =
+        ["No space left", "quota exceeded", "Cannot allocate"].iter().any(|words| done.stderr.contains(words));
+    // The program has only `main`, so its call does nothing but link.
+    !done.status.success() && (unit.is_program() || was_killed || lacks_room)
+}
+
+/// Returns the folders that the system's linker needs besides the libraries. The modules of a cluster put `cc` elsewhere.
+fn linker_folders() -> Vec<PathBuf> {
+    const USUAL: [&str; 7] = [
+        "/bin",
+        "/usr/bin",
+        "/usr/libexec",
+        "/usr/local/bin",
+        "/usr/local/lib",
+        "/usr/local/libexec",
+        "/etc/ld.so.conf",
+    ];
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found =
+        ["cc", "ld"].map(|name| std::env::split_paths(&path).find_map(|folder| folder.join(name).canonicalize().ok()));
+    let prefixes = found.iter().flatten().filter_map(|program| program.parent()?.parent());
+    let own = prefixes.flat_map(|prefix| ["bin", "lib", "lib64", "libexec"].map(|name| prefix.join(name)));
+    own.chain(USUAL.map(PathBuf::from)).collect()
+}

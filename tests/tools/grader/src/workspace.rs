@@ -1,0 +1,153 @@
+//! Reads the grading workspace: the starter whose tests, points and manifests count for all hand-ins.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use course_config::{COURSE_FILE, Course, Metadata, Part, workspace_around};
+use starter::{Files, Sources, Starter};
+
+/// The files with which a workspace may choose its compiler.
+pub(crate) const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
+
+/// A starter, held in memory.
+pub(crate) struct Workspace {
+    pub(crate) files: Files,
+    pub(crate) course: Course,
+    /// The parts that students write in this workspace.
+    written: Vec<Part>,
+    /// The folder that the workspace was read or made from, unless this program carries it.
+    pub(crate) folder: Option<PathBuf>,
+}
+
+impl Workspace {
+    /// Reads the workspace that the user has named, or else the workspace around the working folder. From a clone of the
+    /// repository a starter is made, and outside of a workspace from the `carried` sources. It has the default parts, and
+    /// the `graded` parts.
+    pub(crate) fn choose(
+        named: Option<&Path>,
+        graded: &[String],
+        carried: &dyn Fn() -> Result<Sources, String>,
+    ) -> Result<Self, String> {
+        let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
+        let root = match named.map(|named| (named, workspace_around(&here.join(named)))) {
+            Some((_, Some(root))) if named.is_some_and(|named| root == here.join(named)) => Some(root),
+            Some((named, _)) => {
+                return Err(format!("{} is no workspace; name the starter that you have handed out", named.display()));
+            }
+            None => workspace_around(&here),
+        };
+        let Some(root) = root else { return Self::of_sources(&carried()?, graded, None) };
+        let course = Course::read(&root)?;
+        if course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
+            return Self::of_sources(&Sources::read(&root)?, graded, Some(root));
+        }
+        let names = course.starter.copied.iter().map(String::as_str).chain(TOOLCHAIN_FILES);
+        let files = starter::collect(&root, names.filter(|name| root.join(name).exists()))?;
+        let written =
+            Metadata::read(&root)?.parts.map_or(Ok(course.parts.iter().collect()), |names| course.select(&names))?;
+        Ok(Self { files, written: written.into_iter().cloned().collect(), course, folder: Some(root) })
+    }
+
+    /// Makes a new starter with the default parts and the `graded` parts.
+    pub(crate) fn of_sources(sources: &Sources, graded: &[String], folder: Option<PathBuf>) -> Result<Self, String> {
+        let course = sources.course()?;
+        let mut names = sources.default_part_names()?;
+        names.extend(graded.iter().map(|name| name.to_lowercase()));
+        // A part needs only parts above it.
+        for part in course.parts.iter().rev() {
+            if part.on_request && names.contains(&part.name) {
+                names.extend(
+                    part.needs.iter().filter(|name| course.part(name).is_some_and(|part| part.on_request)).cloned(),
+                );
+            }
+        }
+        let starter = Starter::new(sources, &names)?;
+        let mut files = starter.files().clone();
+        if let Some(root) = &folder {
+            files.extend(starter::collect(root, TOOLCHAIN_FILES.into_iter().filter(|name| root.join(name).exists()))?);
+        }
+        Ok(Self { files, written: starter.parts().to_vec(), course, folder })
+    }
+
+    /// Returns the parts with these names, in the order of the course. Without names, it returns the parts that all
+    /// students write.
+    pub(crate) fn select(&self, names: &[String]) -> Result<Vec<Part>, String> {
+        if names.is_empty() {
+            let required = Vec::from_iter(self.written.iter().filter(|part| !part.optional && !part.bonus).cloned());
+            return Ok(if required.is_empty() { self.written.clone() } else { required });
+        }
+        let parts = self.course.select(names)?;
+        if let Some(part) = parts.iter().find(|part| !self.written.contains(part)) {
+            let written = Vec::from_iter(self.written.iter().map(|part| part.name.as_str())).join(", ");
+            return Err(format!(
+                "the workspace has no part {}; choose from {written}, or name another --workspace",
+                part.name
+            ));
+        }
+        Ok(parts.into_iter().cloned().collect())
+    }
+
+    /// Returns the folders of the crates that students write, such as `raft`.
+    pub(crate) fn student_crates(&self) -> Vec<String> {
+        BTreeSet::from_iter(self.written.iter().map(|part| part.package.clone())).into_iter().collect()
+    }
+
+    /// Returns the crates that have to be a student's own for the points of `part`: its crate, and the crates of the
+    /// parts that it builds on, unless they were given solved.
+    pub(crate) fn crates_of(&self, part: &Part) -> BTreeSet<String> {
+        let needed = self.written.iter().filter(|other| part.needs.contains(&other.name));
+        needed.flat_map(|other| self.crates_of(other)).chain([part.package.clone()]).collect()
+    }
+
+    /// Returns the sources that students began with in these crates.
+    pub(crate) fn skeleton(&self, crates: &BTreeSet<String>) -> Files {
+        self.files_where(|path| is_source_of(crates, path))
+    }
+
+    /// Returns the files that a hand-in finds around its sources: what marks a workspace, the points, and the pages that
+    /// the sources may include. The tests are not among them, since the instructor may have private tests.
+    pub(crate) fn surroundings(&self) -> Files {
+        let crates = BTreeSet::from_iter(self.course.parts.iter().map(|part| &part.package));
+        let mut files = self.files_where(|path| {
+            let is_in_crate = crates.iter().any(|folder| path.starts_with(folder));
+            ["Cargo.toml", "tests/Cargo.toml", COURSE_FILE].iter().any(|name| path == Path::new(name))
+                || is_in_crate
+                    && (path.ends_with("Cargo.toml") || path.extension().is_some_and(|ending| ending == "md"))
+        });
+        // `lab` recognises its workspace by such a file.
+        let roots = crates.iter().map(|folder| Path::new(folder).join("src/lib.rs"));
+        files.extend(roots.filter(|root| self.files.contains_key(root)).map(|root| (root, Vec::new())));
+        files
+    }
+
+    fn files_where(&self, is_wanted: impl Fn(&Path) -> bool) -> Files {
+        self.files
+            .iter()
+            .filter(|(path, _)| is_wanted(path))
+            .map(|(path, bytes)| (path.clone(), bytes.clone()))
+            .collect()
+    }
+}
+
+/// Returns true if `path` lies in the `src` of one of these crates.
+pub(crate) fn is_source_of(crates: &BTreeSet<String>, path: &Path) -> bool {
+    crates.iter().any(|folder| path.starts_with(Path::new(folder).join("src")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_starter_has_a_part_on_request_only_if_it_is_graded() {
+        let sources = Sources::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")).unwrap();
+        let grading = |name: &str| Workspace::of_sources(&sources, &[name.to_owned()], None).unwrap();
+        let usual = grading("3a");
+        assert!(!usual.files.keys().any(|path| path.starts_with("kvraft/replica")));
+        assert_eq!(usual.student_crates(), ["kvraft", "kvraft/single", "raft"]);
+
+        let sharded = grading("4B");
+        let parts = sharded.select(&["4B".to_owned()]).unwrap();
+        assert_eq!(Vec::from_iter(sharded.crates_of(&parts[0])), ["kvraft/shards", "raft"]);
+    }
+}

@@ -1,0 +1,160 @@
+//! Tests that each hand-in of a class gets what it deserves, also after the grader was killed.
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use super::*;
+
+#[test]
+fn a_mistaken_command_is_refused_before_anything_is_built() {
+    let desk = Desk::new();
+    desk.hand_in("ada", &correct());
+    fs::write(desk.path("short"), "raft").unwrap();
+    let rows = [
+        ("grade class --parts 2f", "has no part `2f`"),
+        ("grade class --out class/grades", "would lie among the hand-ins"),
+        ("grade class --workspace class", "class is no workspace"),
+        ("grade class --secret short", "could be guessed"),
+        ("grade class --shard 0/4", "counts from 1"),
+        ("grade class --due 2026-12-19", "the date, the time and the zone"),
+        ("grade --kit gradescope --timeout 90", "at most 40 minutes"),
+        ("grade nowhere", "nowhere"),
+        ("report class", "class has no grades"),
+    ];
+    for (words, message) in rows {
+        let errors = desk.run(words, 2);
+        assert!(errors.contains(message) && !errors.contains("building"), "{words}: {errors}");
+    }
+}
+
+#[test]
+#[ignore = "builds the framework"]
+fn each_hand_in_gets_what_it_deserves() {
+    let desk = Desk::new();
+    let with = |mut files: Files, more: Files| {
+        files.extend(more);
+        files
+    };
+    let (single, wrong_single) =
+        (sources("tests/suites/single/solutions/handout", "kvraft/single"), "kvraft/single/src/lib.rs".into());
+    desk.hand_in("right", &with(starting_with(r#"::log::info!("starts"); println!("chatter");"#), single.clone()));
+    desk.hand_in(
+        "panics",
+        &with(
+            starting_with(
+                "println!(\"chatter\"); ::log::info!(\"a record\");\nassert!(me.0 < 5, \"too many: unsafe\");",
+            ),
+            single.clone(),
+        ),
+    );
+    desk.hand_in("warm-up-broken", &with(correct(), [(wrong_single, b"fn f() { 1 }".to_vec())].into()));
+    desk.hand_in("raft-misfits", &with([("raft/src/lib.rs".into(), Vec::new())].into(), single));
+    desk.hand_in("hangs", &starting_with("while ends.len() == 7 { std::hint::black_box(0); }"));
+    desk.hand_in("empty", &[("report.pdf".into(), Vec::new())].into());
+    desk.run("grade class --parts 1a,2a --seeds 1", 0);
+
+    let command = desk
+        .read("grades/grades.json")
+        .split('"')
+        .find(|text| text.starts_with("cargo lab run 1a 2a"))
+        .unwrap()
+        .to_owned();
+    let seed = command.rsplit([' ', '.']).nth(2).unwrap();
+    assert!(seed.len() == 13, "{command}");
+    desk.check("right", "graded", 20.0, &[&command, "part 1a, one server: 10.0 of 10 (not in the total)"]);
+    desk.check(
+        "warm-up-broken",
+        "does_not_compile",
+        20.0,
+        &["in kvraft/single: error[E0308]", "one server: 0.0 of 10"],
+    );
+    desk.check("raft-misfits", "does_not_compile", 0.0, &["which uses the hand-in", "one server: 10.0 of 10"]);
+    let left = desk.grade("hangs")["points"].as_f64().unwrap().clamp(8.0, 15.0);
+    desk.check("hangs", "incomplete", left, &["has no kvraft/single/src", " hang\n", "error[busy-loop]"]);
+    assert!(!desk.read("grades/students/hangs/report.txt").contains("/workspace/"), "no path is the grader's");
+    desk.check("empty", "empty", 0.0, &["raft/src"]);
+
+    // Only the tests with more than five servers panic. The report quotes the student's line, and not the skeleton's.
+    let (points, repeats) =
+        (desk.grade("panics")["points"].as_f64().unwrap(), format!("run many_elections_2a --seed {seed}\n"));
+    assert!((8.0..=15.0).contains(&points), "{points}");
+    desk.check("panics", "graded", points, &[&repeats, "The worst run", r#"assert!(me.0 < 5, "too many: unsafe");"#]);
+    assert!(desk.read("grades/students/panics/run.html").contains("a record"), "`log` works as it does at home");
+    assert!(!desk.path("grades/students/right/run.html").exists());
+    assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
+}
+
+/// The given crate `replica` lies between the student's Raft and the student's sharded store.
+#[test]
+#[ignore = "builds the framework"]
+fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
+    let desk = Desk::new();
+    let with_raft = |more: [Files; 2]| Files::from_iter(more.into_iter().flatten().chain(correct()));
+    let (shards, single) = (
+        sources("kvraft/shards/src", "kvraft/shards"),
+        sources("tests/suites/single/solutions/handout", "kvraft/single"),
+    );
+    // The solution of the warm-up uses a crate that only the sharded store may use.
+    desk.hand_in("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
+    desk.hand_in("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
+    desk.run("grade class --parts 1a,2a,4b --seeds 1", 0);
+    let refusal = "`versioned` is no crate that a hand-in may use in kvraft/single";
+    desk.check("borrows", "does_not_compile", 35.0, &[refusal, "a controller fails: 15.0 of 15"]);
+    desk.check("broken", "does_not_compile", 20.0, &["in kvraft/shards: error", "one server: 10.0 of 10"]);
+}
+
+/// On a busy machine the limit is reached in the compiler, and otherwise in the first test.
+#[test]
+#[ignore = "builds the framework"]
+fn a_hand_in_ends_at_its_time_limit() {
+    let desk = Desk::new();
+    desk.hand_in("slow", &starting_with("(0..3_000_000_u64).for_each(|n| _ = std::hint::black_box(n));"));
+    desk.run("grade class/slow --parts 2a --seeds 1000 --time-limit 15", 0);
+    let grade = desk.grade("slow");
+    assert!(
+        grade["notes"][0].as_str().unwrap().contains("time limit") && grade["points"].as_f64() < Some(4.0),
+        "{grade:#}"
+    );
+}
+
+#[test]
+#[ignore = "builds the framework"]
+fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
+    const GRADE: &str = "grade class --parts 2a --seeds 1 --secret secret --jobs 1";
+    let desk = Desk::new();
+    let skeleton = sources("raft/skeleton/src", "raft");
+    desk.hand_in("ada", &correct());
+    desk.hand_in("bob", &skeleton);
+    desk.hand_in("Zoë Ö", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
+
+    let mut killed = desk.command(GRADE).stderr(Stdio::null()).stdout(Stdio::null()).spawn().unwrap();
+    while !fs::read_to_string(desk.path("grades/shard-1-of-1.ndjson")).is_ok_and(|text| text.contains("\"entry\"")) {
+        assert!(killed.try_wait().unwrap().is_none(), "it has ended without a grade");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    assert!(desk.run(GRADE, 2).contains("another grader is working"));
+    killed.kill().and_then(|()| killed.wait()).unwrap();
+    assert!(desk.run("report grades", 2).contains("shard 1/1 in grades is not finished"));
+    let resumed = desk.run(GRADE, 0);
+    assert!(!resumed.contains(" ada: ") && resumed.contains(" zoe-o"), "{resumed}");
+    assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the killed grader's scratch folder is gone");
+    desk.check("ada", "graded", 20.0, &[]);
+
+    desk.run(&format!("{GRADE} --shard 1/2 --out one"), 0);
+    desk.run(&format!("{GRADE} --shard 2/2 --out two"), 0);
+    desk.run("report one two", 0);
+    for file in ["grades.txt", "similarity/joined/bob.rs"] {
+        assert_eq!(desk.read(&format!("one/{file}")), desk.read(&format!("grades/{file}")));
+    }
+    assert!(desk.read("one/students/bob/report.txt").contains("not implemented yet"));
+
+    // Only a hand-in that has changed is graded again, and grades of another assignment are not mixed in.
+    desk.hand_in("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
+    let again = desk.run(GRADE, 0);
+    assert!(again.contains(" ada: 0.0 points") && !again.contains(" bob: "), "{again}");
+    fs::remove_dir_all(desk.path("class/bob")).unwrap();
+    assert!(desk.run(GRADE, 0).contains("such as bob") && !desk.path("grades/similarity/joined/bob.rs").exists());
+    assert!(desk.run(&GRADE.replace("--seeds 1", "--seeds 2"), 2).contains("another number of seeds"));
+    assert!(desk.run(&GRADE.replace("--secret secret", "--public"), 2).contains("another secret"));
+}

@@ -1,0 +1,120 @@
+//! Tests `lab grade` and `lab report` as an instructor runs them.
+//!
+//! The tests that compile hand-ins are ignored, since the first of them builds the framework. `make thorough` runs them.
+//! They share the cache `target/grader/cache`, or the cache in `LAB_CACHE`.
+
+#![cfg(target_os = "linux")]
+
+mod class;
+mod guards;
+mod shards;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use serde_json::Value;
+use starter::Files;
+use tempfile::TempDir;
+
+/// These hand-ins make only a few runs, so compiling them has to be quick.
+const QUICK_PROFILE: &str = "[profile.dev]\nopt-level = 0\n[profile.dev.package]\n\
+    labsim = { opt-level = 1, codegen-units = 16 }\nraft.opt-level = 0\nkvraft.opt-level = 0\nsingle.opt-level = 0\n\
+    shards.opt-level = 0\nreplica.opt-level = 0\nversioned.opt-level = 0\nshard-tests.opt-level = 0\n\
+    grading.codegen-units = 16\nscenario-file.opt-level = 0\npage.opt-level = 0\nhistory-reader.opt-level = 0\n";
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap()
+}
+
+fn cache() -> PathBuf {
+    std::env::var_os("LAB_CACHE").map(PathBuf::from).unwrap_or_else(|| {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("../grader");
+        static WRITTEN: std::sync::Once = std::sync::Once::new();
+        let config = Files::from([(".cargo/config.toml".into(), QUICK_PROFILE.into())]);
+        WRITTEN.call_once(|| starter::write_over(&config, &folder).unwrap());
+        folder.join("cache")
+    })
+}
+
+/// Returns the files in a folder of the repository as the `src` of a hand-in's crate.
+fn sources(folder: &str, package: &str) -> Files {
+    let files = starter::collect(&root().join(folder), [""]).unwrap();
+    files.into_iter().map(|(path, bytes)| (Path::new(package).join("src").join(path), bytes)).collect()
+}
+
+/// Returns a correct Raft that is not the solution.
+fn correct() -> Files {
+    sources("tests/suites/raft/solutions/handout", "raft")
+}
+
+/// Replaces a text that occurs once among the files.
+fn edited(mut files: Files, old: &str, new: &str) -> Files {
+    let mut texts = files.values_mut().filter(|bytes| String::from_utf8_lossy(bytes).contains(old));
+    let (Some(bytes), None) = (texts.next(), texts.next()) else { panic!("not in exactly one file: {old}") };
+    *bytes = String::from_utf8_lossy(bytes).replacen(old, new, 1).into_bytes();
+    files
+}
+
+/// Returns a correct Raft that executes `code` whenever a server starts.
+fn starting_with(code: &str) -> Files {
+    edited(correct(), "let state = State::load(", &format!("{code}\nlet state = State::load("))
+}
+
+/// An instructor's working folder, with the hand-ins in `class`.
+struct Desk(TempDir);
+
+impl Desk {
+    fn new() -> Self {
+        let desk = Self(tempfile::tempdir().unwrap());
+        fs::create_dir(desk.path("tmp")).unwrap();
+        desk
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn hand_in(&self, student: &str, files: &Files) {
+        starter::write_over(files, &self.path("class").join(student)).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+    }
+
+    fn command(&self, words: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
+        command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
+        if words.starts_with("grade") && !words.contains("--kit gradescope") {
+            command.arg("--cache").arg(cache());
+        }
+        command
+    }
+
+    /// Runs a command that has to end with `code`, and returns its standard error.
+    fn run(&self, words: &str, code: i32) -> String {
+        expect(self.command(words).output().unwrap(), code)
+    }
+
+    /// Returns a student's object in `grades/grades.json`.
+    fn grade(&self, key: &str) -> Value {
+        let all: Value = serde_json::from_str(&self.read("grades/grades.json")).unwrap();
+        all["grades"].as_array().unwrap().iter().find(|grade| grade["key"] == key).unwrap().clone()
+    }
+
+    /// Checks a student's status and points, and that the student's report has each of `texts`.
+    #[track_caller]
+    fn check(&self, key: &str, status: &str, points: f64, texts: &[&str]) {
+        let (grade, report) = (self.grade(key), self.read(&format!("grades/students/{key}/report.txt")));
+        assert!(grade["status"] == status && grade["points"] == points, "{grade:#}\n{report}");
+        texts.iter().for_each(|text| assert!(report.contains(text), "no `{text}` in:\n{report}"));
+    }
+}
+
+#[track_caller]
+fn expect(output: Output, code: i32) -> String {
+    let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{}{errors}", String::from_utf8_lossy(&output.stdout));
+    errors
+}

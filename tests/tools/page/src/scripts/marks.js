@@ -1,0 +1,218 @@
+// What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
+// are only counted. `tests/tools/story/src/diagram_labels.rs` writes the words of the marks, and says who is isolated.
+
+const CHANGES = new Set(["crash", "restart", "pause", "resume", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
+
+const span = (from, count) => (count === 1 ? `${from}` : `${from}\u2013${from + count - 1}`);
+
+// The deliveries that changed a state or ended a call: from each change back along its causes, within the thread.
+const LED_TO = new Set([...CHANGES, "progress", "result"]);
+
+const effective = (run) => {
+  const led = new Set();
+  const seen = new Set();
+  for (const event of run.events) {
+    if (!LED_TO.has(event.kind)) continue;
+    let from = event;
+    while (from && from.kind !== "deliver" && from.thread === event.thread && !seen.has(from)) {
+      seen.add(from);
+      from = run.eventOf(from.causes.at(-1));
+    }
+    if (from?.kind === "deliver") led.add(from.number);
+  }
+  return led;
+};
+
+// The messages between these nodes: those of servers, and of the clients that are drawn.
+const messagesOf = (run, clients = new Map()) => {
+  const messages = new Map();
+  const sentBy = (event) => {
+    for (const cause of event.causes) {
+      const before = run.eventOf(cause);
+      if (before?.kind === "send") return before;
+      // What is lost after its arrival was a request whose server has crashed.
+      if (before?.kind === "duplicate" || before?.kind === "deliver") return sentBy(before);
+    }
+    return undefined;
+  };
+  // For each link, the number of the last message sent of those that have arrived.
+  const newest = new Map();
+  const arrives = ({ sent, arrived }, event) => {
+    const link = `${sent.from} ${sent.to}`;
+    if (newest.get(link) > sent.number) event.overtaken = true;
+    else newest.set(link, sent.number);
+    arrived.push(event);
+  };
+  const isDrawn = (node) => node < run.columns || clients.has(node);
+  for (const event of run.events) {
+    if (event.kind === "send" && isDrawn(event.from) && isDrawn(event.to)) {
+      messages.set(event.number, { sent: event, arrived: [], losses: [] });
+    } else if (event.kind === "deliver" || event.kind === "loss") {
+      const message = messages.get(sentBy(event)?.number);
+      if (message && event.kind === "deliver") arrives(message, event);
+      else if (message) message.losses.push(event);
+    }
+  }
+  return [...messages.values()];
+};
+
+// Of the messages, those to draw, and the heartbeats that are only counted.
+const sorted = (run, named, all, ofClient) => {
+  const led = effective(run);
+  const matters = (message) => [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
+  const callOf = (message) => `${message.sent.call} ${Math.min(message.sent.from, message.sent.to)}`;
+  const calls = new Set(all.filter(matters).map(callOf));
+  const isRequest = ({ sent }) => sent.method === "AppendEntries" && sent.leg === "request";
+  // A client asks one server after the other until one accepts its call.
+  const idle = new Set(all.filter((message) => (isRequest(message) || ofClient(message)) && !calls.has(callOf(message))).map(callOf));
+  return {
+    messages: all.filter((message) => !idle.has(callOf(message))),
+    heartbeats: all.filter((message) => idle.has(callOf(message)) && isRequest(message)),
+  };
+};
+
+// The longest order that explains the calls of a failed run: the place of each call, by its number.
+const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order")?.calls.map((call, at) => [call, at + 1]));
+
+// The clients that the story or the evidence names have columns of their own, with all their calls.
+const CLIENTS_MAX = 12;
+
+const callsOf = (run, named) => {
+  const invokes = new Map(run.events.filter((event) => event.kind === "invoke").map((event) => [event.number, event]));
+  const clientOf = (event) => (event?.kind === "result" ? invokes.get(event.invoke) : event)?.client;
+  // A history alone has nothing else to show.
+  const about = run.columns > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
+  const clients = [...new Set(about.map(clientOf).filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
+  const [bars, marks] = [[], []];
+  const open = new Map();
+  const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
+  const nodes = new Map();
+  const places = orderOf(run);
+  for (const event of run.events) {
+    if ((event.kind !== "invoke" && event.kind !== "result") || !clients.includes(clientOf(event))) continue;
+    const column = columnOf(event);
+    if (event.node !== null) nodes.set(event.node, column);
+    if (event.kind === "invoke") {
+      open.set(event.number, { column, look: "call", term: 0, from: event, to: null });
+      bars.push(open.get(event.number));
+    } else if (open.has(event.invoke)) open.get(event.invoke).to = event;
+    const order = event.order ?? (event.kind === "invoke" ? places.get(event.call) : undefined);
+    const place = order ? `#${order} ` : "";
+    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null });
+  }
+  return { clients, nodes, bars, marks };
+};
+
+// The marks, bars, notes and cuts of all servers. The `column` of each is its node.
+const changesOf = (run, view) => {
+  const servers = run.columns;
+  const notes = [];
+  const marks = [];
+  const bars = [];
+  const cuts = [];
+  const open = Array(servers).fill(null);
+  const isolatedSince = new Map();
+  const fold = new Fold(servers);
+  const lastMarks = new Map();
+
+  const bar = (server, event) => {
+    const life = fold.lives[server];
+    const look = fold.down[server] ? "down" : fold.paused[server] ? "paused" : (life?.role ?? "follower");
+    const last = open[server];
+    const term = life?.term ?? 0;
+    if (last && last.look === look && last.term === term) return;
+    // One critical section may change both the term and the role.
+    if (last?.from.at === event.at) return void Object.assign(last, { look, term });
+    if (last) last.to = event;
+    open[server] = { column: server, look, term, from: event, to: null };
+    bars.push(open[server]);
+  };
+
+  for (const event of run.events) {
+    const server = serverOf(event, servers);
+    fold.step(event);
+    if (server !== undefined && CHANGES.has(event.kind)) bar(server, lastMarks.get(server)?.event.at === event.at ? lastMarks.get(server).event : event);
+    if (event.labels?.length > 0) {
+      marks.push({ column: server, event, changes: [], labels: event.labels, term: null });
+      if (event.kind === "warning") marks.at(-1).changes.push(event);
+      else lastMarks.set(server, marks.at(-1));
+    }
+    const mark = CHANGES.has(event.kind) && (event.labels || event.joins) && lastMarks.get(server);
+    if (mark) mark.changes.push(event);
+    if (mark && event.kind === "append") mark.term ??= event.terms.at(-1);
+    if (event.kind === "note" && event.text && server !== undefined) {
+      (view.notes ? marks : notes).push({ column: server, event, changes: [event], labels: [event.text], term: null });
+    }
+    if (event.isolated) {
+      const now = new Set(event.isolated);
+      const { first } = groupOf(run, event.from ?? server) ?? {};
+      for (const [cut, since] of isolatedSince) if (!now.has(cut) && groupOf(run, cut)?.first === first) {
+        cuts.push({ column: cut, from: since, to: event });
+        isolatedSince.delete(cut);
+      }
+      for (const cut of now) if (!isolatedSince.has(cut)) isolatedSince.set(cut, event);
+    }
+  }
+  for (const [column, since] of isolatedSince) cuts.push({ column, from: since, to: null });
+  return { marks, bars, notes, cuts };
+};
+
+// `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
+const drawnOf = (run, view = {}) => {
+  if (run.hasNamedGroups) return groupsDrawnOf(run, view);
+  const named = new Set(run.header.story.steps.map((step) => step.event));
+  const calls = callsOf(run, named);
+  const ofClient = ({ sent }) => calls.nodes.has(sent.from) || calls.nodes.has(sent.to);
+  const between = messagesOf(run, calls.nodes);
+  const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
+  const { marks, bars, notes, cuts } = changesOf(run, view);
+  const all = marks.concat(calls.marks);
+  return {
+    marks: all.toSorted((a, b) => a.event.number - b.event.number),
+    bars: bars.concat(calls.bars),
+    cuts: cuts.filter((cut) => cut.to?.at !== cut.from.at),
+    messages,
+    notes,
+    beats: counted(run, heartbeats, all, messages, cuts),
+    clients: calls.clients,
+    columnOf: (node) => calls.nodes.get(node) ?? node,
+  };
+};
+
+// Heartbeats of one leader with nothing that is drawn in between, as one line of text.
+const counted = (run, heartbeats, marks, messages, cuts) => {
+  const drawn = [...marks.map((mark) => mark.event.number), ...messages.flatMap(({ sent, arrived }) => [sent.number, ...arrived.map((event) => event.number)])];
+  for (const { from, to } of cuts) drawn.push(from.number, (to ?? from).number);
+  drawn.sort((a, b) => a - b);
+  const before = (number) => {
+    let [low, high] = [0, drawn.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (drawn[middle] < number) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+  const groups = new Map();
+  for (const { sent, arrived, losses } of heartbeats) {
+    const key = `${sent.from} ${before(sent.number)}`;
+    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, missed: new Set(), what: "heartbeat" });
+    const group = groups.get(key);
+    group.count += 1;
+    if ((sent.terms ?? []).length > 0) group.what = "message";
+    if (arrived.length > 0 || losses.length === 0) continue;
+    group.lost += 1;
+    group.missed.add(sent.to);
+  }
+  return [...groups.values()].map((group) => {
+    const { count, lost, what } = group;
+    const all = `${count} ${what}${count === 1 ? "" : "s"}`;
+    // Within a group, a server goes by its short name.
+    const to = `to ${[...group.missed].sort((a, b) => a - b).map((node) => nameOf(run, node).split("/").at(-1)).join(" ")}`;
+    // A number stays, that something was lost, and for whom.
+    const labels = lost === 0 ? [all, `${count} ${what === "heartbeat" ? "beat" : "msg"}${count === 1 ? "" : "s"}`]
+      : lost < count ? [`${all}, ${lost} ${to} lost`, `${lost} of ${count} lost, ${to}`, `${lost}/${count} \u00d7 ${to}`]
+      : [`${all}, only ${to}, lost`, `${all} ${to}, lost`, `${count} ${to} lost`, `${count} \u00d7 ${to}`];
+    return { ...group, labels };
+  });
+};

@@ -1,0 +1,225 @@
+//! Runs a lab test as a `#[test]` in this process: first its saved runs (`.run` files), then a few seeds.
+//!
+//! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
+
+mod closing_note;
+mod crash_reporter;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::sync::{LazyLock, Once};
+use std::time::Duration;
+
+use grading::check::{Code, Signature};
+use grading::suites::{self, LabTest, Registry};
+use parking_lot::Mutex;
+
+use self::crash_reporter::CrashReporter;
+use crate::report::{self, Style};
+use crate::run::pool::AS_WORKER;
+use crate::run::pool::protocol::Task;
+use crate::run::sources::{self, Difference};
+use crate::run::{
+    Job, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, once, parse_seed, strictness,
+    variable,
+};
+use crate::worker;
+
+/// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
+pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
+
+/// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
+/// never release it. The time is long because other tests print too, and the machine may be busy.
+const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Runs a lab test as a `#[test]`: under a few seeds, in this process.
+///
+/// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
+/// scenario of an adversary. `LAB_RUN` chooses the run of a file instead, and `LAB_SHRINK=0` reports a run as it is.
+/// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for the long reports.
+///
+/// # Panics
+///
+/// If the test fails under any seed. The report of the first failure is printed.
+pub fn cargo_test(name: &str) {
+    match (suites::find(name), suites::part_of_compiled(name)) {
+        (Some(test), _) => cargo_test_of(test),
+        (None, Some(part)) => {
+            suites::check_course().unwrap_or_else(|error| panic!("{error}"));
+            panic!("{name} cannot run, since this workspace has no part {part}; remove its #[test]")
+        }
+        (None, None) => panic!("{name} is not in the registry of tests/suites/raft/harness/src/suites"),
+    }
+}
+
+/// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`].
+pub fn cargo_test_of(test: &'static LabTest) {
+    let registry = Registry { parts: &[], tests: vec![test] };
+    if std::env::var_os(AS_WORKER).is_some() {
+        worker::serve(&registry);
+        labsim::exit(0);
+    }
+    suites::check_course().unwrap_or_else(|error| panic!("{error}"));
+    // Files that were saved after cargo checked them are built next time; files that cargo missed are not.
+    static MISSED: LazyLock<Option<Difference>> =
+        LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));
+    if let Some(missed) = &*MISSED {
+        panic!("{}", missed.refusal_of_tests());
+    }
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| report::to_stderr(&report::std_use_warnings(Style::for_stderr(false))));
+    let mut crash_reporter = CrashReporter::start();
+    let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
+    if let Some(report) = failed {
+        if suites::find(test.name).is_some() {
+            closing_note::arrange(test.name);
+        }
+        fail(report, crash_reporter);
+    }
+}
+
+/// Runs `test` with its saved runs and seeds, as the `LAB_` environment variables select them, and returns the report
+/// of the first run that fails. Returns `Err` for an invalid variable or `.run` file.
+fn first_failure(
+    test: &'static LabTest,
+    registry: &Registry,
+    crash_reporter: &mut CrashReporter,
+) -> Result<Option<Report>, String> {
+    let (seeds, case, strictness) = (chosen_seeds()?, chosen_case(test)?, strictness::from_environment()?);
+    let (files, seeds) = match variable("LAB_RUN") {
+        Some(path) => {
+            let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
+            if !saved.belongs_to(case) {
+                report::to_stderr(&format!("{case} is not run: LAB_RUN is a run of {}\n", saved.file.test));
+            }
+            (vec![Ok(saved)], SeedRange { first: 0, end: 0 })
+        }
+        None if seeds.len() == 1 => (Vec::new(), seeds),
+        None => (Saved::all(), seeds),
+    };
+    for saved in files {
+        let Some(saved) = Some(saved?).filter(|saved| saved.belongs_to(case)) else { continue };
+        let job = saved.find_job(registry, strictness)?;
+        crash_reporter.begins(&saved.path);
+        let report = worker::execute(job, Mode::Simulated, &Task::Replay(saved));
+        if report.run.failure().is_some() {
+            return Ok(Some(report));
+        }
+        report::to_stderr(&report::file_verdict(&report));
+        print_new_warnings(&report);
+    }
+    for job in seeds.iter().map(|seed| Job { case, seed, strictness }) {
+        crash_reporter.begins(&job.to_string());
+        announce_if_uncaptured(job);
+        let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
+        if !report.run.process.must_exit() {
+            // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
+            if !once::printing_works(PRINT_TIMEOUT) {
+                end_process(&format!("test {case} seed {} keeps the lock on what tests print to\n", job.seed));
+            }
+            print!("{}", report::remarks(&report.run));
+        }
+        if report.run.failure().is_some() {
+            return Ok(Some(report));
+        }
+        print_new_warnings(&report);
+        if report.run.process.is_thread_abandoned() {
+            break; // The thread may still spin.
+        }
+    }
+    Ok(None)
+}
+
+/// With `--nocapture`, says which run prints the lines that follow, and once how to get their servers and times.
+fn announce_if_uncaptured(job: Job) {
+    let has_flag = std::env::args().any(|word| word == "--nocapture" || word == "--no-capture");
+    if !has_flag && variable("RUST_TEST_NOCAPTURE").is_none_or(|value| value == "0") {
+        return;
+    }
+    static NOTED: Once = Once::new();
+    if suites::find(job.case.test.name).is_some() {
+        NOTED.call_once(|| println!("note: `cargo lab replay {job}` shows each printed line with its server and time"));
+    }
+    println!("-- run {job}");
+}
+
+/// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
+fn chosen_seeds() -> Result<SeedRange, String> {
+    match (variable("LAB_SEED"), variable("LAB_SEEDS")) {
+        (Some(_), Some(_)) => Err("both LAB_SEED and LAB_SEEDS are set; unset one of them".to_owned()),
+        (Some(seed), None) => parse_seed(&seed).map(SeedRange::only).map_err(|error| format!("LAB_SEED: {error}")),
+        (None, Some(seeds)) => seeds.parse().map_err(|error| format!("LAB_SEEDS: {error}")),
+        (None, None) => Ok(CARGO_TEST_SEEDS),
+    }
+}
+
+/// Returns the test case to run: all of `test`, or only one scenario of an adversary test if the variable `LAB_ONLY`
+/// gives its number.
+fn chosen_case(test: &'static LabTest) -> Result<TestCase, String> {
+    let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
+    let scenario = variable("LAB_ONLY").map(number).transpose();
+    scenario.and_then(|scenario| TestCase::new(test, scenario)).map_err(|error| format!("LAB_ONLY: {error}"))
+}
+
+/// Prints the warnings that no test of this process has printed yet. The test runner would not show the captured
+/// output of a test that passes.
+fn print_new_warnings(report: &Report) {
+    static PRINTED: Mutex<BTreeSet<Signature>> = Mutex::new(BTreeSet::new());
+    let mut printed = PRINTED.lock();
+    let text = report::warnings(report, Style::for_stderr(false), |warning| printed.insert(warning.signature()));
+    if !text.is_empty() {
+        report::to_stderr(&format!("\n{text}"));
+    }
+}
+
+/// Reduces a failed run to a smaller one that still fails, for its report. If shrinking is off or not possible, repeats
+/// the run with event recording.
+///
+/// This very `#[test]` runs the trials in another process. So their output is not shown, they stop at no breakpoint,
+/// and a trial that dies harms no other test. The test runner names each thread after its test.
+fn investigate(run: Run) -> Report {
+    let thread = std::thread::current();
+    let is_wanted = variable("LAB_SHRINK").is_none_or(|value| value != "0");
+    let name = thread.name().filter(|name| is_wanted && name.ends_with(run.job.case.test.name));
+    let (mut trials, mut here) = (name.map(|name| Pool::of_test(&Setting::of(1), name)), worker::pool(&Setting::of(0)));
+    let shrunk = trials.as_mut().and_then(|pool| pool.shrink(&run));
+    let mut report = shrunk.map_or_else(|| here.explain(run.clone()), |shrunk| shrunk.report);
+    trials.unwrap_or(here).add_scenario(&mut report, &run, ShrinkBudget::REPORT);
+    report
+}
+
+/// Returns the name of another test in this process that has already failed in the same way, so that this run's report
+/// can be short. Otherwise it records this run's test as the first with that failure.
+fn reported_by(run: &Run) -> Option<String> {
+    type Mistake = (Code, Option<String>);
+    static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());
+    let (finding, own) = (run.finding()?, run.job.case.to_string());
+    // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
+    let place = finding.place.clone().filter(|_| finding.rule.is_none());
+    let first = FIRST.lock().entry((finding.code, place)).or_insert(own.clone()).clone();
+    (first != own).then_some(first)
+}
+
+fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
+    let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
+    let must_exit = failed.run.process.must_exit();
+    let report = match reported_by(&failed.run).filter(|_| !style.is_verbose && !must_exit) {
+        Some(first) => report::repeated(&failed, &first, style),
+        None if failed.saved.is_some() => report::full_report(&failed, style),
+        None => report::full_report(&investigate(failed.run), style),
+    };
+    let report = report + &report::std_use_reminder();
+    drop(crash_reporter);
+    if must_exit {
+        end_process(&report);
+    }
+    print!("{report}");
+    // The report is complete. A panic message would only repeat it.
+    std::panic::resume_unwind(Box::new("see the report above"))
+}
+
+/// Prints `why` to standard error, past the test runner's output capture, and exits the process.
+fn end_process(why: &str) -> ! {
+    report::to_stderr(&format!("{why}  it has ended the process: the other tests of it are not run\n"));
+    labsim::exit(101)
+}

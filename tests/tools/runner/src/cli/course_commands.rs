@@ -1,0 +1,92 @@
+//! Forwards the subcommands that other packages implement, such as the maintainers' `cargo lab bugs`.
+//!
+//! `cargo lab` lists and starts them, so that a user has one command for everything, and builds such a package only when
+//! it is needed. A student's workspace lacks the packages that have or need the solution.
+
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+/// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. The list lacks
+/// the later subcommands, because a longer array would change its type.
+pub const COURSE_VERBS: [(&str, &str); 2] = [
+    ("bugs", "Put known bugs into a copy of the solution, and see what finds them"),
+    ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
+];
+
+/// A program of the workspace.
+struct Program {
+    /// The package's folder in `tests/tools`.
+    folder: &'static str,
+    package: &'static str,
+    name: &'static str,
+    /// The names and help texts of the subcommands that the program implements.
+    verbs: &'static [(&'static str, &'static str)],
+}
+
+const SUBMIT: Program = Program {
+    folder: "submit",
+    package: "submit",
+    name: "lab-submit",
+    verbs: &[("submit", "Check your work with more seeds than the grade has, and pack it into a hand-in")],
+};
+
+const GRADER: Program = Program {
+    folder: "grader",
+    package: "grader",
+    name: "lab-grader",
+    verbs: &[("grade", "Grade the hand-ins of a class")],
+};
+
+const COURSE: Program = Program {
+    folder: "audit",
+    package: "course",
+    name: "course",
+    verbs: &[
+        COURSE_VERBS[0],
+        ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
+        ("mutants", "Make small mechanical changes to a correct Raft, and see which of them the tests find"),
+        COURSE_VERBS[1],
+        ("package", "Make a package of the `lab` command for the students of a course, without the solution"),
+    ],
+};
+
+/// Returns the programs that the workspace at `root` has.
+fn programs(root: &Path) -> impl Iterator<Item = Program> {
+    let is_there = |program: &Program| root.join("tests/tools").join(program.folder).join("Cargo.toml").is_file();
+    [SUBMIT, GRADER, COURSE].into_iter().filter(is_there)
+}
+
+/// Adds the subcommands of the workspace's other programs to the help text.
+pub(super) fn extended(command: clap::Command, root: &Path) -> clap::Command {
+    let verbs = programs(root).flat_map(|program| program.verbs);
+    command.subcommands(verbs.map(|(name, about)| clap::Command::new(name).about(about)))
+}
+
+/// Runs another program of the workspace with the arguments of this process, if that program implements the subcommand.
+pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
+    let words = Vec::from_iter(std::env::args_os().skip(1));
+    let verb = words.first()?.to_str()?;
+    // `report` joins the results of sweeps, which are files, and those of `lab grade`, which are folders.
+    let is_about_class = verb == "report" && words[1..].iter().any(|word| Path::new(word).is_dir());
+    let verb = if is_about_class { "grade" } else { verb };
+    let Some(program) = programs(root).find(|program| program.verbs.iter().any(|(name, _)| *name == verb)) else {
+        let advice =
+            "a starter has no grader; instructors call their installed command here: `lab grade` or `lab report`";
+        return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
+    };
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.arg("run").arg("--quiet").arg("--manifest-path").arg(root.join("Cargo.toml"));
+    cargo.args(["--package", program.package, "--bin", program.name, "--"]).args(&words);
+    Some(start(cargo).map_err(|error| format!("cargo cannot be started: {error}")))
+}
+
+/// Lets the command take the place of this process, so that it gets all signals.
+#[cfg(unix)]
+fn start(mut command: Command) -> std::io::Result<ExitCode> {
+    Err(std::os::unix::process::CommandExt::exec(&mut command))
+}
+
+#[cfg(not(unix))]
+fn start(mut command: Command) -> std::io::Result<ExitCode> {
+    Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
+}

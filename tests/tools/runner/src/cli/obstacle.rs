@@ -1,0 +1,97 @@
+//! Describes a failed run for `lab watch` and `lab next`: its report, its place in the handout, and the hints.
+//!
+//! A step has a task and hints of its own. A graded test has the sections "Task" and "Hints" of its part's handout.
+
+use std::path::Path;
+
+use course_config::Course;
+use grading::check::Kind;
+use grading::suites::Registry;
+use guide::message::Obstacle;
+
+use crate::report;
+use crate::run::Report;
+
+/// The words in the message of each stub of a skeleton.
+const STUB: &str = "not implemented yet";
+/// Explains a step's report that speaks of a slow or a fast clock.
+const CLOCKS: &str = " The step changes the speed of clocks, to choose who times out.";
+
+/// True if the run has failed because it has reached a stub of the skeleton.
+pub(super) fn is_unwritten(report: &Report) -> bool {
+    report.run.finding().is_some_and(|finding| finding.message().contains(STUB))
+}
+
+pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, root: &Path) -> Obstacle {
+    let test = report.run.job.case.test;
+    let steps = Vec::from_iter(registry.steps().filter(|step| step.test.part.name == test.part.name));
+    let (part, page) = (test.part.name.to_uppercase(), course.part(test.part.name).map_or("", |part| &part.page));
+    let obstacle = Obstacle {
+        test: test.name.to_owned(),
+        steps: steps.len(),
+        report: report::guided_report(report),
+        is_unwritten: is_unwritten(report),
+        page: report.page.clone(),
+        exit_code: report.run.kind().unwrap_or(Kind::Harness).exit_code(),
+        ..Obstacle::default()
+    };
+    if let Some((passed, step)) = steps.iter().enumerate().find(|(_, step)| step.test.name == test.name) {
+        let (line, task) = step.passage().map_or((1, String::new()), |passage| (passage.line, passage.text));
+        let clocks = if obstacle.report.contains("clock runs") { CLOCKS } else { "" };
+        return Obstacle {
+            situation: format!("{}{clocks}", step.situation).trim_start().to_owned(),
+            headline: format!("{part}, step {} of {}: {}", passed + 1, steps.len(), test.title),
+            steps_passed: passed,
+            place: format!("Task {} in {page}:{line}", step.task),
+            task,
+            hints: step.hints.iter().map(|hint| (*hint).to_owned()).collect(),
+            ..obstacle
+        };
+    }
+    let handout = std::fs::read_to_string(root.join(page)).unwrap_or_default();
+    // Where there are steps, they have led through all tasks.
+    let (place, task) = match section(&handout, "Task").filter(|_| steps.is_empty()) {
+        Some((line, task)) => (format!("The tasks in {page}:{line}"), task),
+        None => (format!("The handout is {page}."), String::new()),
+    };
+    let hints = section(&handout, "Hints").map_or(Vec::new(), |(_, hints)| items(&hints));
+    let headline = format!("{part}, test {}: {}", test.name, test.title);
+    Obstacle { headline, steps_passed: steps.len(), place, task, hints, ..obstacle }
+}
+
+/// Returns the line of the heading `## title` in a handout, and the text below it.
+fn section(handout: &str, title: &str) -> Option<(usize, String)> {
+    let mut lines = (1..).zip(handout.lines());
+    let (line, _) = lines.find(|(_, line)| line.strip_prefix("## ").is_some_and(|own| own.starts_with(title)))?;
+    let text = Vec::from_iter(lines.map(|(_, line)| line).take_while(|line| !line.starts_with("## ")));
+    Some((line, text.join("\n").trim().to_owned()))
+}
+
+/// Returns the items of the list in a section. The further lines of an item are indented.
+fn items(section: &str) -> Vec<String> {
+    section.replace("\n  ", " ").lines().filter_map(|line| line.strip_prefix("- ")).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hints_are_the_items_of_their_section() {
+        let handout =
+            "- No.\r\n## Hints\r\n\r\n- One,\r\n  and more.\r\n- Two.\r\n\r\n**Not asked**\r\n## End\r\n- No.";
+        let (line, hints) = section(handout, "Hints").expect("it is there");
+        assert_eq!((line, items(&hints)), (2, vec!["One, and more.".to_owned(), "Two.".to_owned()]));
+        assert_eq!(section(handout, "Task"), None);
+    }
+
+    #[test]
+    fn every_handout_has_tasks_and_hints() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
+        for part in Course::read(&root).expect("the course is valid").parts {
+            let handout = std::fs::read_to_string(root.join(&part.page)).expect("the page is there");
+            let hints = section(&handout, "Hints").map_or(0, |(_, hints)| items(&hints).len());
+            assert!(section(&handout, "Task").is_some() && hints > 0, "{}", part.page);
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Lets a red run go on past its violation, to find out what the run costs.
+//!
+//! A run that breaks a safety rule of Raft ends there, and is reported there. For its points it is made again, and goes
+//! on until harm or until the end of its test. Both runs take the same steps up to the violation.
+
+use grading::check::{Class, Code, Harm};
+use grading::watch::Strictness;
+use serde::{Deserialize, Serialize};
+
+use super::harm_search::harm_of;
+use super::job::Job;
+use super::result::Run;
+
+/// How a run ends if it goes on past its violation of a safety rule of Raft.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Continuation {
+    /// True if the test then passes, so that the run keeps its share of the test's points.
+    pub passed: bool,
+    /// The code of the finding that then fails the run.
+    pub code: Option<String>,
+    /// The harm that the run then shows.
+    pub harm: Option<Harm>,
+    /// True if the run then shows harm, or breaks a safety rule that needs no harm, such as a rule of lab 4.
+    pub limits_part: bool,
+    /// True if the run then hangs or dies, and has to be stopped.
+    #[serde(skip)]
+    pub(crate) was_stopped: bool,
+}
+
+impl Continuation {
+    /// Returns the job that goes on where `run` has ended, if `run` has broken a safety rule of Raft without harm.
+    pub(crate) fn job_after(run: &Run) -> Option<Job> {
+        run.finding().is_some_and(Harm::is_needed_for).then_some(Job { strictness: Strictness::UntilHarm, ..run.job })
+    }
+
+    /// Judges the run `continued`, which has gone on where the run `red` has ended.
+    pub(crate) fn of(red: &Run, continued: &Run) -> Self {
+        let end = continued.finding();
+        // A run whose process has died leaves no findings but its end.
+        let after_red = || Harm::after(red.finding()?, end?).filter(|_| continued.process.has_died());
+        let harm = harm_of(continued).or_else(after_red);
+        let mut findings = continued.warnings.iter().chain(end);
+        let breaks_other_rule = findings.any(|finding| {
+            finding.class() == Class::Safety && !Harm::is_needed_for(finding) && Harm::of(finding).is_none()
+        });
+        let is_fatal = |code: Code| match red.job.strictness {
+            Strictness::Only(fatal) => code == fatal,
+            Strictness::Strict => code.class() == Class::Warning,
+            _ => false,
+        };
+        let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.code));
+        Self {
+            passed: end.is_none() && !continued.is_unknown() && !breaks_other_rule && !has_fatal_warning,
+            code: end.map(|end| end.code.name().to_owned()),
+            harm,
+            limits_part: harm.is_some() || breaks_other_rule,
+            was_stopped: continued.had_to_be_stopped(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::check::Finding;
+
+    use super::*;
+
+    /// Judges a run that breaks the rules of `violations` one after the other, and then ends with `end`.
+    fn judged(violations: &[Code], end: Option<Code>) -> (bool, Option<Harm>, bool) {
+        let red = Run::sample("adversary_2b", 0, Some(Finding::new(violations[0])));
+        assert!(Continuation::job_after(&red).is_some());
+        let warnings = violations.iter().copied().map(Finding::new).collect();
+        let continued = Run { warnings, ..Run::sample("adversary_2b", 0, end.map(Finding::new)) };
+        let Continuation { passed, harm, limits_part, .. } = Continuation::of(&red, &continued);
+        (passed, harm, limits_part)
+    }
+
+    #[test]
+    fn a_run_keeps_its_share_if_it_passes_and_limits_its_part_if_it_shows_harm() {
+        use Code::*;
+        assert_eq!(judged(&[GapAccepted], None), (true, None, false));
+        assert_eq!(judged(&[GapAccepted], Some(NoProgress)), (false, None, false));
+        assert_eq!(judged(&[GapAccepted], Some(CommandsAppliedDiffer)), (false, Some(Harm::ReplacedCommand), true));
+        assert_eq!(judged(&[GapAccepted], Some(MinorityAnswers)), (false, Some(Harm::WrongAnswer), true));
+        assert_eq!(judged(&[GapAccepted, FrozenShardServed], None), (false, None, true));
+    }
+
+    #[test]
+    fn a_panic_or_a_hang_is_harm_only_after_a_violation_that_needs_no_view() {
+        use Code::*;
+        let stopped = (false, Some(Harm::StoppedServer), true);
+        assert_eq!(judged(&[GapAccepted], Some(Panic)), (false, None, false));
+        assert_eq!(judged(&[EntriesSentDiffer], Some(Panic)), stopped);
+        assert_eq!(judged(&[GapAccepted, EntriesSentDiffer], Some(Deadlock)), stopped);
+        assert_eq!(judged(&[EntriesSentDiffer], Some(NoLeader)), (false, None, false));
+    }
+
+    #[test]
+    fn a_panic_in_the_checks_of_any_lab_is_no_harm() {
+        let harm = |place: &str| {
+            let mut panic = Finding::new(Code::Panic);
+            panic.place = Some(place.to_owned());
+            Harm::after(&Finding::new(Code::EntriesSentDiffer), &panic)
+        };
+        assert_eq!(harm("tests/suites/shards/checks/src/driver.rs:7:1"), None);
+        assert_eq!(harm("raft/src/tests/helpers.rs:7:1"), Some(Harm::StoppedServer));
+    }
+
+    #[test]
+    fn only_a_violation_of_raft_goes_on() {
+        for code in [Code::NoProgress, Code::NotLinearizable, Code::TwoHolders, Code::TwoConfigurations] {
+            assert!(Continuation::job_after(&Run::sample("count_2b", 0, Some(Finding::new(code)))).is_none(), "{code}");
+        }
+    }
+}
