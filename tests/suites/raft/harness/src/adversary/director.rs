@@ -19,11 +19,11 @@ use labsim::decision::Kind::Operation;
 use labsim::time::Duration;
 use raft_interface::Term;
 
+use super::background_client::Client;
+use super::down::Down;
 pub(super) use super::injector::Leader;
 use super::injector::{Injector, Later, SIDE_LANE};
-use super::plan::Client;
 use super::rng::Rng;
-use super::scenario::Down;
 use super::triggers::{FaultAction, Trigger};
 use crate::check::{Code, Finding};
 use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};

@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 use labsim::time::Duration;
 use raft_interface::{Bytes, Index, Term};
 
+use super::allowed::Allowed;
 use super::director::Director;
-use super::recipes::Allowed;
 use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
 /// How long a bare majority of the servers may take to elect a leader and commit a command, once all faults are

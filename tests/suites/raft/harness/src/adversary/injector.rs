@@ -8,7 +8,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft_interface::Term;
 
-use super::script::ScriptState;
+use super::script_state::ScriptState;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
 

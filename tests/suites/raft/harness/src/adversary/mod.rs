@@ -27,8 +27,11 @@
 //! Boundary: plays on a `Lab`. Knows its part only by the recipe.
 
 mod aimed_faults;
+mod allowed;
+mod background_client;
 mod clients;
 mod director;
+mod down;
 mod fault_profile;
 mod heal;
 mod injector;
@@ -39,14 +42,17 @@ mod rng;
 mod scenario;
 mod scenarios;
 pub mod script;
+mod script_state;
 mod swarm;
 mod triggers;
 
 pub use self::aimed_faults::aimed_faults;
+pub use self::allowed::Allowed;
+pub use self::background_client::Client;
 pub use self::fault_profile::FaultProfile;
-pub use self::plan::{Client, Episode, Plan};
+pub use self::plan::{Episode, Plan};
 pub use self::play::run;
-pub use self::recipes::{Allowed, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
+pub use self::recipes::{RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 pub use self::scenarios::ScenarioKind;
 pub(crate) use self::swarm::generate;
 pub use self::triggers::{FaultAction, Moment, Trigger};

@@ -10,25 +10,13 @@ use std::fmt;
 use labsim::time::Duration;
 use raft_interface::Index;
 
+use super::background_client::Client;
 use super::fault_profile::FaultProfile;
 use super::recipes::Recipe;
 use super::rng::Rng;
 use super::scenario::{Scenario, ScenarioContext};
 use super::scenarios::ScenarioKind;
 use super::triggers::Trigger;
-
-/// The settings of an episode's background client, which periodically submits an extra command to every server. Only
-/// servers that claim to lead accept it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Client {
-    /// The shortest and the longest pause between two commands of the background client, in milliseconds.
-    pub every_ms: (u64, u64),
-    /// How long the background client offers commands before the scenario's faults begin, in milliseconds.
-    pub before_ms: u64,
-    /// Whether the background client keeps submitting commands while the scenario's faults are injected. If false, it
-    /// stops just before the scenario begins.
-    pub stays: bool,
-}
 
 /// One stage of an adversary run: a script of faults, plus its network conditions, event-driven faults and background
 /// client.
@@ -151,7 +139,7 @@ impl fmt::Display for Episode {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::adversary::{RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_3A, RECIPE_3B};
+    use crate::adversary::recipes::{RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_3A, RECIPE_3B};
 
     const ALL: [Recipe; 6] = [RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_3A, RECIPE_3B];
 

@@ -5,18 +5,8 @@
 //! scenario at the end of a bag: then the others keep their numbers, and do the same as before
 //! under each seed.
 
+use super::allowed::Allowed;
 use super::scenarios::ScenarioKind::{self, *};
-
-/// The features that the adversary of a lab part may use: commands, crashes and snapshots.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Allowed {
-    /// Whether the adversary may offer commands to the servers.
-    pub commands: bool,
-    /// Whether the adversary may crash servers. If not, it isolates them instead.
-    pub crashes: bool,
-    /// Whether the services take snapshots.
-    pub snapshots: bool,
-}
 
 /// The configuration of one lab part's adversary: its allowed faults, cluster sizes and scenarios.
 #[derive(Clone, Copy, Debug)]

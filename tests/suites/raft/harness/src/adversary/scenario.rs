@@ -5,8 +5,9 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::allowed::Allowed;
 use super::director::{Director, Leader};
-use super::recipes::Allowed;
+use super::down::Down;
 use super::rng::Rng;
 use super::triggers::Trigger;
 
@@ -70,20 +71,5 @@ impl ScenarioContext {
     /// Returns `Down::Crash` if crashes are allowed, and `Down::Isolate` otherwise.
     pub(super) fn crash(&self) -> Down {
         if self.allowed.crashes { Down::Crash } else { Down::Isolate }
-    }
-}
-
-/// How a server is taken down.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Down {
-    /// The server crashes, and loses the data that it has not synced.
-    Crash,
-    /// The server keeps running, but is cut off from all others.
-    Isolate,
-}
-
-impl fmt::Display for Down {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if *self == Self::Crash { "crashed" } else { "isolated" })
     }
 }

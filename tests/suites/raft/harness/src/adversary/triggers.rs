@@ -15,7 +15,7 @@ use std::fmt;
 
 use raft_interface::{ServerId, Term};
 
-use super::recipes::Allowed;
+use super::allowed::Allowed;
 use super::rng::Rng;
 use crate::harness::ServerEvent;
 use crate::watch::{MessageEvent, RaftMessage};

@@ -1,6 +1,9 @@
 //! Builds the adversary's fault scenarios in which single servers or all servers crash.
 
-use super::*;
+use super::super::director::{Director, LEADER_LIMIT_MS, NEXT_LIMIT_MS};
+use super::super::rng::Rng;
+use super::super::scenario::{Scenario, ScenarioContext};
+use super::super::triggers::{FaultAction, Moment, Trigger, without_crash};
 
 /// Builds a scenario in which all servers crash, and all or all but one restart. Committed commands must survive on
 /// disk.
@@ -185,14 +188,15 @@ impl Move {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::adversary::{RECIPE_2B, RECIPE_2C, Recipe};
+    use crate::adversary::allowed::Allowed;
 
     #[test]
     fn servers_crash_only_where_they_may() {
-        let crashes = |recipe: Recipe| {
-            let context = ScenarioContext { allowed: recipe.allowed, servers: 5, snapshot_every: 10 };
+        let crashes = |crashes: bool| {
+            let allowed = Allowed { commands: true, crashes, snapshots: false };
+            let context = ScenarioContext { allowed, servers: 5, snapshot_every: 10 };
             (0..50).any(|seed| format!("{:?}", moves(&mut Rng::of_run(seed), &context)).contains("Crash"))
         };
-        assert_eq!([RECIPE_2B, RECIPE_2C].map(crashes), [false, true]);
+        assert_eq!([false, true].map(crashes), [false, true]);
     }
 }

@@ -1,7 +1,12 @@
 //! Builds the adversary's fault scenarios for elections: split votes, late votes, and servers that only receive or only
 //! send.
 
-use super::*;
+use labsim::time::Duration;
+
+use super::super::director::NEXT_LIMIT_MS;
+use super::super::rng::Rng;
+use super::super::scenario::{Scenario, ScenarioContext};
+use super::super::triggers::{FaultAction, Moment, Trigger};
 
 /// Builds a scenario in which messages are slow and several candidates split the votes, so another election follows.
 pub(super) fn contest(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {

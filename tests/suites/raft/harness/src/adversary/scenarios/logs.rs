@@ -1,7 +1,11 @@
 //! Builds the adversary's fault scenarios that make logs diverge: a leader has entries that others lack, or a follower
 //! lags.
 
-use super::*;
+use super::super::director::{DEAF_LIMIT_MS, Director, Leader, NEXT_LIMIT_MS};
+use super::super::down::Down;
+use super::super::rng::Rng;
+use super::super::scenario::{Scenario, ScenarioContext};
+use super::super::triggers::{FaultAction, Moment, Trigger};
 
 /// Builds the scenario of Figure 8. An old entry reaches a majority under a new leader that has added no entry of its
 /// own, and must not count as committed (§5.4.2).

@@ -2,7 +2,9 @@
 
 use raft_config::Configuration;
 
-use super::{DEAF_LIMIT_MS, Director, NEXT_LIMIT_MS, Rng, Scenario, ScenarioContext};
+use super::super::director::{DEAF_LIMIT_MS, Director, NEXT_LIMIT_MS};
+use super::super::rng::Rng;
+use super::super::scenario::{Scenario, ScenarioContext};
 
 /// The names of the three phases of a membership change, for reports.
 const STEPS: [&str; 3] = ["CatchingUp", "Joint", "Stable"];

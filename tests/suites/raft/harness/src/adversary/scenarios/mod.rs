@@ -10,13 +10,8 @@ mod logs;
 mod members;
 mod snapshots;
 
-use labsim::time::Duration;
-
-use super::director::{DEAF_LIMIT_MS, Director, LEADER_LIMIT_MS, Leader, NEXT_LIMIT_MS};
-use super::heal::catch_up_test;
 use super::rng::Rng;
-use super::scenario::{Down, Scenario, ScenarioContext};
-use super::triggers::{FaultAction, Moment, Trigger, without_crash};
+use super::scenario::{Scenario, ScenarioContext};
 
 /// The kind of a fault scenario, without its random parameters. Each lab part's `Recipe` lists the kinds that it plays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -108,7 +103,7 @@ impl ScenarioKind {
     }
 
     /// Returns true if the scenario itself chooses when to activate its triggers (faults that fire on server events),
-    /// by calling [`Director::arm_drawn`]. For all other scenarios they are activated at the start.
+    /// by calling `Director::arm_drawn`. For all other scenarios they are activated at the start.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
     }

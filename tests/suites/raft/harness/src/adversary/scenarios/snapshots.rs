@@ -1,6 +1,13 @@
 //! Builds scripted fault sequences in which a server needs a snapshot, or a snapshot overtakes other messages (§7).
 
-use super::*;
+use labsim::time::Duration;
+
+use super::super::director::{DEAF_LIMIT_MS, Director, Leader, NEXT_LIMIT_MS};
+use super::super::down::Down;
+use super::super::heal::catch_up_test;
+use super::super::rng::Rng;
+use super::super::scenario::{Scenario, ScenarioContext};
+use super::super::triggers::{FaultAction, Moment, Trigger};
 
 /// Builds a fault script in which one server misses entries that the others keep only in a snapshot. Afterwards,
 /// servers that have just restarted must bring others up to date.

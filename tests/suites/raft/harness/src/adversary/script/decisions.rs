@@ -2,6 +2,7 @@
 //!
 //! A decision is named by the step's position in the script, so leaving out one step does not rename the others.
 
+use super::super::script_state::Position;
 use labsim::decision::{self, Kept, Kind, Name};
 use scenario_file::{Action, Repeat, Script, Step};
 
@@ -9,15 +10,6 @@ use scenario_file::{Action, Repeat, Script, Step};
 const OWNERS: u64 = 0x5c_0000_0000;
 /// The number of decisions that one action may have: one for each of its commands.
 const PER_ACTION: u64 = 1 << 10;
-
-/// The position of an action in a script.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Position {
-    pub(super) step: usize,
-    pub(super) action: usize,
-    /// True if the script is added to a test, which may play a script of its own.
-    pub(super) is_added: bool,
-}
 
 /// Returns the name of the decision to take an action, or to offer its command number `command`. Returns `None` for an
 /// action that is always taken.

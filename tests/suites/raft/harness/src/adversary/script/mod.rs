@@ -9,6 +9,7 @@
 //! | `cluster.rs` | starts the cluster that the script's settings describe |
 //! | `player.rs` | goes through the steps, waits, and takes the actions that take time |
 //! | `moments.rs` | recognises the moments that steps wait for |
+//! | `triggered_steps.rs` | takes the actions of a step whose moment has come, or leaves them to the player |
 //! | `faults.rs` | injects the faults that take no time |
 //! | `decisions.rs` | lets shrinking leave out steps, and lists the steps that remain |
 //! | `call_numbers.rs` | records the number by which a step can name each message |
@@ -19,6 +20,7 @@ mod decisions;
 mod faults;
 mod moments;
 mod player;
+mod triggered_steps;
 
 use std::sync::Arc;
 
@@ -27,13 +29,12 @@ use scenario_file::{Part, Script, Setting};
 pub(crate) use self::call_numbers::record_call_numbers;
 pub(crate) use self::cluster::{launch, setup_of};
 pub use self::decisions::kept_steps;
-pub(super) use self::moments::ScriptState;
 use self::player::Player;
+use super::allowed::Allowed;
 use super::clients::Calls;
 use super::director::Director;
 use super::heal::{begin_recovery, heal_test};
 use super::injector::Injector;
-use super::recipes::Allowed;
 use crate::harness::Lab;
 
 /// Plays the script on the cluster that [`launch`] has started for it, and then checks that the cluster recovers.

@@ -1,6 +1,6 @@
 //! Recognises the moments that the steps of a script wait for, among the messages, writes and changes of all servers.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labrpc::{CallPhase, ObservedMessage};
@@ -8,70 +8,19 @@ use labsim::node::Node;
 use scenario_file::{Change, Event, Moment, Phase, Repeat, Rpc, Script, Step, Target};
 
 use super::super::injector::{Injector, Leader, State};
+use super::super::script_state::{Call, Context, Party, ScriptState};
 use super::super::triggers;
-use super::decisions::Position;
 use crate::harness::{Lab, ServerEvent};
 use crate::student::{Contents, student};
 
 /// The methods of Figures 2 and 13.
 const PAPER_RPCS: [&str; 3] = ["RequestVote", "AppendEntries", "InstallSnapshot"];
 
-/// A server or a client, by its number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Party {
-    Server(usize),
-    Client(usize),
-}
-
-/// The circumstances of the event that has triggered a step. The default is for a step that waits for no moment.
-#[derive(Clone, Copy, Default, Debug)]
-pub(super) struct Context {
-    /// The server or client that caused the event.
-    pub(super) it: Option<Party>,
-    /// The other end of the event's message.
-    pub(super) peer: Option<Party>,
-    /// The number of the message's call, and the point that the call has reached.
-    pub(super) message: Option<(u64, CallPhase)>,
-    /// True if the event is the end of a critical section, where no thread may wait or die.
-    pub(super) is_in_lock: bool,
-}
-
 /// An event, in the form in which it is compared with the moments of a script.
 #[derive(Clone, Copy)]
 enum Occurrence<'a> {
     Change(Change),
     Message { phase: Phase, method: &'a str, call: Call },
-}
-
-/// What is remembered of a call's request, so that a moment about its reply can refer to it.
-#[derive(Clone, Copy, Default, Debug)]
-struct Call {
-    /// The position of the call among the calls of its method between its two ends, counted from 1.
-    number: u64,
-    has_entries: bool,
-}
-
-/// The progress of a script that is being played: the steps that wait for their moments, and the names of servers.
-#[derive(Default)]
-pub(in crate::adversary) struct ScriptState {
-    pub(super) script: Arc<Script>,
-    /// The positions of the steps that wait for their moments.
-    pub(super) armed: Vec<usize>,
-    /// The positions of the steps that were armed, and whose moments have never come.
-    missed: BTreeSet<usize>,
-    pub(super) names: BTreeMap<String, usize>,
-    /// For each server that was paused, the time at which its last pause ends.
-    pub(super) paused_until: BTreeMap<usize, std::time::Duration>,
-    /// The triggered actions that take time, which the player's thread has not taken yet.
-    pub(super) pending: VecDeque<(Position, Context)>,
-    /// True if the steps are added to a test, and none has been triggered. No thread plays the script until then.
-    pub(super) lacks_player: bool,
-    /// The clients of which a server has received a request.
-    pub(super) heard_clients: BTreeSet<usize>,
-    /// Each call so far, at the index of its number in the network.
-    calls: Vec<Call>,
-    /// The number of calls so far, by their caller, their server and their method.
-    counts: BTreeMap<(Party, Party, &'static str), u64>,
 }
 
 impl Injector {

@@ -7,12 +7,12 @@ use labsim::time::Duration;
 use raft_interface::Term;
 use scenario_file::{Action, Network, Repeat, Script, Step, Target};
 
-use super::super::FaultProfile;
 use super::super::director::{Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
+use super::super::fault_profile::FaultProfile;
 use super::super::injector::Injector;
-use super::decisions::{Position, blocks, keeps_block, keeps_wait};
+use super::super::script_state::{Context, Position};
+use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
-use super::moments::Context;
 use crate::harness::{Client, Lab, for_declared_timeouts};
 
 /// The key that `read` and `write` use. The clients that call all the time use it too.

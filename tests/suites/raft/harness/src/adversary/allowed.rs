@@ -1,0 +1,12 @@
+//! Defines [`Allowed`], which says what the adversary of a lab part may do.
+
+/// The features that the adversary of a lab part may use: commands, crashes and snapshots.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Allowed {
+    /// Whether the adversary may offer commands to the servers.
+    pub commands: bool,
+    /// Whether the adversary may crash servers. If not, it isolates them instead.
+    pub crashes: bool,
+    /// Whether the services take snapshots.
+    pub snapshots: bool,
+}

@@ -1,0 +1,41 @@
+//! Takes the actions of the steps whose moment has come, or leaves them to the player's thread.
+
+use std::sync::Arc;
+
+use labsim::thread;
+use scenario_file::Action;
+
+use super::super::injector::Injector;
+use super::super::script_state::{Context, Position};
+use super::faults::takes_time;
+use super::player::Player;
+use crate::harness::Lab;
+
+impl Injector {
+    /// Takes the actions of the triggered steps. From a step's first action that takes time on, its actions are left to
+    /// the player's thread, except for the actions on the message.
+    pub(super) fn trigger(&self, lab: &Lab, steps: &[usize], context: Context) {
+        let (script, lacks_player) =
+            self.with_script(|state| (Arc::clone(&state.script), std::mem::take(&mut state.lacks_player)));
+        let mut stops = Vec::new();
+        for &step in steps {
+            let mut is_left = false;
+            for (action, own) in script.steps[step].actions().iter().enumerate() {
+                // Releasing messages takes a lock.
+                is_left |= takes_time(own) || context.is_in_lock && *own == Action::Release;
+                let at = Position { step, action, is_added: script.test.is_some() };
+                if is_left && !matches!(own, Action::Drop | Action::Delay(_) | Action::Duplicate(_)) {
+                    self.with_script(|state| state.pending.push_back((at, context)));
+                } else {
+                    stops.extend(self.inject_action(lab, at, own, context));
+                }
+            }
+        }
+        if lacks_player {
+            lab.allow_other_restarts();
+            let (lab, injector) = (lab.clone(), self.shared());
+            thread::spawn_off_node("scenario", move || Player::beside_test(&lab, injector));
+        }
+        self.stop_servers(lab, stops, context);
+    }
+}
