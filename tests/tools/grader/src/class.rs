@@ -12,11 +12,12 @@ use indicatif::{ProgressBar, ProgressStyle};
 use starter::Files;
 
 use crate::files::{self, at};
-use crate::grade::{Assignment, Grade, PartGrade, Status, points};
+use crate::grade::{Assignment, Grade, PartGrade, points};
 use crate::grader::{Grader, Searches};
 use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::interrupt::interrupted;
 use crate::journal::{Entry, Journal, Limits};
+use crate::status::Status;
 use crate::student_report::SAVED_RUN;
 use crate::workspace::is_source_of;
 use crate::{results, student_report};

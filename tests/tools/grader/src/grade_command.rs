@@ -9,7 +9,7 @@ use starter::Sources;
 
 use crate::class::Class;
 use crate::files::{self, at};
-use crate::grade::{Assignment, Grade, Status};
+use crate::grade::{Assignment, Grade};
 use crate::grader::{Grader, MachineOptions};
 use crate::hand_in;
 use crate::interrupt::{interrupted, note_signals};
@@ -18,6 +18,7 @@ use crate::kit::{self, KitOptions};
 use crate::results::{self, ResultOptions};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
+use crate::status::Status;
 use crate::workspace::Workspace;
 
 /// The exit code for a fault of the machine, as in all commands of the labs.

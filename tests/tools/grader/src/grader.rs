@@ -10,10 +10,11 @@ use course_config::{Part, without_unsafe_words};
 use starter::Files;
 
 use crate::framework::{Framework, Toolchain};
-use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, Status};
+use crate::grade::{AssignedPart, Assignment, Grade, PartGrade};
 use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::program::{CompileError, Program};
 use crate::sandbox::{Limit, Sandbox};
+use crate::status::Status;
 use crate::sweep::Sweep;
 use crate::workspace::{Workspace, is_source_of};
 use crate::{compiler_notes, refusals};

@@ -49,6 +49,7 @@ mod report_command;
 mod results;
 mod sandbox;
 mod secret;
+mod status;
 mod student_report;
 mod sweep;
 mod timestamp;

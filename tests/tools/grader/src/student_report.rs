@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use starter::Files;
 
 use crate::files::at;
-use crate::grade::{Assignment, Grade, Status, points};
+use crate::grade::{Assignment, Grade, points};
 use crate::grader::Build;
 use crate::program::Program;
+use crate::status::Status;
 
 /// How long each step towards a report may take, such as shrinking the worst run.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);

@@ -6,13 +6,15 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+use super::entry_kind::Kind;
 use super::gradescope::{self, METADATA, Teams};
+use super::meter::Meter;
 use super::names::{self, EntryPath};
+use super::platform;
 use super::roster::{self, Layout};
-use super::upload::{Kind, Packed, Upload};
-use super::walk::Meter;
+use super::student_uploads::HandIn;
+use super::upload::{Packed, Upload};
 use super::zip_file::{Run, ZipFile};
-use super::{HandIn, platform};
 
 /// The most uploads in a download. An archive with more is taken for the hand-in of one student.
 const UPLOADS_MAX: usize = 100_000;
@@ -39,7 +41,7 @@ fn uploads(zip: &ZipFile, path: &Path) -> Option<Vec<Upload>> {
     let listed = zip.each(None, |entry| {
         // An entry that escapes may lie outside of the wrappers. It is refused when its upload is read.
         let depth = if entry.path.names.starts_with(&wrappers) { wrappers.len() } else { 0 };
-        let is_listed = |name: &&String| entry.path.escapes || (depth == wrappers.len() && !names::is_hidden(name));
+        let is_listed = |name: &&String| entry.path.escapes || (depth == wrappers.len() && !platform::is_hidden(name));
         let name = entry.path.names.get(depth).filter(is_listed);
         let continues = previous.as_ref() == name;
         previous = name.cloned();
@@ -66,7 +68,7 @@ fn wrappers(zip: &ZipFile) -> io::Result<Vec<String>> {
         let is_file = entry.kind != Kind::Folder;
         // The folder of a student is no wrapper, even if it is the only one.
         let student = names.iter().position(|name| platform::moodle(name).is_some());
-        if !escapes && (is_file || student.is_some()) && !names.iter().any(|name| names::is_hidden(name)) {
+        if !escapes && (is_file || student.is_some()) && !names.iter().any(|name| platform::is_hidden(name)) {
             names.truncate(student.unwrap_or(names.len().saturating_sub(1)));
             let common = common.get_or_insert_with(|| names.clone());
             common.truncate(common.iter().zip(&names).take_while(|(a, b)| a == b).count());

@@ -7,13 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use super::entry_kind::Kind;
 use super::gradescope::{self, METADATA, Teams};
 use super::names::{self, listed};
 use super::roster::{self, Layout};
-use super::upload::{Kind, Upload};
+use super::student_uploads::HandIn;
+use super::upload::Upload;
 use super::walk::{self, Limits};
-use super::{HandIn, bulk, platform};
-use crate::grade::Status;
+use super::{bulk, platform};
+use crate::status::Status;
 
 /// The most folders around a class.
 const WRAPPERS_MAX: usize = 4;
@@ -80,7 +82,7 @@ impl Search<'_> {
     }
 
     fn look_into(&self, folder: Upload, mut children: Vec<Upload>, depth: usize) -> Result<Finding, String> {
-        children.retain(|child| !names::is_hidden(&child.name));
+        children.retain(|child| !platform::is_hidden(&child.name));
         if Layout::of(&children) != Layout::Plain {
             return Ok(Finding::Class(class(children)?));
         }

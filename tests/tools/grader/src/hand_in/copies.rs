@@ -11,11 +11,14 @@ use std::path::PathBuf;
 use course_config::HandInRules;
 use starter::Files;
 
+use super::contents::Contents;
+use super::defect::Defect;
+use super::entry_kind::Kind;
 use super::format::{self, Format};
 use super::names::{self, listed, shown};
-use super::upload::{Kind, Upload};
-use super::{Contents, Defect, platform};
-use crate::grade::Status;
+use super::platform;
+use super::upload::Upload;
+use crate::status::Status;
 
 /// The most copies of one crate. With the next limit, it bounds the memory.
 const COPIES_MAX: usize = 10;
@@ -204,14 +207,14 @@ impl<'a> Copies<'a> {
         if self.takes_bare_src {
             // The archive `src.zip` has the folder, or else the files of the folder.
             let has_files = |at: usize| path.get(at + 1).is_some_and(|next| next != "src");
-            let is_src = |&at: &usize| path[at] == "src" || (has_files(at) && names::stands_for(&path[at], "src"));
+            let is_src = |&at: &usize| path[at] == "src" || (has_files(at) && platform::stands_for(&path[at], "src"));
             return (0..path.len()).find(is_src).map(|at| (0, at + 1));
         }
         (1..=path.len()).filter(|length| path[length - 1] == "src").find_map(|length| {
             // The archive `raft.zip` may stand for the folder `raft`.
             let is_match = |name: &String| {
                 let mut folders = path[..length - 1].iter().rev();
-                name.rsplit('/').all(|wanted| folders.next().is_some_and(|folder| names::stands_for(folder, wanted)))
+                name.rsplit('/').all(|wanted| folders.next().is_some_and(|folder| platform::stands_for(folder, wanted)))
             };
             let matches = self.crates.iter().enumerate().filter(|(_, name)| is_match(name));
             matches.max_by_key(|(_, name)| name.len()).map(|(index, _)| (index, length))

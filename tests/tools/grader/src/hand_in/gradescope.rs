@@ -12,7 +12,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use saphyr_parser::{BufferedInput, Event, Parser, ScalarStyle};
 
-use super::{Submitter, names, platform};
+use super::identity::{Submitter, Team};
+use super::{names, platform};
 use crate::timestamp;
 
 pub(super) const METADATA: &str = "submission_metadata.yml";
@@ -25,14 +26,6 @@ const RECORD_START: &str = "---\n";
 
 /// The teams by the number of their submission.
 pub(super) type Teams = BTreeMap<String, Team>;
-
-/// Who has made a submission, and when.
-#[derive(Default, PartialEq, Eq, Debug)]
-pub(super) struct Team {
-    pub(super) submitters: Vec<Submitter>,
-    /// The seconds since 1970.
-    pub(super) submitted_at: Option<i64>,
-}
 
 /// What is kept of a value.
 #[derive(Clone)]

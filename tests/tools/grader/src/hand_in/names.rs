@@ -2,8 +2,6 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::platform::{self, MOODLE_MARK};
-
 /// The upper half of code page 437, which a zip archive uses unless it says otherwise.
 const CP437: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
                      └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}";
@@ -57,30 +55,12 @@ pub(super) fn is_litter(name: &str) -> bool {
         || name.starts_with(".#")
 }
 
-/// Returns true for a name that stands for no student in the folder of a class. On Moodle, a student who has only one name may
-/// have a dot as the first name.
-pub(super) fn is_hidden(name: &str) -> bool {
-    is_litter(name) || (name.starts_with('.') && !name.contains(MOODLE_MARK))
-}
-
 /// Returns the name of a file without endings such as `.tar.gz`.
 pub(super) fn stem(name: &str) -> &str {
     ENDINGS.iter().fold(name, |name, ending| match name.split_at_checked(name.len().saturating_sub(ending.len())) {
         Some((stem, end)) if !stem.is_empty() && end.eq_ignore_ascii_case(ending) => stem,
         _ => name,
     })
-}
-
-/// Returns true if `name` is the folder `folder`, or an archive of it. A platform may have put the student in front of the
-/// name. Canvas turns a second `raft.zip` into `raft-1.zip`, and a browser turns it into `raft (1).zip`.
-pub(super) fn stands_for(name: &str, folder: &str) -> bool {
-    let original = platform::original_name(name);
-    let stem = stem(&original);
-    let is_counter = |rest: &str| {
-        let number = rest.strip_prefix('-').or_else(|| rest.trim_start().strip_prefix('(')?.strip_suffix(')'));
-        rest.is_empty() || number.is_some_and(|number| number.parse::<u16>().is_ok())
-    };
-    original == folder || (stem != original && stem.to_lowercase().strip_prefix(folder).is_some_and(is_counter))
 }
 
 /// Returns true for the name of a spare copy, such as `lab-old` or `Backup 2`.

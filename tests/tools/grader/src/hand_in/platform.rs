@@ -1,8 +1,8 @@
 //! Reads whose upload a file is from the name that a learning platform has given it.
 
-use super::gradescope::Team;
-use super::names::printable;
-use super::{Account, Attachment, Identity, key};
+use super::identity::{Account, Attachment, Identity, Team};
+use super::key;
+use super::names::{is_litter, printable, stem};
 
 /// What follows the student in each name of a download of Moodle.
 pub(super) const MOODLE_MARK: &str = "_assignsubmission_";
@@ -94,6 +94,24 @@ pub(super) fn gradescope(number: &str, Team { submitters, submitted_at }: Team) 
     };
     let key = key::of_number(if submitters.is_empty() { "submission" } else { &name }, number);
     Identity { submitted_at, ..Identity::new(key, name, Account::Gradescope { submitters }) }
+}
+
+/// Returns true for a name that stands for no student in the folder of a class. On Moodle, a student who has only one name may
+/// have a dot as the first name.
+pub(super) fn is_hidden(name: &str) -> bool {
+    is_litter(name) || (name.starts_with('.') && !name.contains(MOODLE_MARK))
+}
+
+/// Returns true if `name` is the folder `folder`, or an archive of it. A platform may have put the student in front of the
+/// name. Canvas turns a second `raft.zip` into `raft-1.zip`, and a browser turns it into `raft (1).zip`.
+pub(super) fn stands_for(name: &str, folder: &str) -> bool {
+    let original = original_name(name);
+    let stem = stem(&original);
+    let is_counter = |rest: &str| {
+        let number = rest.strip_prefix('-').or_else(|| rest.trim_start().strip_prefix('(')?.strip_suffix(')'));
+        rest.is_empty() || number.is_some_and(|number| number.parse::<u16>().is_ok())
+    };
+    original == folder || (stem != original && stem.to_lowercase().strip_prefix(folder).is_some_and(is_counter))
 }
 
 fn is_number(text: &str) -> bool {

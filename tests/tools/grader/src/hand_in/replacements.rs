@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::identity::{Account, Identity};
+use super::student_uploads::HandIn;
 use super::upload::Upload;
-use super::{Account, HandIn, Identity, names, platform};
+use super::{names, platform};
 
 /// The most entries of a folder, hidden entries included, among which a single repair is looked for.
 const ENTRIES_MAX: usize = 16;
@@ -90,6 +92,6 @@ fn repaired_by(repair: &HandIn, hand_ins: &[HandIn]) -> Option<usize> {
 /// Returns the only entry of a folder. Among several arguments, a folder with one repair has been taken for one hand-in.
 fn only_entry(folder: &Upload) -> Option<Upload> {
     let mut entries = Upload::all_in(&folder.path, ENTRIES_MAX).ok()?;
-    entries.retain(|entry| !names::is_hidden(&entry.name));
+    entries.retain(|entry| !platform::is_hidden(&entry.name));
     entries.pop().filter(|_| entries.is_empty())
 }

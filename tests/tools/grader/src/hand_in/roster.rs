@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::entry_kind::Kind;
 use super::gradescope::{METADATA, Teams};
-use super::upload::{Kind, Upload};
-use super::{Account, HandIn, Identity, format, platform};
+use super::identity::{Account, Identity};
+use super::student_uploads::HandIn;
+use super::upload::Upload;
+use super::{format, platform};
 
 /// How the uploads of a folder are named.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,10 +1,11 @@
 //! Defines [`Upload`], a file or folder that a student has handed in, wherever it lies.
 
 use std::ffi::OsStr;
-use std::fs::{self, FileType};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::entry_kind::Kind;
 use super::names;
 use super::zip_file::Run;
 
@@ -24,17 +25,6 @@ pub(super) struct Packed {
     /// The number of folders that the archive has around the upload.
     pub(super) depth: usize,
     pub(super) runs: Vec<Run>,
-}
-
-/// The type of an entry in a folder or an archive.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
-    File,
-    Folder,
-    /// A symbolic link, or a hard link in an archive.
-    Link,
-    /// A FIFO, a device, a socket or a sparse file of tar.
-    Special,
 }
 
 impl Upload {
@@ -66,17 +56,6 @@ impl Upload {
     /// Quotes the name for a message.
     pub(super) fn shown(&self) -> String {
         names::shown(std::slice::from_ref(&self.name))
-    }
-}
-
-impl From<FileType> for Kind {
-    fn from(kind: FileType) -> Self {
-        match (kind.is_file(), kind.is_dir(), kind.is_symlink()) {
-            (true, _, _) => Self::File,
-            (_, true, _) => Self::Folder,
-            (_, _, true) => Self::Link,
-            _ => Self::Special,
-        }
     }
 }
 

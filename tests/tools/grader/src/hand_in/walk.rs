@@ -4,20 +4,22 @@
 //! function here returns an error only for what decides the whole hand-in. Other trouble is reported to [`Copies`], where it matters
 //! only if it concerns the sources that are chosen.
 
-use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
 
 use flate2::read::GzDecoder;
 
+use super::contents::Contents;
 use super::copies::{Copies, Role};
+use super::defect::Defect;
+use super::entry_kind::Kind;
 use super::format::{self, Format};
+use super::meter::Meter;
 use super::names::{self, EntryPath, shown};
-use super::upload::{Kind, Packed, Upload};
+use super::upload::{Packed, Upload};
 use super::zip_file::{ZipEntry, ZipFile};
-use super::{Contents, Defect};
-use crate::grade::Status;
+use crate::status::Status;
 
 /// The most archives that may lie within each other, without the bulk download.
 const NESTING_MAX: usize = 3;
@@ -34,19 +36,6 @@ pub(super) struct Limits {
     /// The most bytes that the entries of zip archives may claim to have. An entry that is skipped costs no work.
     pub(super) claimed_bytes: u64,
     pub(super) entries: usize,
-}
-
-/// Counts the bytes that readers deliver, and makes them fail at a limit.
-pub(super) struct Meter {
-    /// The bytes that remain, or `None` once a reader has gone past the limit.
-    left: Cell<Option<u64>>,
-    /// True once a reader has come to its end.
-    has_ended: Cell<bool>,
-}
-
-struct Metered<'a, R> {
-    reader: R,
-    meter: &'a Meter,
 }
 
 struct Walk<'a> {
@@ -267,28 +256,6 @@ impl Walk<'_> {
 
     fn too_many_bytes(&self) -> Defect {
         too_large(&format!("has more than {} MiB to read and unpack", self.limits.bytes >> 20))
-    }
-}
-
-impl Meter {
-    pub(super) fn new(bytes_max: u64) -> Self {
-        Self { left: Cell::new(Some(bytes_max)), has_ended: Cell::new(false) }
-    }
-
-    pub(super) fn count<R: Read>(&self, reader: R) -> impl Read {
-        Metered { reader, meter: self }
-    }
-}
-
-impl<R: Read> Read for Metered<'_, R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.reader.read(buffer)?;
-        if count == 0 && !buffer.is_empty() {
-            self.meter.has_ended.set(true);
-        }
-        let left = self.meter.left.get().and_then(|left| left.checked_sub(count as u64));
-        self.meter.left.set(left);
-        left.map(|_| count).ok_or_else(|| io::Error::other("a part of it is too long"))
     }
 }
 

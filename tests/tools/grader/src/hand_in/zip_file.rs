@@ -7,9 +7,9 @@ use std::io::{self, BufReader, Read};
 use flate2::bufread::DeflateDecoder;
 use rawzip::{CompressionMethod, FileReader, ReaderAt, ZipArchive, ZipFileHeaderRecord, ZipLocator};
 
+use super::entry_kind::Kind;
+use super::meter::Meter;
 use super::names::{self, EntryPath};
-use super::upload::Kind;
-use super::walk::Meter;
 
 /// The id of the extra field in which Info-ZIP, WinZip and 7-Zip repeat a name in UTF-8.
 const UNICODE_PATH: u16 = 0x7075;

@@ -3,7 +3,8 @@
 use super::statistics::{CommonMistake, Distribution, common_mistakes, failed_tests};
 use super::text::{count, markup, short_line};
 use super::{table, tenths_by_column};
-use crate::grade::{Assignment, Class, Grade, Status, points};
+use crate::grade::{Assignment, Class, Grade, points};
+use crate::status::Status;
 
 /// A list shows this many items, and folds the others away.
 const SHOWN_MAX: usize = 8;

@@ -18,8 +18,9 @@ use zip::{CompressionMethod, System, ZipWriter};
 use super::import::Platform;
 use super::text;
 use crate::class::{REPORT, STUDENTS};
-use crate::grade::{Grade, Status};
+use crate::grade::Grade;
 use crate::hand_in::{Account, Identity};
+use crate::status::Status;
 
 pub(super) const CANVAS_FILE: &str = "canvas-feedback.zip";
 pub(super) const MOODLE_FILE: &str = "moodle-feedback.zip";

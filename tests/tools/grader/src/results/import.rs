@@ -10,8 +10,9 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::moodle_names::{self, Fit};
 use super::{canvas, moodle, sheet, text, worksheet_status};
-use crate::grade::{Assignment, Grade, Status};
+use crate::grade::{Assignment, Grade};
 use crate::hand_in::{Account, Identity};
+use crate::status::Status;
 
 /// The students of a platform, from the instructor's sheet or from the download.
 #[derive(Debug, PartialEq)]

@@ -4,7 +4,8 @@
 
 use super::text::markup;
 use super::total;
-use crate::grade::{Assignment, Grade, Status, points};
+use crate::grade::{Assignment, Grade, points};
+use crate::status::Status;
 
 /// The numbers in the attributes of a suite.
 #[derive(Default)]

@@ -31,8 +31,9 @@ use starter::Files;
 
 use self::import::Roster;
 use crate::class::STUDENTS;
-use crate::grade::{Assignment, Grade, Status};
+use crate::grade::{Assignment, Grade};
 use crate::hand_in::Account;
+use crate::status::Status;
 use crate::timestamp;
 
 /// The flags about results, which `lab grade` and `lab report` share.

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use unicode_width::UnicodeWidthStr;
 
 use super::{tenths_by_column, text};
-use crate::grade::{Assignment, Grade, Status, points};
+use crate::grade::{Assignment, Grade, points};
 use crate::hand_in::{Account, Submitter};
+use crate::status::Status;
 use crate::timestamp;
 
 const NAME_WIDTH_MAX: usize = 32;

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use zip::write::SimpleFileOptions;
 
 use super::{Contents, Defect, HandIn, find};
-use crate::grade::Status;
+use crate::status::Status;
 
 const LIB: &str = "raft/src/lib.rs";
 

@@ -13,13 +13,14 @@ use super::results_file::{self, Outcome};
 use super::schedule::Schedule;
 use super::{SECRET, SETTINGS, Settings, WORKSPACE};
 use crate::files::{self, at};
-use crate::grade::{Assignment, Grade, Status};
+use crate::grade::{Assignment, Grade};
 use crate::grader::{Build, Grader, MachineOptions, Searches};
 use crate::hand_in::{Account, HandIn, Identity};
 use crate::interrupt::note_signals;
 use crate::kit::replace;
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
+use crate::status::Status;
 use crate::student_report;
 use crate::workspace::Workspace;
 

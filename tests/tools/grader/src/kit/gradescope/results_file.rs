@@ -5,7 +5,8 @@
 
 use serde_json::{Value, json};
 
-use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, Status, points};
+use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, points};
+use crate::status::Status;
 use crate::student_report;
 
 const FAULT: &str = "Autograder fault: this is no grade, and no verdict on your code. Ask the instructor to run the \

@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use super::results_file::{self, Outcome, TEXT_BYTES_MAX};
 use super::*;
-use crate::grade::{AssignedPart, Assignment, Example, Grade, PartGrade, Status, TestGrade};
+use crate::grade::{AssignedPart, Assignment, Example, Grade, PartGrade, TestGrade};
 use crate::hand_in::{Account, Identity};
+use crate::status::Status;
 
 const SECRET_SEED: u64 = 4_711_000_000_000;
 

@@ -12,8 +12,9 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::ResultOptions;
-use crate::grade::{AssignedPart, Assignment, Class, Example, Grade, Mistake, PartGrade, Status, TestGrade};
+use crate::grade::{AssignedPart, Assignment, Class, Example, Grade, Mistake, PartGrade, TestGrade};
 use crate::hand_in::{Account, Identity, Submitter};
+use crate::status::Status;
 
 /// Text with markup, an escape sequence, a bidi override, and characters that XML forbids.
 const HOSTILE: &str = "<script>alert(1)</script><b id=markup>\"&]]>\u{1b}[2J\u{9b}\u{202e}\0\u{ffff}\r\nx";

@@ -1,0 +1,23 @@
+//! Defines [`Defect`], the result of a hand-in that cannot be read.
+
+use crate::status::Status;
+
+/// The reason why a hand-in cannot be graded.
+#[derive(Clone, Debug)]
+pub(crate) struct Defect {
+    /// `Empty`, `Damaged`, `TooLarge` or `Refused`. It is `MachineFault` if a temporary file cannot be written.
+    pub(crate) status: Status,
+    /// One sentence, which the student reads too.
+    pub(crate) reason: String,
+    /// The instructor's next step.
+    pub(crate) advice: String,
+}
+
+impl Defect {
+    /// The advice for a hand-in that the student should pack anew.
+    pub(super) const ASK_FOR_ARCHIVE: &str = "Ask for an archive that `cargo lab submit` has made.";
+
+    pub(crate) fn new(status: Status, reason: String, advice: &str) -> Self {
+        Self { status, reason, advice: advice.to_owned() }
+    }
+}

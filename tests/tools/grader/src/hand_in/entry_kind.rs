@@ -1,0 +1,25 @@
+//! Defines [`Kind`], which tells files, folders and links apart, on disk and in archives.
+
+use std::fs::FileType;
+
+/// The type of an entry in a folder or an archive.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    File,
+    Folder,
+    /// A symbolic link, or a hard link in an archive.
+    Link,
+    /// A FIFO, a device, a socket or a sparse file of tar.
+    Special,
+}
+
+impl From<FileType> for Kind {
+    fn from(kind: FileType) -> Self {
+        match (kind.is_file(), kind.is_dir(), kind.is_symlink()) {
+            (true, _, _) => Self::File,
+            (_, true, _) => Self::Folder,
+            (_, _, true) => Self::Link,
+            _ => Self::Special,
+        }
+    }
+}
