@@ -17,6 +17,7 @@ mod handout_steps;
 mod harm_search;
 mod history_command;
 mod html_pages;
+mod import_cycles;
 mod lab_command;
 mod markdown_pages;
 mod message_hook_example;
