@@ -6,7 +6,15 @@ const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
 const { drawn } = require("./reader.js");
-const { uses } = require("./uses.js");
+
+const entriesOf = (folder) => (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? fs.readdirSync(folder).sort().map((name) => path.resolve(folder, name)) : []);
+// Each of these files exports `uses`: pairs of a page's path in the folder of the runs, and a function that uses the page.
+const filesOfLabs = ["tests/suites", "labs"].flatMap(entriesOf).filter((lab) => fs.statSync(lab).isDirectory())
+  .flatMap((lab) => entriesOf(path.join(lab, "browser"))).filter((file) => file.endsWith(".js"));
+const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", ...filesOfLabs].flatMap((file) => {
+  assert.ok(Array.isArray(require(file).uses), `${file} must export the list \`uses\``);
+  return require(file).uses;
+});
 
 const [classes, folder] = process.argv.slice(2).map((argument) => path.resolve(argument));
 

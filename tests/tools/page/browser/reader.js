@@ -11,5 +11,21 @@ const press = async (page, key) => {
   await page.keyboard.press(key);
   await drawn(page);
 };
+const texts = async (page, selector) => {
+  await drawn(page);
+  return page.locator(selector).allTextContents();
+};
+const band = (page, name) => page.locator("#bands button", { hasText: name });
+const openParties = (page) => texts(page, '#bands [aria-expanded="true"]');
+const names = (page) => texts(page, "#states > div:not(.time) > b");
+const click = async (page, selector, hasText) => {
+  await page.locator(selector, { hasText }).first().click();
+  await drawn(page);
+};
+const eventsOfKind = (page, kind) => page.evaluate((wanted) => readRun(JSON.parse(document.getElementById("run").textContent)).events.filter((event) => event.kind === wanted), kind);
+const goTo = async (page, address, view) => {
+  await page.goto(`${address}#${view}`);
+  await drawn(page);
+};
 
-module.exports = { count, drawn, press, text };
+module.exports = { band, click, count, drawn, eventsOfKind, goTo, names, openParties, press, text, texts };

@@ -2,7 +2,6 @@
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
-const { usesOfGroups } = require("./groups.js");
 const { count, drawn, press, text } = require("./reader.js");
 
 const theViolatedRuleIsSelected = async (page) => {
@@ -170,7 +169,6 @@ const uses = [
   ["red/what-if-markup.html", theLinesOfAFileStayText],
   ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],
   ["red/what-if-own.html", aPauseIsDrawn],
-  ...usesOfGroups,
   ["red/warning.html", aWarningIsMarked],
   ["red/waits.html", thePossibleCauseComesFirst],
   ["many_elections_2a.html", aLostHeartbeatNamesItsReceiver],

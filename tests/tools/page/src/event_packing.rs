@@ -9,8 +9,8 @@ use std::io;
 use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
-/// The kinds of events that the page shows, or needs to reconstruct the servers' states.
-const SHOWN: [&str; 42] = [
+/// The framework's kinds of events that the page shows, or needs to reconstruct the servers' states.
+const SHOWN: [&str; 39] = [
     "append",
     "applied",
     "apply",
@@ -18,7 +18,6 @@ const SHOWN: [&str; 42] = [
     "call",
     "check",
     "commit",
-    "configuration",
     "crash",
     "cut",
     "deadline",
@@ -35,7 +34,6 @@ const SHOWN: [&str; 42] = [
     "order",
     "pause",
     "progress",
-    "remark",
     "restart",
     "result",
     "resume",
@@ -43,7 +41,6 @@ const SHOWN: [&str; 42] = [
     "role",
     "saved",
     "send",
-    "shard",
     "snapshot",
     "state",
     "sync",
@@ -54,16 +51,51 @@ const SHOWN: [&str; 42] = [
     "vote",
     "warning",
 ];
+/// The framework's other kinds of events. A kind that is in neither list is a lab's own.
+const OMITTED: [&str; 10] =
+    ["clock", "decision", "group", "kill", "lock_wait", "preempt", "thread", "thread_end", "timer", "write"];
 /// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
-/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, those with a narration,
+/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own events,
 /// and those that the failure report cites. A run with named groups has the same room again for the events outside them.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 13] = [
     "boot", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote", "warning",
 ];
-/// The names of the event fields that are not written to the HTML page. `kind` is among them because a finding's field
-/// of that name would clash with the kind of its event.
+/// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
+/// field of that name would clash with the kind of its event.
 const LEFT_OUT: [&str; 7] = ["kind", "place", "delivery", "threads", "cycle", "ending", "returned"];
+/// The names that have a meaning on the page, each with the name that such a field of a lab's own event gets instead.
+const RENAMED: [(&str, &str); 9] = [
+    ("at", "own_at"),
+    ("causes", "own_causes"),
+    ("groups", "own_groups"),
+    ("isolated", "own_isolated"),
+    ("kind", "own_kind"),
+    ("labels", "own_labels"),
+    ("node", "own_node"),
+    ("number", "own_number"),
+    ("thread", "own_thread"),
+];
+
+/// Returns true if a lab has recorded this event: it has a narration, or a kind that the framework does not have.
+fn is_of_lab(event: &Event) -> bool {
+    event.field("narration").is_some() || !(SHOWN.contains(&event.kind) || OMITTED.contains(&event.kind))
+}
+
+/// Returns true if the page has this event even when no story cites it.
+fn is_shown(event: &Event) -> bool {
+    SHOWN.contains(&event.kind) || is_of_lab(event)
+}
+
+/// Returns the name of an event's field on the page, or `None` if the page omits the field.
+fn name_on_page<'a>(event: &Event, name: &'a str) -> Option<&'a str> {
+    let renamed = RENAMED.iter().find(|(taken, _)| *taken == name);
+    match renamed {
+        Some((_, own)) if is_of_lab(event) => Some(own),
+        _ if LEFT_OUT.contains(&name) && !is_of_lab(event) => None,
+        _ => Some(name),
+    }
+}
 
 /// A run in the compact form that is embedded in the HTML page as JSON.
 #[derive(Serialize)]
@@ -132,8 +164,8 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     let of_story = ["steps", "facts"].into_iter().filter_map(|name| header["story"][name].as_array()).flatten();
     let named: Vec<u64> =
         of_story.chain([&header["story"]["neighbour"]]).filter_map(|step| step["event"].as_u64()).collect();
-    let is_shown = |event: &&Event| SHOWN.contains(&event.kind) || named.contains(&event.number);
-    let mut shown: Vec<&Event> = record.events.iter().filter(is_shown).collect();
+    let is_wanted = |event: &&Event| is_shown(event) || named.contains(&event.number);
+    let mut shown: Vec<&Event> = record.events.iter().filter(is_wanted).collect();
     if let Some(first) = first_whole(&shown, EVENTS_MAX) {
         header["whole_from_us"] = (first.at.as_micros() as u64).into();
         // The states of all servers come one after the other.
@@ -145,7 +177,7 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
         let is_kept = |event: &Event| {
             ALWAYS_SHOWN.contains(&event.kind)
                 || named.contains(&event.number)
-                || event.field("narration").is_some()
+                || is_of_lab(event)
                 || outside.binary_search(&event.number).is_ok()
         };
         shown.retain(|event| event.number >= first.number || is_kept(event));
@@ -205,7 +237,7 @@ fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event])
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;
-        while !SHOWN.contains(&cause.kind) {
+        while !is_shown(cause) {
             cause = record.event(*cause.causes.last().filter(|_| cause.kind != "timer")?)?;
         }
         Some(cause)
@@ -222,7 +254,8 @@ fn table<'a>(record: &'a Record, events: &[&'a Event], strings: &mut Strings<'a>
         let sent = causes(record, event).next().filter(|cause| event.kind == "deliver" && cause.kind == "send");
         for (name, value) in &event.fields {
             let is_known = sent.is_some_and(|sent| sent.field(name) == Some(value));
-            if !is_known && *value != Value::Nothing && !LEFT_OUT.contains(name) {
+            let Some(name) = name_on_page(event, name) else { continue };
+            if !is_known && *value != Value::Nothing {
                 table.entry(name).or_insert_with(|| vec![None; events.len()])[row] = Some(value);
             }
         }
@@ -282,7 +315,7 @@ mod tests {
         let event = |number: u64| {
             let (kind, fields) = match number {
                 2 => ("send", vec![("from", 2_u64.into()), ("to", 0_u64.into())]),
-                4 => ("shard", vec![("narration", "g1/S0 answers".into())]),
+                4 => ("ballot", vec![("narration", "g1/S0 answers".into())]),
                 5 => ("invoke", Vec::new()),
                 _ => ("send", vec![("from", 0_u64.into()), ("to", 1_u64.into())]),
             };
@@ -293,5 +326,30 @@ mod tests {
         let gaps = |header| pack(&header, &record).expect("it can be written").columns.number;
         assert_eq!(gaps(serde_json::json!({"groups": [{"name": "g1"}]}))[..4], [2, 2, 1, 5]);
         assert_eq!(gaps(serde_json::json!({}))[..2], [4, 6]);
+    }
+
+    #[test]
+    fn the_events_of_a_lab_keep_their_fields() {
+        let event = |number: u64, kind, fields| Event {
+            number,
+            at: Duration::ZERO,
+            node: None,
+            thread: 0,
+            kind,
+            causes: vec![number - 1],
+            fields,
+        };
+        let events = vec![
+            event(1, "ballot", vec![("number", 7_u64.into()), ("place", 3_u64.into())]),
+            event(2, "write", vec![("file", "log".into())]),
+            event(3, "write", vec![("narration", "W0 writes out-1".into())]),
+            event(4, "sync", vec![("place", "disk.rs".into())]),
+        ];
+        let record = Record { events, ..Record::default() };
+        let packed = serde_json::to_value(pack(&serde_json::json!({}), &record).unwrap()).unwrap();
+        assert_eq!(packed["columns"]["number"], serde_json::json!([1, 2, 1]));
+        assert_eq!(packed["columns"]["causes"], serde_json::json!([0, 2, 1]));
+        assert_eq!(packed["fields"]["ballot"], serde_json::json!({"own_number": [7], "place": [3]}));
+        assert_eq!(packed["fields"]["sync"], serde_json::json!({}));
     }
 }

@@ -2,6 +2,7 @@
 //! time.
 //!
 //! The page needs no other file and no network. It consists of `page.html` with `page.css`, the scripts, and the run.
+//! It knows no lab: a lab's own script adds a chart and words, as the head of `scripts/lab_hooks.js` describes.
 //!
 //! | file | is |
 //! |---|---|
@@ -10,8 +11,8 @@
 //! | `scripts/fold.js` | the state of every server after any event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
 //! | `scripts/columns.js`, `groups.js`, `parties.js` | for a run with named groups: its columns, what is drawn in them, and their heads |
-//! | `scripts/shards.js` | the chart of the groups that hold each shard |
-//! | `scripts/calls.js`, `followed_call.js` | a client's call with its tries, and the moves that it meets |
+//! | `scripts/lab_hooks.js` | what a lab's script can add |
+//! | `scripts/calls.js`, `followed_call.js` | a client's call with its tries, and the lab's events that concern it |
 //! | `scripts/about.js` | what is said of a message or a mark |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
 //! | `scripts/source.js` | the student's source lines |
@@ -38,7 +39,7 @@ const SCRIPTS: [&str; 21] = [
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
     include_str!("scripts/columns.js"),
-    include_str!("scripts/shards.js"),
+    include_str!("scripts/lab_hooks.js"),
     include_str!("scripts/calls.js"),
     include_str!("scripts/groups.js"),
     include_str!("scripts/axis.js"),
@@ -59,21 +60,63 @@ const SCRIPTS: [&str; 21] = [
 
 /// Writes the HTML page that shows a recorded run. `header` must have a `story` field, with the steps that led to the
 /// failure. If the run is of a cluster, the events in `record` must first have gone through `story::labelled`, which
-/// adds fields that the page needs.
+/// adds fields that the page needs. `lab_scripts` has the JavaScript of each lab that extends the page.
 ///
 /// # Errors
 ///
 /// If writing to `to` fails.
-pub fn write(header: &impl Serialize, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+pub fn write(header: &impl Serialize, record: &Record, lab_scripts: &[&str], to: &mut dyn Write) -> io::Result<()> {
     // Within a script, only `<` could begin markup; in JSON it occurs in texts alone.
     let run = serde_json::to_string(&pack(header, record)?)?.replace('<', "\\u003c");
     let script = format!("\"use strict\";\n{}", SCRIPTS.concat());
+    let labs: String = lab_scripts.iter().map(|script| script_element(script)).collect();
     let mut rest = FRAME;
-    for (mark, text) in [("/*STYLE*/", STYLE), ("/*RUN*/", &run), ("/*SCRIPT*/", &script)] {
+    for (mark, text) in [("/*STYLE*/", STYLE), ("/*RUN*/", &run), ("/*SCRIPT*/", &script), ("<!--LABS-->", &labs)] {
         let (before, after) = rest.split_once(mark).expect("the frame has a place for each");
         to.write_all(before.as_bytes())?;
         to.write_all(text.as_bytes())?;
         rest = after;
     }
     to.write_all(rest.as_bytes())
+}
+
+/// Returns the HTML element for a lab's script. With an element and a block of its own, neither the script's names nor
+/// its syntax errors affect another lab.
+fn script_element(script: &str) -> String {
+    let mut element = "<script>\"use strict\";{\n".to_owned();
+    for (at, character) in script.char_indices() {
+        let is_next = |text: &str| script.get(at..at + text.len()).is_some_and(|next| next.eq_ignore_ascii_case(text));
+        // `</script` would end the element, and `<!--` can hide its end. In a string, the escape has the same value.
+        if is_next("</script") || is_next("<!--") {
+            element.push_str("\\x3c");
+        } else {
+            element.push(character);
+        }
+    }
+    element + "\n}</script>\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page_with(lab_scripts: &[&str]) -> String {
+        let mut page = Vec::new();
+        write(&serde_json::json!({}), &Record::default(), lab_scripts, &mut page).expect("memory takes it");
+        String::from_utf8(page).expect("a page is text")
+    }
+
+    #[test]
+    fn the_script_of_a_lab_cannot_end_its_element() {
+        let page = page_with(&["say('é</ScRiPt><!--<b>', 1 < 2); // The end", "other();"]);
+        assert!(page.contains("say('é\\x3c/ScRiPt>\\x3c!--<b>', 1 < 2); // The end\n}</script>"));
+        let ends = |page: &str| page.to_lowercase().matches("</script").count();
+        assert_eq!(ends(&page), ends(&page_with(&[])) + 2);
+        assert!(page.find("other();") < page.rfind("start();"), "the labs come before the first drawing");
+    }
+
+    #[test]
+    fn the_page_itself_knows_no_shards() {
+        assert!(!page_with(&[]).to_lowercase().contains("shard"));
+    }
 }

@@ -16,6 +16,7 @@
 //! | `part_4a.rs`, `part_4b.rs`, `part_4c.rs` | the scripted tests |
 //! | `adversary.rs` | the test of each part that draws its changes and faults from the seed |
 //! | `steps.rs` | the steps of the handouts |
+//! | `page/` | the chart of the shards and the lab's words on the HTML page of a run |
 //!
 //! Boundary: knows `grading`, and a student's programs by the interface in [`student`]. Nothing in `grading` knows this
 //! crate: `tests/src/sharded_store.rs` registers it.
@@ -44,7 +45,17 @@ const PART_4C: Part = Part { name: "4c", title: "several controllers" };
 const RELIABLE: Setup = Setup::empty();
 const UNRELIABLE: Setup = Setup::unreliable(0);
 
+/// What the lab adds to the HTML page of a run.
+const PAGE_SCRIPT: &str = concat!(
+    include_str!("page/holders.js"),
+    include_str!("page/chart.js"),
+    include_str!("page/moves.js"),
+    include_str!("page/look.js"),
+    include_str!("page/hooks.js"),
+);
+
 /// The tests and the steps of parts 4A, 4B and 4C.
 pub const LAB: LinkedLab =
     LinkedLab::new(&[part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS], steps::STEPS)
-        .with_limits(RunLimits::SERVICE);
+        .with_limits(RunLimits::SERVICE)
+        .with_page_script(PAGE_SCRIPT);

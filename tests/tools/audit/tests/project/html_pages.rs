@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labsim::record::{Event, Record};
+use labsim::record::{self, Event, Record};
 use labsim::sync::Mutex;
 use labsim::thread;
 use serde_json::{Value, json};
@@ -177,6 +177,38 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
+/// Three of the kinds are also the framework's, and `groups` and `number` are also names of the page.
+#[test]
+fn the_page_of_a_lab_without_a_script_has_its_events() {
+    fn body(lab: &Lab) {
+        let narrations = [
+            ("ballot", "a ballot begins"),
+            ("write", "a file is written"),
+            ("append", "a line is appended"),
+            ("values", "the values differ"),
+        ];
+        for (kind, narration) in narrations {
+            lab.run_for(Duration::from_millis(1));
+            let numbers = ["round", "number", "groups"].map(|name| (name, 7_u64.into()));
+            record::emit(kind, || [&numbers[..], &[("narration", narration.into())]].concat());
+        }
+    }
+    const TEST: &LabTest = &LabTest {
+        name: "own_events",
+        part: PART_2A,
+        title: "",
+        points: 0,
+        setup: Setup::reliable(3),
+        must_see: &[],
+        body,
+    };
+    let (result, record) = run_recorded(TEST, 0);
+    let mut page = Vec::new();
+    report::write_page(&result, &record, &mut page).expect("memory takes it");
+    assert!(String::from_utf8_lossy(&page).contains("a file is written"));
+    fs::write(red("own_events.html"), page).expect("the folder takes files");
+}
+
 /// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
 #[test]
 fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
@@ -189,6 +221,7 @@ fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
     assert!(lab(&["replay", &record, "--html", &page]).status.success());
     let page = fs::read_to_string(page).expect("it was written");
     assert!(page.contains("refuses the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
+    assert!(page.contains("title: \"shards\""), "a page that is made from a file has the lab's script too");
     assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
 }
 

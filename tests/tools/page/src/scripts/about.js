@@ -38,9 +38,7 @@ const aboutMark = (run, { event, changes, labels }) => {
   const commands = (changes.find((change) => change.kind === "append")?.digests ?? []).slice(0, 3).map(run.commandOf).filter(Boolean);
   return [
     event.narration ?? labels[0],
-    event.kind === "shard" && shardsOf(run)?.periodAt(event.shard, event.number) && aboutPeriod(run, shardsOf(run).periodAt(event.shard, event.number)),
-    event.kind === "configuration" && Array.isArray(event.owners)
-      && [...grouped(event.owners.keys(), (shard) => event.owners[shard])].map(([owner, shards]) => `g${owner} owns ${shards.join(" ")}`).join(", "),
+    labOf(run).about?.(event),
     event.sentence,
     commands.length > 0 && `commands: ${commands.join(", ")}`,
     event.answered_by !== undefined && `answered by ${nameOf(run, event.answered_by)}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
@@ -62,7 +60,7 @@ const aboutEvent = (run, drawn, event) => {
   const last = new Map(run.events.filter((other) => other.groups && other.number <= event.number).map(({ groups }) => [groupOf(run, groups[0]?.[0])?.first, groups]));
   const parts = [...last.values()].filter((sides) => sides.length > 1).map((sides) => `partition: ${sides.map((side) => side.map((node) => nameOf(run, node)).join(" ")).join(" | ")}`);
   const call = callAt(run, event);
-  const ofCall = call && `${titleOf(run, call)}${call.shard === undefined ? "" : `, shard ${call.shard}`}${call.crosses ? ", across a move" : ""}`;
+  const ofCall = call && `${titleOf(run, call)}${call.isNotable ? `, ${labOf(run).notableCalls.words}` : ""}`;
   return [message ? aboutMessage(run, message) : mark ? aboutMark(run, mark) : ofCall, ...parts].filter(Boolean).join(" \u00b7 ");
 };
 

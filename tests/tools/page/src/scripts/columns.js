@@ -69,11 +69,11 @@ const layoutOf = (run, open) => {
 
 // Where the columns stand in a window of this width. Paper cannot scroll, so there the columns are made to fit.
 const geometryOf = (run, drawn, room, isOnPaper = false) => {
+  const start = GUTTER + (labOf(run).chart?.width ?? 0);
   if (!drawn.columns) {
-    const column = (room - GUTTER) / Math.max(1, run.columns + drawn.clients.length);
-    return { width: room, leftOf: (at) => GUTTER + at * column, widthOf: () => column };
+    const column = (room - start) / Math.max(1, run.columns + drawn.clients.length);
+    return { width: room, leftOf: (at) => start + at * column, widthOf: () => column };
   }
-  const start = GUTTER + chartWidthOf(run);
   const needed = drawn.columns.reduce((sum, { least }) => sum + least, 0);
   const spare = room - start - needed;
   const widths = drawn.columns.map(({ least }) => (spare >= 0 ? least + spare / drawn.columns.length : isOnPaper ? (least * (room - start)) / needed : least));

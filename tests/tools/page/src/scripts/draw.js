@@ -65,10 +65,10 @@ const pictureOf = (run, drawn, axis, colour) => {
   const point = (event) => [axis.heightOf(event), axis.heightOf(event)];
   // A step that is no server's has its pin among the times.
   const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && serverOf(event, servers) === undefined).map(axis.heightOf);
-  const chart = chartOf(run, drawn, axis);
+  const { strips = [], signs = [] } = labOf(run).chart?.layers({ left: GUTTER, heightOf: axis.heightOf, end: axis.end }, drawn.followed?.lab) ?? {};
   const inView = {
-    strips: bandsOf(chart.strips, ({ from, to }) => [from, to]),
-    signs: bandsOf(chart.signs, ({ from, to }) => [from, to]),
+    strips: bandsOf(strips, ({ from, to }) => [from, to]),
+    signs: bandsOf(signs, ({ from, to }) => [from, to]),
     cuts: bandsOf(drawn.cuts, (cut) => [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end]),
     ticks: bandsOf(axis.ticks.filter((tick) => !inGutter.some((y) => Math.abs(y - tick.y) < 17)), (tick) => [tick.y, tick.y]),
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
@@ -98,10 +98,10 @@ const pictureOf = (run, drawn, axis, colour) => {
     const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from) };
     if (bar.slot !== undefined) {
       const d = `M${x + 14 + bar.slot * Math.min(room - 36, 130)} ${from}v${shape.height}`;
-      add("path", { class: bar.crosses ? "thin crosses" : "thin", d });
+      add("path", { class: bar.isNotable ? "thin notable" : "thin", d });
       return add("path", { class: "reach", d });
     }
-    if (bar.look === "call") return add("rect", { ...shape, class: bar.crosses ? "call crosses" : "call" });
+    if (bar.look === "call") return add("rect", { ...shape, class: bar.isNotable ? "call notable" : "call" });
     const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
     if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "paused" });
     if (bar.look === "candidate") return add("rect", { ...shape, fill: hatched(fill, 1.8), stroke: fill });
@@ -219,9 +219,10 @@ const pictureOf = (run, drawn, axis, colour) => {
 
   const draw = (top, { width, leftOf, widthOf }, height, chosen) => {
     const columnX = (at) => leftOf(at) + 18;
+    const tools = { hatched, xOf: (node) => columnX(drawn.columnOf(node) ?? 0) };
     const drawOne = {
-      strips: (add, strip) => strip.draw(add, { hatched }),
-      signs: (add, sign) => sign.draw(add, { columnX }),
+      strips: (add, strip) => strip.draw(add, tools),
+      signs: (add, sign) => sign.draw(add, tools),
       cuts: (add, cut) => {
         const [from, to] = [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end];
         add("rect", { class: "cut", x: columnX(cut.column) - 16, y: from, width: widthOf(cut.column) - 4, height: to - from });

@@ -68,7 +68,7 @@ class Fold {
       this.down[server] = true;
       this.lives[server] = null;
       this.values[server] = [];
-    } else if (event.kind === "values") this.values[server] = event.names.map((name, at) => [name, event.values[at]]);
+    } else if (event.kind === "values" && event.names) this.values[server] = event.names.map((name, at) => [name, event.values[at]]);
     else if (event.kind === "restart") this.down[server] = false;
     else if (event.kind === "boot") {
       const whole = wholeLife(event);

@@ -1,16 +1,19 @@
-// The list of the calls that meet a move, and the lines about the call that is followed.
+// The list of the calls that the lab finds notable, and the lines about the call that is followed.
 
 // Returns the function that shows a call, or none, and marks the line of the chosen event.
 const callPanelOf = (run, choose, follow) => {
-  const [panel, select, title, lines] = ["calls", "crossing", "call-title", "itinerary"].map((id) => document.getElementById(id));
-  const crossing = crossingCallsOf(run);
+  const [panel, select, title, lines] = ["calls", "notable", "call-title", "itinerary"].map((id) => document.getElementById(id));
+  const notable = notableCallsOf(run);
   // The highlights of a run that passed are many, and the steps to a failure matter more than any call.
   if (run.header.verdict === "pass") document.getElementById("facts").before(panel);
-  select.hidden = crossing.length === 0;
-  select.append(new Option(`Follow a call across a move (${crossing.length})`, ""));
-  for (const [isDuring, calls] of grouped(crossing, (call) => call.isDuring)) {
-    const options = Object.assign(html("optgroup"), { label: isDuring ? "while its shard moves" : "after its shard has moved" });
-    options.append(...calls.map((call) => new Option(`${momentOf(run, call.invoke.at, 3)} ${titleOf(run, call)}, shard ${call.shard}`, call.invoke.number)));
+  select.hidden = notable.length === 0;
+  const { words = "" } = labOf(run).notableCalls ?? {};
+  select.ariaLabel = `Calls ${words}`;
+  select.title = `Follow a call ${words} (key c)`;
+  select.append(new Option(`Follow a call ${words} (${notable.length})`, ""));
+  for (const [label, calls] of grouped(notable, ({ lab }) => lab.heading)) {
+    const options = Object.assign(html("optgroup"), { label });
+    options.append(...calls.map((call) => new Option(`${momentOf(run, call.invoke.at, 3)} ${titleOf(run, call)}`, call.invoke.number)));
     select.append(options);
   }
   select.addEventListener("change", () => follow(clientCallsOf(run).get(Number(select.value))));
@@ -18,14 +21,14 @@ const callPanelOf = (run, choose, follow) => {
 
   let shown;
   return (call, chosen) => {
-    panel.hidden = !call && crossing.length === 0;
+    panel.hidden = !call && notable.length === 0;
     title.parentElement.hidden = !call;
-    select.value = crossing.includes(call) ? call.invoke.number : "";
+    select.value = notable.includes(call) ? call.invoke.number : "";
     if (call !== shown) {
       shown = call;
-      title.textContent = call ? `${titleOf(run, call)}${call.shard === undefined ? "" : `, shard ${call.shard}`}` : "";
-      lines.replaceChildren(...(call ? itineraryOf(run, call) : []).map(({ event, text, count, isOfMove }) => {
-        const button = html("button", isOfMove ? "of-move" : "");
+      title.textContent = call ? titleOf(run, call) : "";
+      lines.replaceChildren(...(call ? itineraryOf(run, call) : []).map(({ event, text, count, isOfLab }) => {
+        const button = html("button", isOfLab ? "of-lab" : "");
         button.dataset.number = event.number;
         button.append(html("code", "", momentOf(run, event.at, 3)), html("span", "", count > 1 ? `${text} (${count}\u00a0times)` : text));
         button.addEventListener("click", () => choose.event(event.number));

@@ -44,13 +44,9 @@ const closedCuts = (column, { nodes }, ofServers) => {
   return cuts;
 };
 
-// The marks of events that have their own sentences, and of the crashes outside the groups. Their words may cross columns.
-const narratedMarks = (run, columnOf) => run.events.flatMap((event) => {
-  const isCrash = event.kind === "crash" && livesOf(run).has(event.target);
-  if (!event.narration && !isCrash) return [];
-  const labels = isCrash ? [`${nameOf(run, event.target)} crashes`] : event.kind === "shard" ? stepWords(event) : [event.narration];
-  return [{ column: columnOf(serverOf(event, run.columns)) ?? 0, event, changes: [event], labels, term: null, isWide: true }];
-});
+// The marks of the crashes outside the groups. Their words may cross columns.
+const outsideCrashes = (run, columnOf) => run.events.filter(({ kind, target }) => kind === "crash" && livesOf(run).has(target))
+  .map((event) => ({ column: columnOf(event.target), event, changes: [event], labels: [`${nameOf(run, event.target)} crashes`], term: null, isWide: true }));
 
 // The calls that the story or the evidence names, or to which a step is the answer.
 const namedCallsOf = (run) => {
@@ -69,7 +65,7 @@ const callBarsOf = (run, { columns, columnOf }, wanted, followed) => {
   const slots = new Map(lanes.flatMap((lane, at) => lane.map((call) => [call, at / Math.max(lanes.length, 12)])));
   const bars = all.map((call) => ({
     column: columnOf(call.invoke.node), look: "call", term: 0, from: call.invoke, to: call.result, event: call.invoke,
-    slot: isThin(call) ? slots.get(call) : undefined, crosses: call.crosses, isFollowed: call === followed,
+    slot: isThin(call) ? slots.get(call) : undefined, isNotable: call.isNotable, isFollowed: call === followed,
   }));
   const marks = all.filter((call) => !isThin(call)).flatMap((call) => [call.invoke, call.result].filter(Boolean).map((event) => {
     const { node, call: number } = call.invoke;
@@ -83,8 +79,7 @@ const callBarsOf = (run, { columns, columnOf }, wanted, followed) => {
 // The words on a message between two parties. A request names its server, which a closed column does not show.
 const wordsBetween = (run, { sent }, isOfCall) => {
   if (sent.leg === "request") return groupOf(run, sent.to)?.servers > 1 ? `${sent.method} to ${nameOf(run, sent.to).split("/").at(-1)}` : sent.method;
-  const configuration = isOfCall ? configurationIn(run, sent) : undefined;
-  return configuration === undefined ? clipped(sent.says, 18) : `configuration ${configuration}`;
+  return (isOfCall ? labOf(run).reply?.(sent)?.label : undefined) ?? clipped(sent.says, 18);
 };
 
 // `view.open` has the names of the open parties, and `view.call` the number of the call that is followed.
@@ -95,10 +90,10 @@ const groupsDrawnOf = (run, view) => {
   const followed = clientCallsOf(run).get(view.call);
   const wanted = new Set([...namedCallsOf(run), ...(followed ? [followed] : [])]);
 
-  // The followed call has its own messages, and the requests and replies of the steps that it meets.
-  const answers = new Set(followed?.steps.flatMap(({ causes }) => causes));
-  const ofSteps = rpcsOf(run).filter(({ replies }) => replies.some(({ sent }) => answers.has(sent.number)));
-  const own = new Set([...(followed?.messages ?? []), ...ofSteps.flatMap(({ request, replies }) => [request, ...replies])]);
+  // The followed call has its own messages, and the requests and replies that the lab names.
+  const answers = new Set(followed?.lab.replies);
+  const ofLab = rpcsOf(run).filter(({ replies }) => replies.some(({ sent }) => answers.has(sent.number)));
+  const own = new Set([...(followed?.messages ?? []), ...ofLab.flatMap(({ request, replies }) => [request, ...replies])]);
   const calls = new Map([...clientCallsOf(run).values()].flatMap((call) => call.messages.map((message) => [message, call])));
   const isShown = (message) => columnOf(message.sent.from) !== columnOf(message.sent.to)
     && (view.heartbeats || !calls.has(message) || wanted.has(calls.get(message)) || !isClosed(calls.get(message).invoke.node));
@@ -119,10 +114,11 @@ const groupsDrawnOf = (run, view) => {
     ...columns.flatMap((column, at) => (column.isClosed && column.party.group ? merge(at, column, things.filter((thing) => column.nodes.includes(thing.column))) : [])),
   ];
   const ofCalls = callBarsOf(run, layout, wanted, followed);
-  const ofMove = new Set(followed ? itineraryOf(run, followed).map(({ event }) => event) : []);
+  const ofItinerary = new Set(followed ? itineraryOf(run, followed).map(({ event }) => event) : []);
   const marks = [
     ...changes.marks.map((mark) => moved(isApart(mark) ? mark : { ...mark, term: null, isWide: true, labels: closedWords(run, mark) })).filter(({ labels }) => labels),
-    ...narratedMarks(run, columnOf).map((mark) => ({ ...mark, isFollowed: ofMove.has(mark.event) })),
+    ...outsideCrashes(run, columnOf),
+    ...narratedMarks(run, (event) => columnOf(serverOf(event, run.columns))).map((mark) => ({ ...mark, isFollowed: ofItinerary.has(mark.event) })),
     ...ofCalls.marks,
   ].sort((a, b) => a.event.number - b.event.number);
   const cuts = merged(changes.cuts, closedCuts).filter(({ from, to }) => to?.at !== from.at);

@@ -1,4 +1,5 @@
 // Joins the parts: one chosen event, which the story, the picture and the states follow, and which the address names.
+// `page.html` calls `start` after the labs' scripts.
 
 const start = () => {
   const run = readRun(JSON.parse(document.getElementById("run").textContent));
@@ -95,6 +96,7 @@ const start = () => {
     // The next one of these events.
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
+  showLabLook(run);
   const showStory = storyOf(run, choose);
   showSource(run.header);
   const showEvents = eventsOf(run, choose);
@@ -137,7 +139,7 @@ const start = () => {
     scroll.scrollTop = axis.heightOf(call.invoke) - 70;
   };
   const followNext = (by) => {
-    const calls = crossingCallsOf(run);
+    const calls = notableCallsOf(run);
     const at = calls.indexOf(drawn.followed);
     if (calls.length > 0) follow(calls.at(at < 0 ? Math.min(0, by) : (at + by) % calls.length));
   };
@@ -180,7 +182,7 @@ const start = () => {
     else show(chosen.event);
     if (words) document.getElementById("about").textContent = words;
   };
-  // A strip of the chart has words, and is no event.
+  // A strip of a lab's chart has words, and is no event.
   const wordsUnder = ({ target }) => target.closest("[data-about]")?.dataset.about;
   scroll.addEventListener("pointermove", (event) => preview(eventUnder(event), wordsUnder(event)));
   scroll.addEventListener("pointerleave", () => preview(0));
@@ -215,12 +217,10 @@ const start = () => {
   addEventListener("hashchange", fromAddress);
   addEventListener("keydown", (event) => {
     // The arrow keys belong to the list of calls while it has the focus.
-    if (event.target.id === "crossing" && event.key.startsWith("Arrow")) return;
+    if (event.target.id === "notable" && event.key.startsWith("Arrow")) return;
     if (!keys[event.key] || document.querySelector("dialog[open]") || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     keys[event.key]();
   });
   fromAddress();
 };
-
-start();

@@ -72,7 +72,7 @@ const sorted = (run, named, all, ofClient) => {
 };
 
 // The longest order that explains the calls of a failed run: the place of each call, by its number.
-const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order")?.calls.map((call, at) => [call, at + 1]));
+const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order" && event.calls)?.calls.map((call, at) => [call, at + 1]));
 
 // The clients that the story or the evidence names have columns of their own, with all their calls.
 const CLIENTS_MAX = 12;
@@ -137,7 +137,7 @@ const changesOf = (run, view) => {
       if (event.kind === "warning") marks.at(-1).changes.push(event);
       else lastMarks.set(server, marks.at(-1));
     }
-    const mark = CHANGES.has(event.kind) && (event.labels || event.joins) && lastMarks.get(server);
+    const mark = CHANGES.has(event.kind) && (event.labels || event.joins) && !event.narration && lastMarks.get(server);
     if (mark) mark.changes.push(event);
     if (mark && event.kind === "append") mark.term ??= event.terms.at(-1);
     if (event.kind === "note" && event.text && server !== undefined) {
@@ -157,6 +157,11 @@ const changesOf = (run, view) => {
   return { marks, bars, notes, cuts };
 };
 
+// The marks of the events that have their own sentences. Their words may cross columns.
+const narratedMarks = (run, columnAt) => run.events.filter(({ narration }) => narration).map((event) => (
+  { column: columnAt(event) ?? 0, event, changes: [event], labels: labOf(run).labels?.(event) ?? [`${event.narration}`], term: null, isWide: true }
+));
+
 // `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
 const drawnOf = (run, view = {}) => {
   if (run.hasNamedGroups) return groupsDrawnOf(run, view);
@@ -166,7 +171,7 @@ const drawnOf = (run, view = {}) => {
   const between = messagesOf(run, calls.nodes);
   const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
   const { marks, bars, notes, cuts } = changesOf(run, view);
-  const all = marks.concat(calls.marks);
+  const all = marks.concat(calls.marks, narratedMarks(run, (event) => serverOf(event, run.columns) ?? calls.nodes.get(event.node)));
   return {
     marks: all.toSorted((a, b) => a.event.number - b.event.number),
     bars: bars.concat(calls.bars),

@@ -1,5 +1,5 @@
-// The whole run in true time: its leaders, grey where a server is cut off, and a frame around what is in view. A run with
-// shards has the chart of their owners in place of the leaders.
+// The whole run in true time: its leaders, grey where a server is cut off, and a frame around what is in view. A lab's
+// chart may take the place of the leaders.
 
 const overviewOf = (run, drawn, axis, colour, scroll) => {
   const nav = document.getElementById("overview");
@@ -20,16 +20,6 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
     if (event.buttons > 0) seek(event);
   };
 
-  const owners = (width, y) => {
-    const { count, periods, configurations } = shardsOf(run);
-    const strip = (width - 8) / count;
-    const strips = periods.flat().map(({ shard, from, to, holders }) => {
-      const owner = holders.find(({ isFrozen }) => !isFrozen);
-      return svg("rect", { x: 4 + shard * strip, y: y(from.at), width: strip - 0.5, height: y(to?.at ?? end) - y(from.at), fill: owner ? tintOf(owner.group) : "var(--ink)" });
-    });
-    return [...strips, svg("path", { class: "configuration", d: configurations.map(({ at }) => `M0 ${y(at)}h${width}`).join("") })];
-  };
-
   const frame = svg("rect", { class: "frame", x: 1 });
   return (top, height, isResized) => {
     const [width, tall] = [nav.clientWidth, nav.clientHeight];
@@ -44,7 +34,7 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
       });
       const cuts = svg("path", { class: "cut", d: drawn.cuts.map(({ column, from, to }) => `M${x(column)} ${y(from.at)}V${y(to?.at ?? end)}`).join("") });
       const wedge = svg("path", { d: `M0 ${tall - 12}L10 ${tall - 6}L0 ${tall}Z`, fill: "var(--red)" });
-      target.replaceChildren(...(shardsOf(run) ? owners(width, y) : [...columns, cuts, ...leaders]), frame, ...(run.header.verdict === "fail" ? [wedge] : []));
+      target.replaceChildren(...(labOf(run).chart?.overview?.({ width, yOf: y, end }) ?? [...columns, cuts, ...leaders]), frame, ...(run.header.verdict === "fail" ? [wedge] : []));
     }
     const [from, to] = [y(timeAt(top)), y(timeAt(top + height))];
     frame.setAttribute("y", from);

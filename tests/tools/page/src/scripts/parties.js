@@ -1,5 +1,5 @@
 // The heads of the columns in a run with named groups: the buttons that open and close the parties, and the state of
-// the shards and of each closed party at the chosen moment. `states.js` shows the servers of open groups.
+// each closed party at the chosen moment. `states.js` shows the servers of open groups.
 
 const sized = (element, width) => {
   element.style.flex = `0 0 ${width}px`;
@@ -14,7 +14,8 @@ const showBands = (run, drawn, geometry, toggle) => {
     const own = [...drawn.columns.keys()].filter((at) => drawn.columns[at].party === party);
     const { isClosed } = drawn.columns[own[0]];
     const band = html(party.canClose ? "button" : "span", "", party.name);
-    if (party.group?.is_raft && shardsOf(run)) band.style.background = tintOf(party.name);
+    const tint = party.group && labOf(run).tint?.(party.group);
+    if (tint) band.style.background = tint;
     if (party.canClose) {
       band.ariaExpanded = !isClosed;
       band.title = `${isClosed ? "Open" : "Close"} ${party.name} (key g)`;
@@ -22,29 +23,10 @@ const showBands = (run, drawn, geometry, toggle) => {
     }
     return sized(band, own.reduce((sum, at) => sum + geometry.widthOf(at), 0));
   });
-  const chart = shardsOf(run) ? [sized(html("span", "", "shards"), chartWidthOf(run))] : [];
-  target.replaceChildren(sized(html("span"), GUTTER), ...chart, ...bands);
+  const { chart } = labOf(run);
+  const ofChart = chart ? [sized(html("span", "", chart.title), chart.width)] : [];
+  target.replaceChildren(sized(html("span"), GUTTER), ...ofChart, ...bands);
   target.children[focused]?.focus({ preventScroll: true });
-};
-
-// Each shard with its group, and the current configuration.
-const shardsCell = (run, { number }) => {
-  const shards = shardsOf(run);
-  const row = html("div", "owners");
-  for (let shard = 0; shard < shards.count; shard += 1) {
-    const period = shards.periodAt(shard, number);
-    const holder = period && ownerIn(period);
-    const owner = html("i", holder?.isFrozen ? "frozen" : "", holder?.group ?? "\u2013");
-    if (holder) owner.style.backgroundColor = tintOf(holder.group);
-    const slot = html("span", "", `${shard}`);
-    slot.title = period ? aboutPeriod(run, period) : "";
-    slot.append(owner);
-    row.append(slot);
-  }
-  const configuration = shards.configurationAt(number);
-  const cell = html("div", "chart");
-  cell.append(row, html("div", "values", configuration === undefined ? "no configuration yet" : `configuration ${configuration} is current`));
-  return sized(cell, chartWidthOf(run));
 };
 
 // The leader and the term of a closed group, and the servers that take no part.

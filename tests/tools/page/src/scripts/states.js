@@ -4,9 +4,9 @@ const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
   const hasServers = drawn.columns?.some(({ party, isClosed }) => party.group?.is_raft && !isClosed) ?? true;
-  target.classList.toggle("logs", hasServers && run.events.some((event) => event.kind === "append"));
+  target.classList.toggle("logs", hasServers && run.events.some((event) => event.kind === "append" && event.terms));
   // The lines that a cell has beside those of Raft.
-  target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" ? Math.min(event.names.length, 8) : 0), 0));
+  target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" && event.names ? Math.min(event.names.length, 8) : 0), 0));
   // The parts before 2C ask for no disk.
   const hasDisks = run.header.rule === "PersistedBeforePromised" || run.events.some(({ kind }) => kind === "write" || kind === "crash");
   // What contradicts each other, and must be looked at.
@@ -101,8 +101,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
       cell.append(unsaved, ...pairs);
       return cell;
     };
+    const now = run.events[to];
     if (drawn.columns) {
-      const now = run.events[to];
       const cells = drawn.columns.map((column, at) => {
         const room = geometry.widthOf(at);
         const cell = !column.party.group ? othersCell(run, column, now, state)
@@ -110,7 +110,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
         cell.classList.toggle("border", column.party !== drawn.columns[at - 1]?.party);
         return sized(cell, room);
       });
-      return target.replaceChildren(time, ...(shardsOf(run) ? [shardsCell(run, now)] : []), ...cells);
+      return target.replaceChildren(time, ...chartCells(run, now), ...cells);
     }
     const cells = lives.map((_, server) => serverCell(server, geometry.widthOf(server)));
     const clients = drawn.clients.map((client) => {
@@ -118,6 +118,6 @@ const statesOf = (run, drawn, stateAt, colour) => {
       cell.append(html("b", "", `C${client}`), " a client");
       return cell;
     });
-    target.replaceChildren(time, ...cells, ...clients);
+    target.replaceChildren(time, ...chartCells(run, now), ...cells, ...clients);
   };
 };

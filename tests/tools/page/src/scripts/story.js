@@ -18,7 +18,6 @@ const storyOf = (run, choose) => {
   document.body.classList.toggle("history", run.columns === 0);
   document.body.classList.toggle("no-raft", header.groups?.every((group) => !group.is_raft) ?? false);
   document.body.classList.toggle("grouped", run.hasNamedGroups);
-  document.body.classList.toggle("sharded", shardsOf(run) !== undefined);
   document.title = header.seed ? `${header.test} seed ${header.seed}` : header.test;
   put("verdict", { fail: "FAILED", pass: "PASSED" }[header.verdict] ?? "UNKNOWN");
   put("run-name", [header.test, header.seed && `seed\u00a0${header.seed}`, header.clock ? "" : `${momentOf(run, header.end_us, 1)}\u00a0s`].filter(Boolean).join(", "));
@@ -76,7 +75,7 @@ const storyOf = (run, choose) => {
     return item;
   }));
   document.querySelector(".buttons").hidden = buttons.length < 2;
-  document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order"));
+  document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order" && event.calls));
   document.getElementById("back").addEventListener("click", () => choose.next(-1));
   document.getElementById("next").addEventListener("click", () => choose.next(1));
   document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
+use grading::suites::page_scripts;
 use grading::topology::GroupLayout;
 use labsim::record::Record;
 use serde::Serialize;
@@ -63,7 +64,7 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
             header.excerpts.push(excerpt);
         }
     }
-    page::write(&header, &labelled(record, header.header.servers), to)
+    page::write(&header, &labelled(record, header.header.servers), &Vec::from_iter(page_scripts()), to)
 }
 
 /// Saves the HTML page of a failed run over the test's previous page, and returns its path relative to the workspace.
@@ -107,7 +108,7 @@ pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> 
         header.insert("story".to_owned(), serde_json::to_value(story)?);
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
-    page::write(&header, &labelled(&recorded.record, recorded.servers()), to)
+    page::write(&header, &labelled(&recorded.record, recorded.servers()), &Vec::from_iter(page_scripts()), to)
 }
 
 /// Writes a page that says why a file cannot be shown.
@@ -115,7 +116,7 @@ pub(crate) fn write_page_of_error(name: &str, error: &str, to: &mut dyn Write) -
     let story = Story { headline: "This file cannot be shown".to_owned(), ..Story::default() };
     let header =
         serde_json::json!({"test": name, "servers": 0, "events": 0, "end_us": 0, "error": error, "story": story});
-    page::write(&header, &Record::default(), to)
+    page::write(&header, &Record::default(), &[], to)
 }
 
 fn header(report: &Report, record: &Record) -> RunHeader {

@@ -92,18 +92,30 @@ pub struct LinkedLab {
     tests: &'static [&'static [LabTest]],
     steps: &'static [HandoutStep],
     limits: RunLimits,
+    page_script: Option<&'static str>,
 }
 
 impl LinkedLab {
     /// Creates a lab from its lists of tests, and the steps of all its parts.
     pub const fn new(tests: &'static [&'static [LabTest]], steps: &'static [HandoutStep]) -> Self {
-        Self { tests, steps, limits: RunLimits::USUAL }
+        Self { tests, steps, limits: RunLimits::USUAL, page_script: None }
     }
 
     /// Sets the limits of the lab's runs, in place of [`RunLimits::USUAL`].
     pub const fn with_limits(self, limits: RunLimits) -> Self {
         Self { limits, ..self }
     }
+
+    /// Sets the JavaScript with which the lab adds its chart and its words to the HTML page of a run.
+    /// `tests/tools/page/src/scripts/lab_hooks.js` says how to write it.
+    pub const fn with_page_script(self, script: &'static str) -> Self {
+        Self { page_script: Some(script), ..self }
+    }
+}
+
+/// Returns the scripts that the labs add to the HTML page of a run.
+pub fn page_scripts() -> impl Iterator<Item = &'static str> {
+    LINKED_LABS.iter().filter_map(|lab| lab.page_script)
 }
 
 /// One graded test.

@@ -1,0 +1,46 @@
+// What the page shows of a lab's own events, without a script of that lab and with the example script of the manual.
+// @ts-check
+"use strict";
+const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const path = require("node:path");
+const { count, goTo, text, texts } = require("./reader.js");
+
+/** @typedef {(page: import("playwright-core").Page, file: string, address: string) => Promise<void>} Use */
+
+/** @type {Use} */
+const narrationsAreDrawnAndDescribed = async (page) => {
+  for (const sentence of ["a ballot begins", "a file is written", "a line is appended", "the values differ"]) {
+    await page.locator("#picture text", { hasText: sentence }).click();
+    assert.ok((await text(page, "#about")).startsWith(sentence), sentence);
+  }
+  assert.equal(await count(page, "#states .chart"), 0);
+};
+
+/** @type {Use} */
+const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
+  const manual = fs.readFileSync(path.join(__dirname, "../src/scripts/lab_hooks.js"), "utf8");
+  const example = manual.match(/^\/\/ {3}extendPage[^]*?^\/\/ {3}\}\);/m)?.[0].replace(/^\/\//gm, "");
+  // The first script fails on a run that is not its own, and the last one comes too late.
+  const scripts = ["console.error = () => {}; extendPage((run) => run.no.such.field);", example, "extendPage(() => ({}));"];
+  const original = address.replace("file://", "");
+  const extended = original.replace(/\.html$/, "-extended.html");
+  fs.writeFileSync(extended, fs.readFileSync(original, "utf8").replace("<script>start();", `<script>${scripts.join("\n")}</script>$&`));
+  await goTo(page, `file://${extended}`, "");
+  assert.deepEqual(await texts(page, "#picture .round"), ["7"]);
+  const sign = page.locator("#picture .round");
+  assert.equal(await sign.evaluate((element) => getComputedStyle(element).fontWeight), "700");
+  await sign.click();
+  assert.match(await text(page, "#about"), /^a ballot begins; round 7/);
+  const head = await page.locator("#states .chart").boundingBox();
+  const mark = await page.locator("#picture g", { hasText: /^a ballot begins$/ }).locator(".mark").boundingBox();
+  assert.ok(head && mark && head.width === 60 && mark.x > head.x + head.width, "the nodes make room for the chart");
+};
+
+/** @type {[string, Use][]} */
+const uses = [
+  ["red/own_events.html", narrationsAreDrawnAndDescribed],
+  ["red/own_events.html", theExampleOfTheManualAddsItsChart],
+];
+
+module.exports = { uses };
