@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use labsim::channel::{self, RecvTimeoutError, Sender};
+use labsim::channel::{self, Receiver, RecvTimeoutError, Sender};
 use labsim::links::{self, Fate};
 use labsim::node::Node;
 use labsim::time::Instant;
@@ -27,6 +27,7 @@ use crate::error::CallError;
 use crate::network_state::{NetworkState, Server};
 use crate::observe::{CallPhase, Message};
 use crate::service::ReplySink;
+use crate::unreliable::DelayOrLoss;
 
 /// The most milliseconds that a call over a cut link takes to fail, if `Network::set_long_delays` is off.
 const CUT_MS: u64 = 100;
@@ -58,6 +59,9 @@ enum NoReply {
 }
 
 impl NoReply {
+    /// The outcome of a call that fails without a further wait.
+    const LOST_NOW: Self = Self::LostAfter(Duration::ZERO);
+
     /// Returns the outcome of a call to a dead server or over a cut link: the call fails after a random wait. The
     /// caller cannot tell the two causes apart.
     fn after_cut(call: CallId, network: &NetworkState) -> Self {
@@ -150,7 +154,6 @@ impl Route {
         deadline: Deadline,
         is_a_reply: fn(&[u8]) -> bool,
     ) -> Result<(u64, Vec<u8>), NoReply> {
-        let lost = Err(NoReply::LostAfter(Duration::ZERO));
         network.traffic.count_bytes(args.len());
 
         // 2. The link is cut, or no server is there. The caller learns only that the call took long.
@@ -195,45 +198,75 @@ impl Route {
             carry(request, outbound.delay + after);
         }
 
-        // 5. Wait, and check now and then whether a reply can still come.
-        let mut next_check = Instant::now() + outbound.delay + DEADNESS_CHECK;
+        let reply = self.wait_for_reply(network, call, &server, &reply_rx, outbound.delay, deadline)?;
+        self.carry_reply(network, call, reply, inbound, deadline, is_a_reply)
+    }
+
+    /// Waits for the handler's reply, and checks now and then whether a reply can still come (step 5). `outbound` is
+    /// the delay of the request.
+    #[inline]
+    fn wait_for_reply(
+        &self,
+        network: &NetworkState,
+        call: CallId,
+        server: &Arc<Server>,
+        reply_rx: &Receiver<Option<Reply>>,
+        outbound: Duration,
+        deadline: Deadline,
+    ) -> Result<Reply, NoReply> {
+        let mut next_check = Instant::now() + outbound + DEADNESS_CHECK;
         // The checks are the network's: the caller has set no timer.
-        let Reply { bytes: reply, trace } = loop {
+        let reply = loop {
             match record::quietly(|| reply_rx.recv_deadline(deadline.limit(next_check))) {
                 Ok(Some(reply)) => break reply,
                 Ok(None) => return Err(NoReply::within(call, LOSS_MS)),
-                Err(RecvTimeoutError::Timeout) if deadline.is_at_most(next_check) => return lost,
+                Err(RecvTimeoutError::Timeout) if deadline.is_at_most(next_check) => return Err(NoReply::LOST_NOW),
                 Err(RecvTimeoutError::Timeout) => {}
                 // The request is gone, and so is any copy: dropped, or dead with its server. That shows at the next
                 // check, as it would if the handler were still running.
                 Err(RecvTimeoutError::Disconnected) => {
                     record::quietly(|| thread::sleep_until(deadline.limit(next_check)));
-                    return lost;
+                    return Err(NoReply::LOST_NOW);
                 }
             }
             next_check += DEADNESS_CHECK;
             let is_joined = links::is_up(self.from, self.to) && links::is_up(self.to, self.from);
-            if !network.still_serves(&server) || !is_joined {
-                return lost;
+            if !network.still_serves(server) || !is_joined {
+                return Err(NoReply::LOST_NOW);
             }
         };
-        let still_serves = network.still_serves(&server);
+        let still_serves = network.still_serves(server);
         if !still_serves || !links::is_up(self.from, self.to) {
-            trace.lost(if still_serves { "cut" } else { "crashed" });
-            return lost;
+            reply.trace.lost(if still_serves { "cut" } else { "crashed" });
+            return Err(NoReply::LOST_NOW);
         }
         if !links::is_up(self.to, self.from) {
             // Cut on the way back only, which the course's network never is. The
             // caller can't tell it from any other cut.
-            trace.lost("cut");
+            reply.trace.lost("cut");
             return Err(NoReply::after_cut(call, network));
         }
+        Ok(reply)
+    }
+
+    /// Carries the handler's reply back to the caller (steps 6 to 8). Returns the same as [`Self::call_bytes`].
+    #[inline]
+    fn carry_reply(
+        &self,
+        network: &NetworkState,
+        call: CallId,
+        reply: Reply,
+        inbound: DelayOrLoss,
+        deadline: Deadline,
+        is_a_reply: fn(&[u8]) -> bool,
+    ) -> Result<(u64, Vec<u8>), NoReply> {
+        let Reply { bytes: reply, trace } = reply;
 
         // 6. and 7. The reply travels.
         let inbound = inbound.kept(call, Leg::Reply);
         if inbound.is_lost {
             trace.lost("lost");
-            return lost;
+            return Err(NoReply::LOST_NOW);
         }
         let fate = links::send_as(self.to, self.from, false, &|| call.describe(Leg::Reply));
         let (Fate::Arrives { after, .. }, extra) = network.diversions.apply(call, CallPhase::ReplyLeaves, fate) else {
@@ -244,7 +277,7 @@ impl Route {
         let has_travelled = delay.is_zero() || deadline.travel(delay);
         if !has_travelled || !links::is_instant(self.to, self.from) && !deadline.is_released(self.to, self.from) {
             trace.lost("late");
-            return lost;
+            return Err(NoReply::LOST_NOW);
         }
 
         // 8. The reply is counted as it arrives.
