@@ -130,9 +130,16 @@ impl std::fmt::Display for Finished {
     }
 }
 
-/// Returns the lines of the failure report for `test` in `output`, without the stack traces that may follow it.
-pub fn report_of<'a>(output: &'a str, test: &str) -> Vec<&'a str> {
-    let start = format!("FAILED {test}:");
-    let lines = output.lines().skip_while(|line| !line.starts_with(&start));
-    lines.take_while(|line| !line.is_empty() && !line.starts_with("stack of ")).collect()
+/// Returns the first failure report for `test` in `output`, or an empty text. It lacks the stacks that may follow it,
+/// and has single spaces between its words, so that it does not matter where a line was wrapped.
+pub fn report_of(output: &str, test: &str) -> String {
+    let origin = format!("= run: {test}, seed ");
+    let mut reports = output.match_indices("error[").map(|(start, _)| {
+        let mut lines = output[start..].lines();
+        let title = lines.next();
+        // The further lines are indented, or begin with the number of a source line.
+        let rest = lines.take_while(|line| line.starts_with(|first: char| first == ' ' || first.is_ascii_digit()));
+        Vec::from_iter(title.into_iter().chain(rest).flat_map(str::split_whitespace)).join(" ")
+    });
+    reports.find(|report| report.contains(&origin)).unwrap_or_default()
 }

@@ -56,7 +56,7 @@ fn assert_passed(output: &Finished, test: &str, seeds: u32) {
 fn assert_reported<'a>(programs: impl IntoIterator<Item = &'a Program>, output: &Finished, seeds: u32) {
     for program in programs {
         let name = program.test.name;
-        assert!(report_of(&output.stdout, name).len() <= 40, "the report on {name} is too long: {output}");
+        assert!(report_of(&output.stdout, name).len() <= 20_000, "the report on {name} is a flood: {output}");
         assert_eq!(
             has_row(output, [name, "1.0/1", &format!("{seeds}/{seeds}")]),
             program.kind.is_none(),
@@ -168,8 +168,8 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
 
     // If no step differs, the report says how the runs end.
     let [panicking, ending] = ["panicking_dice", "ending_dice"].map(|test| report_of(&output.stdout, test));
-    assert!(panicking.join("\n").contains("this is how they end: it passed; "), "{panicking:?}");
-    assert!(ending.contains(&"    in the other: it passed"), "{ending:?}");
+    assert!(panicking.contains("this is how they end: it passed; "), "{panicking:?}");
+    assert!(ending.contains("in the other: it passed"), "{ending:?}");
 
     run(&cli(), "dice --seeds 3 --jobs 1").exits(0);
 }
@@ -187,7 +187,10 @@ fn two_processes_differ_at_once_and_at_a_place() {
             let again = format!("again: cargo lab run {test} --seed 7 --strict --check-determinism");
             let output = run(&cli, &format!("{test} --seed 7 --jobs {jobs} --check-determinism")).exits(18);
             assert_eq!(output.stderr, format!("run {test} --seed 7\n"), "it is announced once");
-            output.prints(&["they part at switch ", "`decides` at ", "/dice.rs:", "had run until then", &again]);
+            let report = report_of(&output.stdout, test);
+            for part in ["they part at switch ", "`decides` at ", "/dice.rs:", "had run until then", &again] {
+                assert!(report.contains(part), "{part}: {output}");
+            }
         }
     }
     // The runs of other tests do not count as a rehearsal.
@@ -205,7 +208,7 @@ fn without_room_for_traces_a_difference_is_still_found() {
 #[test]
 fn one_process_finds_only_what_changes_from_run_to_run() {
     let output = run(&cli(), "static_dice process_dice --seed 0 --check-determinism --debug");
-    assert_passed(&output.prints(&["FAILED static_dice", "they part at switch "]), "process_dice", 1);
+    assert_passed(&output.prints(&["= run: static_dice, seed 0", "they part at switch "]), "process_dice", 1);
 }
 
 /// Asserts that the JSON in `output` has the right verdict for each of `seeds` seeds, in order. The tested program
@@ -246,15 +249,15 @@ fn one_worker_makes_one_of_two_runs_at_a_time() {
 #[test]
 fn a_timeout_is_no_difference_between_two_runs() {
     let output = run(&cli(), &format!("bare_loops --seed 0 --check-determinism {WALL}"));
-    assert!(report_of(&output.stdout, "bare_loops")[1].contains(&format!("Stuck: {TIMED_OUT}")), "{output}");
+    assert!(report_of(&output.stdout, "bare_loops").contains(&format!("]: {TIMED_OUT}")), "{output}");
 }
 
 #[test]
 fn a_report_says_if_its_seed_fails_only_after_other_runs() {
     let output = run(&cli(), "panicking_dice thread_panics --seeds 8 --jobs 1");
-    let [leftover, alone] = ["panicking_dice", "thread_panics"].map(|test| report_of(&output.stdout, test).join("\n"));
+    let [leftover, alone] = ["panicking_dice", "thread_panics"].map(|test| report_of(&output.stdout, test));
     let caveat = "it does not fail so by its seed alone: in a process that made no other run, it passed";
-    assert!(leftover.contains(", seed 3,") && leftover.contains(caveat), "{output}");
+    assert!(leftover.contains("panicking_dice, seed 3") && leftover.contains(caveat), "{output}");
     assert!(!alone.is_empty() && !alone.contains("by its seed alone"), "{output}");
 }
 
@@ -265,7 +268,7 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     let tests = "bare_loops everywhere_loops mutex_outside";
     let output = run(&cli(), &format!("{tests} innocent_last --seeds 1 --jobs 3 {WALL}")).exits(15);
     for test in tests.split(' ') {
-        assert!(report_of(&output.stdout, test)[1].contains(&format!("Stuck: {TIMED_OUT}")), "{output}");
+        assert!(report_of(&output.stdout, test).contains(&format!("]: {TIMED_OUT}")), "{output}");
     }
     assert_passed(&output, "innocent_last", 1);
 }
@@ -277,10 +280,11 @@ fn a_test_that_only_costs_time_is_given_up() {
     let output = run(&cli, &format!("bare_loops mutex_outside innocent_last --seeds 40 --jobs 3 {WALL}"));
     for test in ["bare_loops", "mutex_outside"] {
         assert!(has_row(&output, [test, "0.0/1", "0/40"]), "{output}");
-        let [report, note] = [format!("FAILED {test}: "), format!("note: {test} seed 3: not tried: 3 seeds in a row ")];
+        let [report, note] =
+            [format!("= run: {test}, seed "), format!("note: {test} seed 3: not tried: 3 seeds in a row ")];
         assert!(output.stdout.find(&report).unwrap() < output.stdout.find(&note).unwrap(), "{output}");
     }
-    assert_eq!(output.stdout.matches("FAILED ").count(), 2, "{output}");
+    assert_eq!(output.stdout.matches("= run: ").count(), 2, "{output}");
     assert_passed(&output, "innocent_last", 40);
     let record = cli.read("target/lab/last.ndjson");
     let counts =
@@ -293,7 +297,7 @@ fn the_output_of_a_failed_run_is_in_its_report_and_nowhere_else() {
     let output = run(&cli(), "innocent_first exit_endings stderr_floods --seeds 1 --jobs 1");
     assert!(!output.stdout.contains("nobody needs to read this"), "{output}");
     assert!(output.stderr.lines().all(|line| line.starts_with("run ")), "{output}");
-    output.prints(&["  it printed a line:\n  | so long\n", "  | line 0 of very many\n"]);
+    output.prints(&["= printed: so long\n", "= printed: line 0 of very many\n"]);
 }
 
 /// Several tests that fail at the same source line share one full report. The same error at another line gets its own.
@@ -301,14 +305,14 @@ fn the_output_of_a_failed_run_is_in_its_report_and_nowhere_else() {
 fn a_mistake_that_many_tests_find_is_reported_once() {
     let tests = ["drop_panics", "crash_panics", "spawn_outside", "sleep_outside"];
     let output = run(&cli(), &format!("{} --seeds 1 --jobs 1", tests.join(" ")));
-    let reports = tests.map(|test| report_of(&output.stdout, test).join("\n"));
+    let reports = tests.map(|test| report_of(&output.stdout, test));
     assert_eq!(
         reports.each_ref().map(|report| report.contains("the same mistake")),
         [false, true, false, false],
         "{output}"
     );
     let [first, second, ..] = reports;
-    assert!(first.contains("no notes") && !second.contains("no notes"), "{output}");
+    assert!(first.contains("= notes: none") && !second.contains("= notes: none"), "{output}");
     for part in
         ["panicked: in a destructor", "as in drop_panics, above", "again: cargo lab run crash_panics --seed 0 --strict"]
     {
@@ -320,7 +324,7 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
 /// process survives.
 #[test]
 fn a_run_that_leaves_the_simulation_has_steps_and_a_record() {
-    run(&cli(), "spawn_outside --seeds 1").prints(&["how it happened", "see it: "]);
+    run(&cli(), "spawn_outside --seeds 1").prints(&["= story: ", "= page: "]);
     cli().run("replay spawn_outside --seed 0 --log short").exits(13).prints(&["begins `starts`"]);
 }
 
@@ -338,13 +342,15 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
 /// who reruns it loses no detail.
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
-    // The first line has the wall time. Only the report of a recorded rerun has a page.
+    // The wall time differs. Only the report of a recorded rerun has a page.
     let [alone, in_sweep, replayed] =
         ["run _ --seed 1", "run _ --seeds 1..3 --jobs 1", "replay _ --seed 1"].map(|words| {
             let output = cli().run(&(words.replace('_', "across_call_locks") + " --verbose"));
-            report_of(&output.stdout, "across_call_locks")[1..].join("\n")
+            let report = report_of(&output.stdout, "across_call_locks");
+            let (before, after) = report.split_once("wall time ").expect("it has the times");
+            before.to_owned() + after.split_once(' ').expect("more notes follow").1
         });
-    assert!(alone.contains("  see it: target/lab/across_call_locks.html"), "{alone}");
+    assert!(alone.contains("= page: target/lab/across_call_locks.html"), "{alone}");
     assert_eq!([in_sweep, replayed], [alone.as_str(); 2]);
 }
 

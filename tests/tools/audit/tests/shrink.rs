@@ -98,26 +98,24 @@ fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
 fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     let (student, file) = (Student::with_bug(), "target/lab/adversary_2b-0.run");
     let parts = [
-        "faults and no preemption; the whole run has ",
-        "it passes without this, at ",
+        "= shrinking: made smaller, to ",
+        "= whole run: cargo lab run ",
+        "= passes without: ",
         " are held back\n",
         "links are repaired",
         "--only 3 --seeds 200",
     ];
     let report = student.lab(&format!("run {FAILING} --verbose"), 10, &parts);
-    assert!(
-        report.contains(&format!("again: cargo lab run {file}\n"))
-            && report.split("\n\n").next().unwrap().lines().count() <= 40
-    );
+    assert!(report.contains(&format!("again: cargo lab run {file}\n")), "{report}");
     assert!(student.read("target/lab/adversary_2b.html").contains("\"neighbour\":"));
-    let failure = report.lines().nth(1).unwrap();
+    let failure = report.lines().find(|line| line.contains("= noticed: ")).unwrap();
     for words in [
         format!("run {file}"),
         format!("run {file} --debug"),
         format!("replay {file} --html a.html --ndjson a.ndjson"),
         "replay a.ndjson".to_owned(),
     ] {
-        student.lab(&format!("{words} --verbose"), 10, &[failure, "it passes without this"]);
+        student.lab(&format!("{words} --verbose"), 10, &[failure, "= passes without: "]);
     }
     assert!(student.read("a.html").contains(&format!("cargo lab replay {file}")));
     student.lab(&format!("why {file} --server S0 --field role"), 10, &["follower -> candidate"]);

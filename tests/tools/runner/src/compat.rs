@@ -554,7 +554,7 @@ impl Runner for Shrinker<'_, '_> {
 }
 
 pub fn failure(result: &RunResult) -> String {
-    report::long_report(&result.report())
+    report::full_report(&result.report(), report::Style::VERBOSE)
 }
 
 pub fn passed(result: &RunResult) -> String {
@@ -612,7 +612,7 @@ impl RunSummary {
 #[doc(hidden)]
 impl ReportDeduplicator {
     pub fn report(&mut self, result: &RunResult) -> String {
-        self.long_report(&result.report())
+        self.full_report(&result.report(), report::Style::VERBOSE)
     }
 
     pub fn notices(&mut self, result: &RunResult) -> String {

@@ -79,12 +79,16 @@ impl Program {
         let LabTest { name, title, part, .. } = self.test;
         let report = report_of(output, name);
         assert_eq!(report.is_empty(), self.kind.is_none(), "{name} should come to {:?}:\n{output}", self.kind);
-        let (Some(failure), text) = (report.get(1), report.join("\n")) else { return };
-        assert!(failure.contains(title), "expected `{title}` in:\n{text}");
+        if report.is_empty() {
+            return;
+        }
+        assert!(report.contains(title), "expected `{title}` in:\n{report}");
         if let Some(thread) = self.thread {
-            // A mistake that was reported before is not explained again, and has no place.
-            let has_place = text.contains(&format!("/{}.rs", part.name)) || text.contains("  the same mistake as in ");
-            assert!(text.contains(&format!("`{thread}`")) && has_place, "expected `{thread}` and its line in:\n{text}");
+            let has_place = report.contains(&format!("/{}.rs", part.name));
+            assert!(
+                report.contains(&format!("`{thread}`")) && has_place,
+                "expected `{thread}` and its line in:\n{report}"
+            );
         }
     }
 

@@ -36,7 +36,7 @@ const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
 /// scenario of an adversary. `LAB_RUN` chooses the run of a file instead, and `LAB_SHRINK=0` reports a run as it is.
-/// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for the long reports.
+/// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for reports with all notes.
 ///
 /// # Panics
 ///

@@ -87,7 +87,7 @@ pub(super) struct RunCommand {
     /// no search, the points are provisional [default: as in tests/course.toml]
     #[arg(long, value_name = "N", conflicts_with = "harm", allow_negative_numbers = true)]
     search_steps: Option<u64>,
-    /// Print the long report of each test that fails, and a report card with times, network traffic and resource use
+    /// Print a report with all notes for each test that fails, and a report card with times, network traffic and resource use
     #[arg(short, long)]
     verbose: bool,
     /// Report a failed run as it is, without shrinking it

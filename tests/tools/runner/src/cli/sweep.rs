@@ -201,9 +201,10 @@ impl Sweep {
             card.strip(&mut summary.line);
             add(record, &summary.whole());
             card.count(&summary);
-            // The long report of each test's first failed run is printed as soon as that run is known.
+            // The report of each test's first failed run is printed as soon as that run is known.
             if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {
-                text = after.dedup.long_report(&options.investigate(result.clone(), plan.mode, bar)) + "\n" + &text;
+                text =
+                    after.dedup.full_report(&options.investigate(result.clone(), plan.mode, bar), style) + "\n" + &text;
             }
             if !text.is_empty() {
                 bar.suspend(|| print(&text));

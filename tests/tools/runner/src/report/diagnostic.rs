@@ -12,18 +12,28 @@ pub(super) const COLUMNS: usize = 80;
 const GUTTER: usize = 7;
 /// The number of columns that the renderer keeps free to the right of a mark.
 const MARGIN: usize = 6;
-/// The largest number of lines in the title of a diagnostic. A longer title is truncated.
+/// The largest number of lines in the title of a diagnostic. A longer title is truncated, except with `--verbose`.
 const TITLE_LINES_MAX: usize = 5;
+/// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
+pub(super) const MOMENT_WIDTH: usize = 6;
 
 /// The display options of reports: verbosity and colour.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Style {
-    /// True if the user wants the long form of the reports and of the score card.
+    /// True if the user wants reports with all their notes, and the long form of the score card.
     pub(crate) is_verbose: bool,
     has_colour: bool,
 }
 
 impl Style {
+    /// The style of `--verbose`, without colour.
+    pub(crate) const VERBOSE: Self = Self { is_verbose: true, has_colour: false };
+
+    /// Returns the limit on the length of a list, which is `most` unless the style is verbose.
+    pub(super) fn limit(self, most: usize) -> usize {
+        if self.is_verbose { usize::MAX } else { most }
+    }
+
     pub(crate) fn for_stdout(is_verbose: bool) -> Self {
         Self::for_stream(&std::io::stdout(), is_verbose)
     }
@@ -162,7 +172,7 @@ impl Diagnostic<'_> {
 
     fn render_with(&self, excerpt: Option<&Excerpt>, style: Style) -> String {
         let level = if self.is_warning { Level::WARNING } else { Level::ERROR };
-        let title = at_most(wrapped(self.title, title_width(self.code), 0), TITLE_LINES_MAX).join("\n");
+        let title = at_most(wrapped(self.title, title_width(self.code), 0), style.limit(TITLE_LINES_MAX)).join("\n");
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(Excerpt { first_line, above, marked, below, .. })) => {

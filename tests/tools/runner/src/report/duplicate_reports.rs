@@ -1,10 +1,10 @@
-//! Avoids repeated reports in a `lab run`, so that a bug that ten tests find gets one long report, not ten.
+//! Avoids repeated reports in a `lab run`, so that a bug that ten tests find gets one full report, not ten.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use super::diagnostic::{COLUMNS, wrapped};
-use super::verbose::{long_report, repeated_report};
+use super::diagnostic::{COLUMNS, Style, wrapped};
+use super::run_report::{full_report, repeated_report};
 use crate::run::{FailureSignature, Report, Run};
 use grading::check::{Kind, Signature};
 
@@ -20,7 +20,7 @@ fn remark_line(run: &Run, remark: &str) -> String {
 /// Remembers which bugs and notes a `lab run` has already printed.
 #[derive(Debug, Default)]
 pub struct ReportDeduplicator {
-    /// For each bug that has had its long report, the name of the first test that found it. Later reports of that bug
+    /// For each bug that has had its full report, the name of the first test that found it. Later reports of that bug
     /// refer to this test.
     by_mistake: BTreeMap<MistakeKey, String>,
     /// For each test and note text, how many runs had that note, so that it is printed only once. Digits are removed
@@ -56,14 +56,14 @@ impl ReportDeduplicator {
         more.map(|((test, _), count)| format!("note: {test}: the same in {} more runs\n", count - 1)).collect()
     }
 
-    /// Formats the long report of a failed run, or a short report if an earlier report was about the same mistake.
-    pub(crate) fn long_report(&mut self, report: &Report) -> String {
+    /// Formats the full report of a failed run, or a short report if an earlier report was about the same mistake.
+    pub(crate) fn full_report(&mut self, report: &Report, style: Style) -> String {
         match mistake(report).map(|mistake| self.by_mistake.entry(mistake)) {
-            Some(Entry::Occupied(earlier)) => return repeated_report(report, earlier.get()),
+            Some(Entry::Occupied(earlier)) => return repeated_report(report, earlier.get(), style),
             Some(Entry::Vacant(new)) => _ = new.insert(report.run.job.case.to_string()),
             None => {}
         }
-        long_report(report)
+        full_report(report, style)
     }
 }
 
@@ -136,7 +136,7 @@ mod tests {
             (finding.figure, finding.place) = (Some(figure.to_owned()), Some(place.to_owned()));
             (finding.subject, finding.thread) = (format!("{thread} {place}"), Some(thread.to_owned()));
             dedup
-                .long_report(&Run::sample("reelection_2a", 1, Some(finding)).into())
+                .full_report(&Run::sample("reelection_2a", 1, Some(finding)).into(), Style::VERBOSE)
                 .contains("the same mistake as in ")
         };
         assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:3"));
@@ -157,7 +157,7 @@ mod tests {
         let mut dedup = ReportDeduplicator::default();
         let mut is_short = |mistake: Option<&str>| {
             report.story = Some(Story { mistake: mistake.map(str::to_owned), ..Story::default() });
-            dedup.long_report(&report).contains("the same mistake as in reelection_2a, above")
+            dedup.full_report(&report, Style::VERBOSE).contains("the same mistake as in reelection_2a, above")
         };
         let mistakes = [None, None, Some("Replaced"), Some("NotInLog"), Some("Replaced")];
         assert_eq!(mistakes.map(&mut is_short), [false, false, false, false, true]);

@@ -13,10 +13,10 @@ use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
-use super::one_screen_report::screen;
+use super::run_facts::command;
 use super::run_json::{FindingFields, RunSummary};
+use super::run_report::screen;
 use super::source_excerpt::split_place;
-use super::verbose::command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
 /// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules: then all errors but

@@ -4,9 +4,9 @@ use grading::check::{Class, Finding, Harm, Rule};
 use serde_json::{Value, json};
 
 use super::diagnostic::{COLUMNS, Style, wrapped};
-use super::one_screen_report::{SCREEN_LINES, full_report, screen};
+use super::run_facts;
 use super::run_json::FindingFields;
-use super::verbose;
+use super::run_report::{SCREEN_LINES, full_report, screen};
 use crate::run::{HarmSearch, Report, first_violation};
 use crate::units::{micros, seconds};
 
@@ -17,8 +17,7 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     // The details of the run are left to the report of the harm.
     let cause = cause.and_then(|report| Some((report, report.run.finding()?))).filter(|(_, it)| Harm::of(it).is_none());
     let text = cause.map_or(String::new(), |(report, finding)| {
-        let short = || screen(report, finding, false, Vec::new(), SCREEN_LINES, style);
-        (if style.is_verbose { full_report(report, style) } else { short() }) + "\n"
+        screen(report, finding, false, Vec::new(), SCREEN_LINES, style) + "\n"
     });
     let Some((harmful, harm)) = search.harmful.as_ref().zip(search.harm()) else {
         return text + &without_harm(search, violation, longer);
@@ -107,7 +106,7 @@ pub(crate) fn harm_line(search: &HarmSearch) -> String {
         "violation": first.map(fields),
         "harm": search.harm(),
         "finding": harmful.and_then(|report| report.run.finding()).map(fields),
-        "again": harmful.map(verbose::command),
+        "again": harmful.map(run_facts::command),
         "page": harmful.and_then(|report| report.page.as_ref()),
         "runs": search.runs,
         "aimed_runs": search.aimed_runs,

@@ -5,9 +5,10 @@
 //! | `run_json.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
 //! | `card/`, `points.rs`, `part_safety.rs` | the table of tests, and what findings cost |
 //! | `grouped_findings.rs` | the findings of many runs, grouped by mistake |
-//! | `one_screen_report.rs` | the report of one run that fits a screen |
+//! | `run_report.rs` | the report of one run |
+//! | `run_facts.rs`, `extra_notes.rs` | the words of its notes, and the notes that `--verbose` adds |
 //! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |
-//! | `verbose.rs`, `duplicate_reports.rs` | the long reports of `--verbose` |
+//! | `duplicate_reports.rs` | the reports and remarks that an earlier run has had |
 //! | `handout_step.rs` | what reports say about a step of a handout |
 //! | `harm.rs` | the result of a search for harm |
 //! | `shrink.rs` | what reports say about shrunk and saved runs |
@@ -21,23 +22,24 @@
 mod card;
 mod diagnostic;
 mod duplicate_reports;
+mod extra_notes;
 mod grouped_findings;
 mod handout_step;
 mod harm;
 mod history_page;
 mod json;
-mod one_screen_report;
 mod part_safety;
 mod points;
 mod possible_causes;
+mod run_facts;
 mod run_json;
 mod run_page;
+mod run_report;
 mod scenario;
 mod service_failures;
 mod shrink;
 mod source_excerpt;
 mod std_use_warnings;
-mod verbose;
 
 use std::io::Write;
 
@@ -51,15 +53,14 @@ pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;
 pub use self::json::test_line;
 pub(crate) use self::json::{ShardLabel, sweep_summary};
-pub(crate) use self::one_screen_report::{full_report, guided_report};
 pub use self::points::PartPoints;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
+pub(crate) use self::run_report::{full_report, guided_report};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::shrink::file_verdict;
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
-pub(crate) use self::verbose::long_report;
 
 /// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.
 pub fn announce(test: &str, seed: u64) {

@@ -1,12 +1,12 @@
-//! Formats a run's report so that it fits one screen. It shows the finding, its source lines, the events that led to
-//! it, the path of its HTML page, and the command to repeat it.
+//! Formats a run's report. It shows the finding, its source lines, the events that led to it, the path of its HTML page,
+//! and the command to repeat it. The report fits one screen. With `--verbose` it has all notes, and any height.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
-use super::diagnostic::{Diagnostic, Note, SourceLines, Style, suits_as_title};
+use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
 use super::possible_causes::{holds_up_server, other_warnings, possible_causes};
-use super::{handout_step, scenario, service_failures, shrink, verbose};
+use super::{extra_notes, handout_step, run_facts, scenario, service_failures, shrink};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
 
@@ -21,21 +21,24 @@ const FACT_LINES_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const NOTES_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;
-/// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
-const MOMENT_WIDTH: usize = 6;
-
-/// Formats the full report of a failed run: one screen, or the long form if `style` is verbose.
+/// Formats the full report of a failed run.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
-    match report.run.finding() {
-        Some(finding) if !style.is_verbose => screen(report, finding, false, Vec::new(), LINES_OF_OTHERS, style),
-        _ => verbose::long_report(report),
-    }
+    let Some(finding) = report.run.finding() else { return String::new() };
+    screen(report, finding, false, Vec::new(), LINES_OF_OTHERS, style)
+}
+
+/// Formats a brief report for a run that has failed with the same mistake as the test `earlier`, whose report is above.
+pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> String {
+    let Some(finding) = report.run.finding() else { return String::new() };
+    let elsewhere = vec![Note::of("see", [format!("the same mistake as in {earlier}, above")], 0)];
+    let is_shown = |note: &Note| ["note", "noticed", "run", "see", "page", "again"].contains(&note.name);
+    render(report, finding, false, elsewhere, None, is_shown, style)
 }
 
 /// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
 /// failure. It has no notes about the step, its hints and the next run, for which these commands have their own places.
 pub(crate) fn guided_report(report: &Report) -> String {
-    let Some(finding) = report.run.finding() else { return verbose::long_report(report) };
+    let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
     let cause = report.run.warnings.iter().find(|warning| !is_explained && holds_up_server(warning));
     let cause = cause.map_or(String::new(), |cause| {
@@ -49,11 +52,13 @@ pub(crate) fn guided_report(report: &Report) -> String {
             + "\n"
     });
     let is_shown = |note: &Note| !["step", "hints", "after a fix"].contains(&note.name);
-    cause + &render(report, finding, false, Vec::new(), None, is_shown, Style::default())
+    cause
+        + &render(report, finding, false, Vec::new(), None, is_shown, Style::default())
+        + &run_facts::stacks(&report.run)
 }
 
-/// Formats the one-screen report of a finding. `elsewhere` lists the other runs and source lines that have it.
-/// `lines_above` is the number of lines printed before the report.
+/// Formats the report of a finding, on one screen unless `style` is verbose. `elsewhere` lists the other runs and
+/// source lines that have the finding. `lines_above` is the number of lines printed before the report.
 pub(super) fn screen(
     report: &Report,
     finding: &Finding,
@@ -62,7 +67,9 @@ pub(super) fn screen(
     lines_above: usize,
     style: Style,
 ) -> String {
-    render(report, finding, is_warning, elsewhere, Some(SCREEN_LINES.saturating_sub(lines_above)), |_| true, style)
+    let height = (!style.is_verbose).then(|| SCREEN_LINES.saturating_sub(lines_above));
+    // LAB_STACKS asks for the stacks of all threads. Their length is not limited.
+    render(report, finding, is_warning, elsewhere, height, |_| true, style) + &run_facts::stacks(&report.run)
 }
 
 /// Formats a report with the notes that `is_shown` accepts. It has the details that fit into `height` lines, or all.
@@ -87,60 +94,77 @@ fn render(
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
     let mut notes = vec![
-        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(FACT_LINES_MAX),
-        Note::of("called by", verbose::callers(&report.run).1.iter().take(CALLERS_MAX), 2),
+        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(FACT_LINES_MAX)),
+        Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
-        Note::of("evidence", verbose::evidence(finding), 0),
-        Note::of("story", verbose::steps(story), MOMENT_WIDTH),
-        Note::of("note", verbose::symptom(report), 0),
+        Note::of("evidence", run_facts::evidence(finding), 0),
+        Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
+        Note::of("note", run_facts::symptom(report), 0),
         Note::of("possible cause", possible_causes(&report.run), 2),
         Note::of("help", &story.hint, 0),
-        Note::of("printed", last_output(&report.run), 2).at_most(2 * OUTPUT_LINES_MAX),
+        printed(&report.run, style),
     ];
     let details_at = notes.len();
     // A sweep lists its warnings by itself, and the steps have no such list.
     let is_step = report.run.job.case.test.handout_step().is_some();
-    notes.extend(is_step.then(|| Note::of("also seen", other_warnings(&report.run), 2)));
+    if is_step || style.is_verbose {
+        notes.push(Note::of("also seen", other_warnings(&report.run), 2));
+    }
     notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
+    if style.is_verbose {
+        notes.extend(extra_notes::about_run(report, finding, story));
+    }
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
-    notes.push(Note::of("note", verbose::caveats(report), 0));
+    notes.push(Note::of("note", run_facts::caveats(report), 0));
     notes.push(Note::of("steps", scenario::steps(report), 2));
     let scenario = if report.scenario.is_some() { "scenario" } else { "all steps" };
     notes.push(Note::verbatim(scenario, scenario::command(report)));
-    notes.push(Note::verbatim("page", verbose::page(report)));
+    if style.is_verbose {
+        notes.extend(extra_notes::commands(report));
+    }
+    notes.push(Note::verbatim("page", run_facts::page(report)));
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
-    notes.push(Note::verbatim("again", [verbose::command(report) + whole]));
+    notes.push(Note::verbatim("again", [run_facts::command(report) + whole]));
 
     let mut diagnostic = Diagnostic {
         is_warning,
         code: finding.code.name(),
         title: if is_moved { &headline } else { &sentence },
         place: finding.place.as_deref(),
-        label: verbose::label(&report.run, finding),
+        label: run_facts::label(&report.run, finding),
         source_lines: SourceLines::Around,
         notes,
     };
     let mut room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
     let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
-    diagnostic.notes.splice(details_at..details_at, details(report, finding, story).into_iter().filter(has_room));
+    diagnostic
+        .notes
+        .splice(details_at..details_at, details(report, finding, story, style).into_iter().filter(has_room));
     diagnostic.notes.retain(is_shown);
-    diagnostic.render(style) + &verbose::stacks(&report.run)
+    diagnostic.render(style)
 }
 
 /// Returns the optional notes of a report, the most useful first. Each is shown only if the screen has room.
-fn details(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
-    let neighbour = story.neighbour.iter().map(|step| &step.text);
-    let faults = if report.saved.is_some() { shrink::story(report, FACT_LINES_MAX) } else { story.faults.clone() };
-    let servers = if story.servers.is_empty() { &finding.servers } else { &story.servers };
+fn details(report: &Report, finding: &Finding, story: &Story, style: Style) -> Vec<Note> {
+    let Style { is_verbose, .. } = style;
+    let neighbour = story
+        .neighbour
+        .iter()
+        .map(|step| if is_verbose { format!("{} {}", timestamp(step.at), step.text) } else { step.text.clone() });
+    let fault_lines = if is_verbose { extra_notes::FAULT_LINES_MAX } else { FACT_LINES_MAX };
+    let faults = if report.saved.is_some() { shrink::story(report, fault_lines) } else { story.faults.clone() };
+    let servers = Note::verbatim("servers", if story.servers.is_empty() { &finding.servers } else { &story.servers });
+    let has_sweep = report.saved.is_some() || is_verbose && report.run.job.case.setup().only.is_some();
+    let notes = if is_verbose { extra_notes::program_notes(&report.run) } else { last_notes(&report.run) };
     let mut details = vec![
         Note::of("passes without", neighbour, 0),
         Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
-        Note::verbatim("servers", servers).cut(),
-        Note::verbatim("after a fix", report.saved.as_ref().map(|_| shrink::sweep_command(&report.run))),
-        Note::of("notes", last_notes(&report.run), MOMENT_WIDTH),
+        if is_verbose { servers } else { servers.cut() },
+        Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run))),
+        Note::of("notes", notes, MOMENT_WIDTH),
     ];
     // If a test has waited in vain, no line is at fault, and the servers' states say most.
     if finding.waited_since.is_some() {
@@ -190,15 +214,19 @@ fn origin(report: &Report, finding: &Finding) -> String {
     format!("{}, seed {}{smaller}{thread}", report.run.job.case, report.run.job.seed)
 }
 
-fn last_output(run: &Run) -> Vec<&String> {
+/// Returns the note with what the run has printed.
+fn printed(run: &Run, style: Style) -> Note {
+    if style.is_verbose {
+        return Note::of("printed", extra_notes::printed(&run.output), 2);
+    }
     let kept = Vec::from_iter(run.output.first.iter().chain(&run.output.last));
-    kept[kept.len().saturating_sub(OUTPUT_LINES_MAX)..].to_vec()
+    Note::of("printed", &kept[kept.len().saturating_sub(OUTPUT_LINES_MAX)..], 2).at_most(2 * OUTPUT_LINES_MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::Outcome;
+    use crate::run::{CausedBy, Outcome, ProcessState};
 
     const STEP: &str = "step_steps_down_2a";
 
@@ -216,6 +244,59 @@ mod tests {
             text: "text".to_owned(),
         }));
         run.into()
+    }
+
+    #[test]
+    fn a_verbose_report_is_the_same_diagnostic_with_all_its_notes() {
+        let lines = |name: &str| Vec::from_iter((0..50).map(|line| format!("{name} {line}.")));
+        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
+        report.run.failure_mut().expect("it has failed").finding =
+            Finding::quoting(Code::Panic, lines("fact").join("\n"));
+        report.run.faults = lines("action");
+        report.run.output.first = lines("first");
+        report.run.output.left_out = 7;
+        report.run.output.last = lines("last");
+        report.story = Some(Story { servers: lines("server"), ..Story::default() });
+        let short = full_report(&report, Style::default());
+        let long = full_report(&report, Style::VERBOSE);
+        assert!(short.lines().count() <= SCREEN_LINES, "{short}");
+        assert_eq!(short.lines().next(), long.lines().next());
+        assert_eq!(short.lines().last(), long.lines().last());
+        for part in [
+            "fact 49.",
+            "server 49.",
+            "= plan: action 0.",
+            "action 49.",
+            "= printed: first 0.",
+            ".. 7 lines ..",
+            "= also seen: warning[first-",
+            "= time: virtual time ",
+            "step: text",
+        ] {
+            assert!(long.contains(part), "{part}: {long}");
+            assert_eq!(short.contains(part), part == "step: text", "{part}: {short}");
+        }
+        report.run.process = ProcessState::Died { runs_before: 2 };
+        assert!(full_report(&report, Style::VERBOSE).contains("this was its run 3"));
+    }
+
+    #[test]
+    fn a_verbose_report_has_all_callers_in_the_students_code() {
+        let callers = String::from_iter((1..9).map(|line| format!("  answer at raft/src/peer.rs:{line}\n")));
+        let backtrace = Some(format!("  slot at raft/src/log.rs:9\n{callers}  method at labrpc/src/service.rs:50\n"));
+        let place = Some("raft/src/log.rs:9:5".to_owned());
+        let mut run = Run::sample("reelection_2a", 1, Some(Finding::quoting(Code::Panic, "panicked: the end")));
+        let failure = run.failure_mut().expect("it has failed");
+        failure.finding.place.clone_from(&place);
+        let thread = "AppendEntries".to_owned();
+        failure.caused_by =
+            Some(CausedBy { node: Some("S1".to_owned()), thread, at: Default::default(), place, backtrace });
+        let report = Report::from(run);
+        let count = |style| full_report(&report, style).matches("answer at raft/src/peer.rs").count();
+        assert_eq!([Style::default(), Style::VERBOSE].map(count), [CALLERS_MAX, 8]);
+        let text = full_report(&report, Style::VERBOSE);
+        assert!(text.contains("= noticed: at 0.000s, in thread `AppendEntries` of S1, in slot\n"), "{text}");
+        assert!(!text.contains("labrpc"), "{text}");
     }
 
     #[test]

@@ -34,7 +34,7 @@ mod tests {
     use labsim::decision::Name;
 
     use super::super::diagnostic::Style;
-    use super::super::one_screen_report::full_report;
+    use super::super::run_report::full_report;
     use super::*;
     use crate::run::{Outcome, Report, Run, Saved};
 

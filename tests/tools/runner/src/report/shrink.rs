@@ -10,10 +10,6 @@ use super::service_failures;
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
-/// The largest number of lines in a report's timeline of a shrunk run, which lists its faults, repairs, preemptions and
-/// operations.
-const STORY_LINES_MAX: usize = 10;
-
 /// True if shrinking has made the run smaller: its numbers of random decisions have changed, and neither the faults nor
 /// the preemptions have increased.
 pub(super) fn has_shrunk(report: &Report) -> bool {
@@ -23,28 +19,24 @@ pub(super) fn has_shrunk(report: &Report) -> bool {
     after.counts != before.counts && has_not_risen(Kind::is_fault) && has_not_risen(Kind::is_preemption)
 }
 
-/// Formats the report's lines about shrinking: the size of the run before and after, and a fault or preemption without
-/// which the run passes.
-pub(super) fn summary(report: &Report) -> Vec<String> {
+/// Says how large a shrunk or saved run is, and how large it was before shrinking.
+pub(super) fn summary(report: &Report) -> Option<String> {
     if report.saved.is_none() || report.run.process.has_died() {
-        return Vec::new();
+        return None;
     }
-    let mut lines = vec![match &report.original {
+    Some(match &report.original {
         Some(original) if report.run.decisions.counts == original.decisions.counts => {
-            format!("  no smaller run was found; this one has {}", report.run.decisions)
+            format!("no smaller run was found; this one has {}", report.run.decisions)
         }
         Some(original) => format!(
-            "  {} {}; the whole run has {}, and fails in the same way at {}",
+            "{} {}; the whole run has {}, and fails in the same way at {}",
             if has_shrunk(report) { "made smaller, to" } else { "a search for a smaller run has ended with" },
             report.run.decisions,
             original.decisions,
             seconds(original.elapsed)
         ),
-        None => format!("  this is the run of {}, with {}", report.arguments(), report.run.decisions),
-    }];
-    let neighbour = report.story.as_ref().and_then(|story| story.neighbour.as_ref());
-    lines.extend(neighbour.map(|step| format!("  it passes without this, at {}: {}", seconds(step.at), step.text)));
-    lines
+        None => format!("this is the run of {}, with {}", report.arguments(), report.run.decisions),
+    })
 }
 
 /// Lists the run's last faults, repairs, preemptions and operations, in at most `room` lines.
@@ -66,7 +58,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
         format!("{} {}{times}", timestamp(same[0].0), same[0].1)
     };
     let mut lines: Vec<String> = shown.chunk_by(|one, next| one.1 == next.1).map(line).collect();
-    let room = room.clamp(2, STORY_LINES_MAX);
+    let room = room.max(2);
     if lines.len() > room {
         lines.splice(..=lines.len() - room, [".. its file has the earlier ones".to_owned()]);
     }
@@ -150,7 +142,7 @@ mod tests {
                 original: Some(Original { elapsed: Duration::ZERO, decisions: taken(140, 900), is_fully_shrunk: true }),
                 ..Run { decisions: taken(faults, 3), ..Run::sample("reelection_2a", 0, None) }.into()
             };
-            assert_eq!(summary(&report)[0].contains("made smaller"), has_shrunk, "{faults}");
+            assert_eq!(summary(&report).unwrap().contains("made smaller"), has_shrunk, "{faults}");
         }
     }
 }

@@ -75,9 +75,9 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
 fn the_second_group_is_blamed_in_lost_disk_2c() {
     let parts = ["in group shard: S1 said", "shard: S1 crashes", "shard: S1 starts", "shard/S1 crashes"];
     let (shrunk, header) = fails(&failing_examples::LOST_DISK, 12, &parts);
-    // The story fills the screen, so the fault without which the run passes is left to the long report.
+    // The story fills the screen, so the fault without which the run passes is left to `--verbose`.
     let (_, long) = lab(&["run", "target/lab/lost_disk_2c-0.run", "--verbose"]);
-    assert_has(&long, &["it passes without this, at 0.541s: shard/S1 crashes"]);
+    assert_has(&long, &["passes without: 0.541 shard/S1 crashes"]);
     assert!(shrunk.contains("shard/S1 crashes") && !shrunk.contains("controller/S1 crashes"), "{shrunk}");
     assert!(!shrunk.contains("shard/S4 is cut off"), "{shrunk}");
 

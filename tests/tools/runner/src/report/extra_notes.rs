@@ -1,0 +1,102 @@
+//! Makes the notes that a report has only with `--verbose`, and the longer forms of its other notes.
+
+use grading::check::Finding;
+use story::Story;
+
+use super::diagnostic::{MOMENT_WIDTH, Note};
+use super::{run_facts, shrink};
+use crate::run::{Output, ProcessState, Report, Run, strictness};
+use crate::units::{seconds, timestamp};
+
+/// How many of the program's last `labsim::note!` messages are shown. The run's page has all messages.
+const NOTES_MAX: usize = 15;
+/// How many of the last faults, repairs and preemptions are shown. A whole run may have thousands.
+pub(super) const FAULT_LINES_MAX: usize = 30;
+
+/// Returns the notes about the run: its other faults, what shrinking has done, and where and when it has failed.
+pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
+    // The note `faults` has the decisions of a saved run, and the story's faults of any other run.
+    let faults = match report.saved {
+        Some(_) => vec![Note::of("partitions", story.faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH)],
+        None => vec![
+            Note::of("unusual", shrink::story(report, FAULT_LINES_MAX), MOMENT_WIDTH),
+            Note::of("plan", plan_and_last_action(&report.run.faults), 2),
+        ],
+    };
+    let others = [
+        Note::of("shrinking", shrink::summary(report), 2),
+        Note::of("kind", [format!("{}, of the class {}", finding.kind.name(), finding.class().name())], 0),
+        Note::of("noticed", noticed(&report.run, finding), 0),
+        Note::of("time", [times(&report.run)], 0),
+        Note::of("process", death(&report.run), 0),
+    ];
+    faults.into_iter().chain(others).collect()
+}
+
+/// Returns the commands that shrink a shrunk run further, and that repeat its whole run.
+pub(super) fn commands(report: &Report) -> Vec<Note> {
+    let Some(original) = &report.original else { return Vec::new() };
+    let job = report.run.job;
+    let longer = (!original.is_fully_shrunk).then(|| format!("cargo lab shrink {}", report.command_arguments()));
+    let whole = format!("cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness));
+    vec![Note::verbatim("shrink further", longer), Note::verbatim("whole run", [whole])]
+}
+
+/// Formats the last `labsim::note!` messages of a failed run with their threads, or says how to leave such a message.
+pub(super) fn program_notes(run: &Run) -> Vec<String> {
+    let Some(failure) = run.failure().filter(|_| !run.process.has_died()) else { return Vec::new() };
+    if failure.notes.is_empty() {
+        return vec!["none; labsim::note!(\"topic\", \"..\") leaves one".to_owned()];
+    }
+    let earlier = failure.notes.len().saturating_sub(NOTES_MAX);
+    let mut lines = Vec::from_iter((earlier > 0).then(|| format!(".. {earlier} earlier notes")));
+    for note in &failure.notes[earlier..] {
+        let node = note.node.as_deref().unwrap_or("-");
+        lines.push(format!("{} {node} `{}` {}: {}", timestamp(note.at), note.thread, note.topic, note.text));
+    }
+    lines
+}
+
+/// Formats the first and the last lines that the run has printed, which are all that is kept of its output.
+pub(super) fn printed(output: &Output) -> Vec<String> {
+    let gap = (output.left_out > 0).then(|| format!(".. {} lines ..", output.left_out));
+    output.first.iter().cloned().chain(gap).chain(output.last.iter().cloned()).collect()
+}
+
+/// Says when the run has failed, and which thread was running in which function.
+fn noticed(run: &Run, finding: &Finding) -> Option<String> {
+    let by = run.caused_by()?;
+    let mut text = format!("at {}", seconds(by.at));
+    if !finding.is_omission && !run_facts::is_of_restart(finding) {
+        text += &format!(", in thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"));
+        if let (Some(function), _) = run_facts::callers(run) {
+            text += &format!(", in {function}");
+        }
+    }
+    Some(text)
+}
+
+fn times(run: &Run) -> String {
+    let clock = if run.stats.is_real { "real" } else { "virtual" };
+    let elapsed = if run.process.has_died() { "unknown".to_owned() } else { seconds(run.stats.elapsed) };
+    format!("{clock} time {elapsed}, wall time {}", seconds(run.stats.wall))
+}
+
+/// Says that the run's process has died, if it has, and how many runs that process had made.
+fn death(run: &Run) -> Option<String> {
+    let ProcessState::Died { runs_before } = run.process else { return None };
+    let mut text = "it has died, and the run's notes are lost".to_owned();
+    if runs_before > 0 {
+        text += &format!("; this was its run {}, and an earlier run may have left something behind", runs_before + 1);
+    }
+    Some(text)
+}
+
+/// Shortens a run's list of injected faults to its first line, which is the test's plan, and its last line, which is
+/// the latest fault.
+fn plan_and_last_action(faults: &[String]) -> Vec<&str> {
+    match faults {
+        [first, .., last] => vec![first.trim(), last.trim()],
+        _ => faults.iter().map(|fault| fault.trim()).collect(),
+    }
+}
