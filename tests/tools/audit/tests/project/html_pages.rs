@@ -177,7 +177,7 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(red("warning.html"), page).expect("the folder takes files");
 }
 
-/// Three of the kinds are also the framework's, and `groups` and `number` are also names of the page.
+/// Three of the kinds are also the framework's, and `number` and `isolated` are also names of the page.
 #[test]
 fn the_page_of_a_lab_without_a_script_has_its_events() {
     fn body(lab: &Lab) {
@@ -189,8 +189,10 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
         ];
         for (kind, narration) in narrations {
             lab.run_for(Duration::from_millis(1));
-            let numbers = ["round", "number", "groups"].map(|name| (name, 7_u64.into()));
-            record::emit(kind, || [&numbers[..], &[("narration", narration.into())]].concat());
+            let numbers = ["round", "number", "isolated"].map(|name| (name, 7_u64.into()));
+            record::emit(kind, || {
+                [&numbers[..], &[("server", 1_u64.into()), ("narration", narration.into())]].concat()
+            });
         }
     }
     const TEST: &LabTest = &LabTest {

@@ -1,7 +1,8 @@
 // How a lab adds its own chart and words to the page of a run.
 //
 // WITHOUT A SCRIPT. An event that a lab records with the field `narration` is a mark with that sentence, in the column of
-// its node. The lab's other events are in the list of events. Choose kinds that the framework does not record.
+// its node, or in the first column if it has no node. The lab's other events are in the list of events. Choose kinds that
+// the framework does not record: an event of such a kind counts as the lab's only if it has a narration.
 //
 // WITH A SCRIPT. Pass the script to `LinkedLab::with_page_script(include_str!("page.js"))`. Every page has the scripts of
 // all labs, so a script first finds out whether the run is its own. The first script that returns hooks gets the page.
@@ -38,6 +39,7 @@
 // `#states`, and its small form in `#overview`. The browser's console shows a script's errors.
 //
 // `.ci/browser` runs the checks in a lab's `browser/*.js`. Each file exports `uses`, as `../../browser/groups.js` does.
+// It also lints and type-checks those files, and the scripts in the lab's `checks/src/page`, if they have this line:
 // @ts-check
 
 /**
