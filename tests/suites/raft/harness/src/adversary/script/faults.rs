@@ -1,7 +1,5 @@
 //! Injects the faults of a script that take no time, on whichever thread has triggered them, and schedules the repairs.
 
-use std::sync::Arc;
-
 use labrpc::Diversion;
 use labsim::node::Node;
 use labsim::thread;
