@@ -130,15 +130,17 @@ impl std::fmt::Display for Finished {
     }
 }
 
-/// Returns the first failure report for `test` in `output`, or an empty text. It lacks the stacks that may follow it,
-/// and has single spaces between its words, so that it does not matter where a line was wrapped.
+/// Returns the first failure report for `test` in `output`, or an empty text. It lacks the quoted source lines and
+/// the stacks, and has single spaces between its words, so that it does not matter where a line was wrapped.
 pub fn report_of(output: &str, test: &str) -> String {
     let origin = format!("= run: {test}, seed ");
+    let is_margin = |letter: char| letter == ' ' || letter.is_ascii_digit();
     let mut reports = output.match_indices("error[").map(|(start, _)| {
         let mut lines = output[start..].lines();
         let title = lines.next();
         // The further lines are indented, or begin with the number of a source line.
-        let rest = lines.take_while(|line| line.starts_with(|first: char| first == ' ' || first.is_ascii_digit()));
+        let rest = lines.take_while(|line| line.starts_with(is_margin));
+        let rest = rest.filter(|line| !line.trim_start_matches(is_margin).starts_with('|'));
         Vec::from_iter(title.into_iter().chain(rest).flat_map(str::split_whitespace)).join(" ")
     });
     reports.find(|report| report.contains(&origin)).unwrap_or_default()

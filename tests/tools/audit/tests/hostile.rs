@@ -140,7 +140,9 @@ fn a_slow_program_is_stopped_after_its_cpu_time() {
     let output = run(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), &arguments).exits(17);
     assert_reported(needing(Needs::CpuLimit), &output, 1);
     assert_passed(&output, "innocent_last", 1);
-    assert_eq!(output.stdout.matches(": its steps are too slow").count(), 2, "{output}");
+    for program in needing(Needs::CpuLimit) {
+        assert!(report_of(&output.stdout, program.test.name).contains(": its steps are too slow"), "{output}");
+    }
 }
 
 /// Each kind of failure has its own exit code. The programs run separately, since a command exits with the lowest code.
@@ -357,7 +359,8 @@ fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
 #[test]
 fn a_single_run_shows_its_output_at_once() {
     let output = run(&cli(), "exit_endings --seed 3");
-    assert!(output.stderr == "run exit_endings --seed 3\nso long\n" && !output.stdout.contains("so long"), "{output}");
+    assert_eq!(output.stderr, "run exit_endings --seed 3\nso long\n");
+    assert!(!output.stdout.contains("= printed:") && !output.stdout.contains("so long\n"), "{output}");
     let shown = run(&cli(), "stdout_floods --seed 3").exits(17).stderr.len();
     assert!((3 << 20..5 << 20).contains(&shown), "{shown} bytes were shown");
 }
