@@ -19,7 +19,7 @@ const OTHERS_OF: [(&str, &[&str]); 4] = [
     ("kvraft/shards", &["kvraft/replica", "kvraft/versioned"]),
     ("tests/suites/shards/checks", &["kvraft/shards/config"]),
     ("tests/suites/raft/harness", &["labsim", "labrpc", "raft/config", "tests/tools/course-config", "tests/linear", "tests/suites/raft/interface", "tests/suites/raft/scenario-file"]),
-    ("tests/tools/runner", &["tests/linear/history-reader", "tests/tools/page", "tests/tools/std-uses", "tests/tools/story"]),
+    ("tests/tools/runner", &["tests/linear/history-reader", "tests/tools/page", "tests/tools/plumbing", "tests/tools/std-uses", "tests/tools/story"]),
 ];
 
 fn main() {

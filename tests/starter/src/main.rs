@@ -12,6 +12,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand};
+use plumbing::cargo::{Program, unstarted};
 use starter::{Sources, StarterArguments, workspace_around};
 
 /// The embedded archive of the files from which workspaces and packages are made.
@@ -106,31 +107,19 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     if words.len() <= 1 && matches!(verb, None | Some("--help" | "-h" | "help")) {
         list_own_commands();
     }
-    let has = |package: &str| {
-        // Earlier releases had their tools directly in `tests`.
-        ["tests/tools", "tests"].iter().any(|tools| workspace.join(tools).join(package).join("Cargo.toml").is_file())
-    };
     // Some commands have a program of their own, which starts even if the student's code does not compile.
-    let (package, program) = match verb {
-        Some("watch" | "next" | "hint") if has("guide") => ("guide", "lab-guide"),
-        Some("submit") if has("submit") => ("submit", "lab-submit"),
+    let program = match verb {
+        Some("watch" | "next" | "hint") if Program::GUIDE.is_in_any_release(workspace) => Program::GUIDE,
+        Some("submit") if Program::SUBMIT.is_in_any_release(workspace) => Program::SUBMIT,
         Some("submit") => {
             return Err("this workspace is older than `lab submit`; in its folder, run: lab starter . --update".into());
         }
-        _ => ("tests", "lab"),
+        _ => Program::LAB,
     };
-    let mut cargo = Command::new("cargo");
-    cargo.arg("run").arg("--manifest-path").arg(workspace.join("Cargo.toml"));
-    cargo.args(["--package", package, "--bin", program, "--"]).args(words);
-    let failed = |error: std::io::Error| match error.kind() {
+    program.run(Command::new("cargo").arg("run"), workspace, words).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
-        _ => format!("cargo cannot be started: {error}"),
-    };
-    // The program takes the place of this one, and gets all signals.
-    #[cfg(unix)]
-    return Err(failed(std::os::unix::process::CommandExt::exec(&mut cargo)));
-    #[cfg(not(unix))]
-    cargo.status().map_err(failed).map(|status| ExitCode::from(u8::try_from(status.code().unwrap_or(1)).unwrap_or(1)))
+        _ => unstarted(error),
+    })
 }
 
 /// Prints the commands of this program, which the help of a workspace does not know.

@@ -10,8 +10,8 @@ use std::time::SystemTime;
 use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
 use crate::{Files, SolutionPiece, Sources, Starter, archive, manifest_trimming, markdown_docs};
 
-/// The crate that the program shares with a starter.
-const COURSE_CONFIG: &str = "tests/tools/course-config";
+/// The crates that the program shares with a starter.
+const SHARED: [&str; 2] = ["tests/tools/course-config", "tests/tools/plumbing"];
 const GENERATOR: &str = "tests/starter/generator";
 
 /// The files of a package of the installed `lab`.
@@ -84,7 +84,7 @@ impl Package {
         }
         let place = |path: &Path| -> Option<PathBuf> {
             let is_in = |folder: &str| path.starts_with(folder);
-            if is_in(GENERATOR) || is_in(COURSE_CONFIG) || has_grader && is_in(GRADER) || is_in("LICENSE") {
+            if is_in(GENERATOR) || SHARED.into_iter().any(is_in) || has_grader && is_in(GRADER) || is_in("LICENSE") {
                 return Some(path.to_owned());
             }
             path.strip_prefix(PROGRAM).ok().filter(|_| !is_in(TEMPLATES)).map(Path::to_owned)

@@ -2,6 +2,7 @@
 //!
 //! Points are counted in tenths. Every text in a grade may come from a student, and has to stay text wherever it is shown.
 
+use plumbing::run_json::Class;
 use serde::{Deserialize, Serialize};
 
 use crate::hand_in::Identity;
@@ -94,15 +95,6 @@ pub(crate) struct Mistake {
     /// The number of runs that have the finding.
     pub(crate) runs: u64,
     pub(crate) example: Example,
-}
-
-/// How bad a finding is, the worst first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Class {
-    Safety,
-    Failure,
-    Warning,
 }
 
 /// One run that shows a finding.

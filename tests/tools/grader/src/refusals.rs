@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use plumbing::run_json::Class;
 use starter::Files;
 
-use crate::grade::{Class, Example};
+use crate::grade::Example;
 use crate::program::Program;
 use crate::sandbox::{Call, Finished};
 use crate::sweep::Sweep;

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plumbing::run_json::{Class, Finding, NOT_TRIED, Run};
 use serde::Deserialize;
 
-use crate::grade::{Class, Example, Mistake, PartGrade, TestGrade};
+use crate::grade::{Example, Mistake, PartGrade, TestGrade};
 
-/// The code of a run that was left out because earlier runs hung, or because the time limit was reached.
-const NOT_TRIED: &str = "not-tried";
 /// The most characters of a headline that are kept. A student's panic may have any message.
 const HEADLINE_CHARS_MAX: usize = 200;
 
@@ -30,27 +29,6 @@ pub(crate) struct Sweep {
 enum Line {
     Run(Box<Run>),
     Summary { parts: Vec<PartLine> },
-}
-
-#[derive(Deserialize)]
-struct Run {
-    test: String,
-    part: String,
-    seed: String,
-    verdict: String,
-    kind: Option<String>,
-    #[serde(flatten)]
-    finding: Finding,
-    warnings: Vec<Finding>,
-}
-
-#[derive(Deserialize)]
-struct Finding {
-    code: Option<String>,
-    class: Option<Class>,
-    rule: Option<String>,
-    headline: Option<String>,
-    figure: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -102,7 +80,7 @@ impl Sweep {
             failure.filter(|finding| worst_classes.get(&run.test).is_none_or(|worst| finding.class < *worst))
         {
             worst_classes.insert(run.test.clone(), finding.class);
-            test.failure = Some(run.example(finding));
+            test.failure = Some(example(run, finding));
         }
         self.is_out_of_time |= !is_tried && run.finding.figure.as_deref() == Some("deadline");
         if run.kind.as_deref() == Some("stuck") {
@@ -121,7 +99,7 @@ impl Sweep {
                     class,
                     rule: finding.rule.clone(),
                     runs: 1,
-                    example: run.example(finding),
+                    example: example(run, finding),
                 }),
             }
         }
@@ -129,14 +107,13 @@ impl Sweep {
     }
 }
 
-impl Run {
-    fn example(&self, finding: &Finding) -> Example {
-        let mut arguments = vec![self.test.clone(), "--seed".to_owned(), self.seed.clone()];
-        let warning = finding.code.as_ref().filter(|_| finding.class == Some(Class::Warning));
-        arguments.extend(warning.map(|code| format!("--strict={code}")));
-        let headline = finding.headline.iter().flat_map(|text| text.lines().next()).flat_map(str::chars);
-        Example { headline: headline.take(HEADLINE_CHARS_MAX).collect(), arguments }
-    }
+/// Returns the headline of a finding of `run`, and the arguments that repeat the run.
+fn example(run: &Run, finding: &Finding) -> Example {
+    let mut arguments = vec![run.test.clone(), "--seed".to_owned(), run.seed.clone()];
+    let warning = finding.code.as_ref().filter(|_| finding.class == Some(Class::Warning));
+    arguments.extend(warning.map(|code| format!("--strict={code}")));
+    let headline = finding.headline.iter().flat_map(|text| text.lines().next()).flat_map(str::chars);
+    Example { headline: headline.take(HEADLINE_CHARS_MAX).collect(), arguments }
 }
 
 #[cfg(test)]

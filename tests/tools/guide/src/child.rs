@@ -2,8 +2,6 @@
 
 use std::io::{self, BufRead, BufReader};
 use std::process::{self, Command, ExitStatus, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, TryRecvError};
 
 /// A child process. Dropping it ends the process, and all processes that it has started.
@@ -63,29 +61,5 @@ impl Drop for Child {
         }
         let _ = self.process.kill();
         let _ = self.process.wait();
-    }
-}
-
-/// The signals that ask this process to end. They are only noted, so that it can end its children first.
-pub(crate) struct Signals(Arc<AtomicUsize>);
-
-impl Signals {
-    pub(crate) fn note() -> Result<Self, String> {
-        use signal_hook::consts;
-        #[cfg(unix)]
-        let signals = [consts::SIGINT, consts::SIGTERM, consts::SIGHUP, consts::SIGQUIT];
-        #[cfg(not(unix))]
-        let signals = [consts::SIGINT, consts::SIGTERM];
-        let code = Arc::default();
-        for signal in signals {
-            let noted = signal_hook::flag::register_usize(signal, Arc::clone(&code), 128 + signal as usize);
-            noted.map_err(|error| format!("signals cannot be handled: {error}"))?;
-        }
-        Ok(Self(code))
-    }
-
-    /// Returns the exit code with which a shell reports the signal that has arrived, if one has.
-    pub(crate) fn exit_code(&self) -> Option<u8> {
-        u8::try_from(self.0.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
     }
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::Args;
 use console::Term;
+use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
-use crate::child::Signals;
 use crate::message::Standing;
 use crate::round::{Event, Request, Round, Trouble};
 use crate::text;
@@ -61,7 +61,7 @@ impl Next {
     ///
     /// If there is no workspace or no such part, or the tests cannot be run.
     pub fn execute(self) -> Result<ExitCode, String> {
-        let (mut request, signals) = (Request::new(self.part)?, Signals::note()?);
+        let (mut request, signals) = (Request::new(self.part)?, Signals::noting(STOP_OR_HANG_UP)?);
         let mut result = last_standing(&request, &signals);
         if self.pass_over
             && let Ok(Some(standing)) = &mut result

@@ -7,6 +7,7 @@ use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant, SystemTime};
 
 use course_config::{Course, Metadata, workspace_around};
+use plumbing::cargo::Program;
 use serde_json::Value;
 
 use crate::ROUND_VERB;
@@ -97,9 +98,8 @@ struct Build {
 
 impl Round {
     pub(crate) fn begin(request: &Request) -> Result<Self, Trouble> {
-        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.args(["build", "--package", "tests", "--bin", "lab", "--message-format", "json", "--color", "never"]);
-        cargo.arg("--manifest-path").arg(request.root.join("Cargo.toml"));
+        let mut cargo = Program::LAB.build(&request.root);
+        cargo.args(["--message-format", "json", "--color", "never"]);
         let child = Child::spawn(cargo).map_err(|error| unstarted("cargo", &error))?;
         Ok(Self {
             request: request.clone(),

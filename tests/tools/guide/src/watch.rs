@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use console::Key;
+use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
-use crate::child::Signals;
 use crate::round::{self, Event, Request, Round};
 use crate::saves::Saves;
 use crate::screen::Screen;
@@ -40,7 +40,7 @@ impl Watch {
         if cfg!(windows) {
             round::move_program_aside();
         }
-        let (signals, saves) = (Signals::note()?, Saves::new(&request.root));
+        let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("the terminal cannot be used ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;
         let mut session = Session { request, saves, screen: Screen::default(), round: None, is_due: true };

@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use plumbing::cargo::{Program, unstarted};
 use serde::Deserialize;
 
 use crate::hand_in::HandIn;
@@ -49,10 +50,9 @@ enum Input {
 impl Build {
     /// Builds `lab` as `cargo lab` does. Returns `None` if that fails; cargo has then printed the reason.
     pub(crate) fn of(workspace: &Workspace) -> Result<Option<Self>, String> {
-        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.args(["build", "--package", "tests", "--bin", "lab", "--message-format", "json-render-diagnostics"]);
-        cargo.arg("--manifest-path").arg(workspace.root.join("Cargo.toml")).stderr(Stdio::inherit());
-        let output = cargo.output().map_err(|error| format!("cargo cannot be started: {error}"))?;
+        let mut cargo = Program::LAB.build(&workspace.root);
+        cargo.args(["--message-format", "json-render-diagnostics"]).stderr(Stdio::inherit());
+        let output = cargo.output().map_err(unstarted)?;
         let lines = output.stdout.split(|byte| *byte == b'\n');
         let artifacts: Vec<Artifact> = lines.filter_map(|line| serde_json::from_slice(line).ok()).collect();
         let program = artifacts.iter().find_map(|artifact| artifact.executable.clone());

@@ -5,13 +5,12 @@ use std::io::{BufRead, BufReader, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
+use plumbing::run_json::Run;
+use plumbing::signals::{STOP, Signals};
 use serde::Deserialize;
-use signal_hook::consts::{SIGINT, SIGTERM};
 
 /// How often a sweep looks whether a signal has arrived.
 const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -25,43 +24,24 @@ pub(crate) struct Test {
     pub(crate) points: u32,
 }
 
-/// A run, as `lab run --json` prints it.
-#[derive(Deserialize)]
-pub(crate) struct Run {
-    pub(crate) test: String,
-    pub(crate) seed: String,
-    pub(crate) verdict: String,
-    pub(crate) code: Option<String>,
-    pub(crate) class: Option<String>,
-    pub(crate) message: Option<String>,
-    /// Present if the run has broken a safety rule of Raft, which limits the part only with harm.
-    pub(crate) continuation: Option<serde::de::IgnoredAny>,
-}
-
 /// The program that contains the student's code.
 pub(crate) struct Lab {
     program: PathBuf,
     folder: PathBuf,
     /// The files that have the output of the sweeps so far.
     outputs: Vec<PathBuf>,
-    /// The exit code for the signal that has arrived, or 0.
-    signal: Arc<AtomicUsize>,
+    signals: Signals,
 }
 
 impl Lab {
     /// From now on, Ctrl-C and SIGTERM only stop the sweeps. Their output is kept in `folder`.
     pub(crate) fn new(program: PathBuf, folder: &Path) -> Result<Self, String> {
-        let signal = Arc::default();
-        for number in [SIGINT, SIGTERM] {
-            let noted = signal_hook::flag::register_usize(number, Arc::clone(&signal), 128 + number as usize);
-            noted.map_err(|error| format!("signals cannot be handled: {error}"))?;
-        }
-        Ok(Self { program, folder: folder.to_owned(), outputs: Vec::new(), signal })
+        Ok(Self { program, folder: folder.to_owned(), outputs: Vec::new(), signals: Signals::noting(STOP)? })
     }
 
     /// Returns the exit code with which a shell reports the signal that has arrived, if one has.
     pub(crate) fn interruption(&self) -> Option<u8> {
-        u8::try_from(self.signal.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
+        self.signals.exit_code()
     }
 
     /// Returns the graded tests, or with the flag `--steps` the steps of the handouts, in their order.

@@ -10,8 +10,9 @@ use std::time::{Duration, Instant};
 
 use course_config::Part;
 use indicatif::{ProgressBar, ProgressStyle};
+use plumbing::run_json::{Class, NOT_TRIED, Run};
 
-use crate::lab::{Lab, Run, Test};
+use crate::lab::{Lab, Test};
 use crate::print;
 use crate::workspace::Workspace;
 
@@ -21,9 +22,6 @@ const FIRST_SEEDS: Range<u64> = 100_000_000..900_000_000;
 const ROUNDS_MAX: u32 = 4;
 /// The words of the panic in a function of the skeleton.
 const STUB: &str = "not implemented yet";
-/// The code of a run that was not made, since its test keeps hanging.
-const NOT_TRIED: &str = "not-tried";
-
 /// A test, and what its runs have found.
 struct Tally {
     test: Test,
@@ -152,7 +150,7 @@ fn make_rounds(lab: &mut Lab, tallies: &mut [Tally], deadline: Instant) -> Resul
 impl Tally {
     fn add(&mut self, run: Run) {
         self.runs += u64::from(run.verdict != "unknown");
-        match run.code.clone().filter(|_| run.verdict == "fail") {
+        match run.finding.code.clone().filter(|_| run.verdict == "fail") {
             Some(code) if code == NOT_TRIED => self.not_tried += 1,
             Some(code) => self.failures.entry(code).or_insert((run, 0)).1 += 1,
             None => {}
@@ -183,7 +181,7 @@ fn failures(tallies: &[Tally], weights: course_config::Weights) -> String {
     let mut findings = BTreeMap::<(bool, &str, &str), Vec<(&Tally, &Run, u64)>>::new();
     for tally in tallies {
         for (code, (run, count)) in &tally.failures {
-            let is_violation = run.class.as_deref() == Some("safety");
+            let is_violation = run.finding.class == Some(Class::Safety);
             findings.entry((is_violation, &tally.test.part, code)).or_default().push((tally, run, *count));
         }
     }

@@ -5,8 +5,8 @@
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use plumbing::cargo::{self, Program};
 use serde_json::Value;
 
 use super::ASSERTIONS;
@@ -17,7 +17,7 @@ use starter::{Files, collect, write_over};
 /// The files and folders of the workspace that the scratch copy gets, which are only those that the build needs.
 const COPIED: [&str; 7] = ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"];
 /// The name of the binary that is built in the scratch copy.
-const PROGRAM: &str = "lab";
+const PROGRAM: &str = Program::LAB.binary;
 /// How many lines of a compiler error are shown.
 const ERROR_LINES_SHOWN: usize = 20;
 
@@ -104,16 +104,16 @@ impl ScratchCopy {
 
     /// Builds the scratch copy as `cargo lab` builds the workspace, and returns the path of its `lab` binary.
     fn compile(&self) -> Result<PathBuf, String> {
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let built = Command::new(cargo)
+        let built = cargo::command()
             .current_dir(self.root())
-            .args(["build", "--locked", "--package", "tests", "--bin", PROGRAM])
+            .args(["build", "--locked"])
+            .args(Program::LAB.selection())
             .args(["--message-format", "json-render-diagnostics"])
             .args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]))
             .arg("--target-dir")
             .arg(self.workspace.join("target/bank/target"))
             .output()
-            .map_err(|error| format!("cargo cannot be started: {error}"))?;
+            .map_err(cargo::unstarted)?;
         let output = String::from_utf8_lossy(&built.stderr);
         if !built.status.success() {
             let lines: Vec<&str> = output.lines().skip_while(|line| !line.starts_with("error")).collect();

@@ -30,6 +30,7 @@ fn every_crate_wants_what_all_of_them_want() {
             "tests/linear/history-reader",
             "tests/tools/course-config",
             "tests/suites/raft/scenario-file",
+            "tests/tools/plumbing",
             "tests/tools/std-uses",
             "tests/tools/grader",
             "kvraft/cluster",

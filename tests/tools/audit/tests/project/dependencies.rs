@@ -27,6 +27,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/tools/course-config", &[]),
     ("tests/suites/raft/scenario-file", &[]),
     ("tests/tools/std-uses", &[]),
+    ("tests/tools/plumbing", &[]),
     (
         "tests/suites/raft/harness",
         &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
@@ -34,9 +35,9 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config"]),
     ("tests/tools/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/tools/page", &["labsim"]),
-    ("tests/tools/guide", &["course-config"]),
-    ("tests/tools/submit", &["course-config", "std-uses"]),
-    ("tests/tools/grader", &["course-config"]),
+    ("tests/tools/guide", &["course-config", "plumbing"]),
+    ("tests/tools/submit", &["course-config", "plumbing", "std-uses"]),
+    ("tests/tools/grader", &["course-config", "plumbing"]),
     (
         "tests/tools/runner",
         &[
@@ -50,6 +51,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
             "story",
             "page",
             "guide",
+            "plumbing",
         ],
     ),
     (
@@ -72,7 +74,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     (
         "tests/tools/audit",
-        &["labsim", "labrpc", "raft", "kvraft", "course-config", "grading", "story", "runner", "tests"],
+        &["labsim", "labrpc", "raft", "kvraft", "course-config", "plumbing", "grading", "story", "runner", "tests"],
     ),
 ];
 

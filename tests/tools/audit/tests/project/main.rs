@@ -26,6 +26,7 @@ mod muted_leader_example;
 mod other_labs;
 mod other_systems;
 mod packages;
+mod program_table;
 mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
 
+use plumbing::cargo::Program;
 use serde::{Deserialize, Serialize};
 use starter::Files;
 use toml_edit::DocumentMut;
@@ -187,7 +188,7 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     let _ = fs::remove_file(&wrapper);
     std::env::current_exe().and_then(|program| fs::copy(program, &wrapper)).map_err(at(&wrapper))?;
     let mut cargo = tool("cargo", &root);
-    cargo.args(["build", "--quiet", "--package", "tests", "--bin", "lab", "--target-dir"]).arg(&target);
+    cargo.args(["build", "--quiet"]).args(Program::LAB.selection()).arg("--target-dir").arg(&target);
     cargo.env("RUSTC_WORKSPACE_WRAPPER", &wrapper).env(unit::RECORDS, &records).env("CARGO_INCREMENTAL", "0");
     // A compiler cache would answer in place of the wrapper.
     output_of(cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target))?;

@@ -1,9 +1,11 @@
 //! Formats `class.html`, the instructor's page about a whole class. The page has no script, and loads no other file.
 
+use plumbing::run_json::Class;
+
 use super::statistics::{CommonMistake, Distribution, common_mistakes, failed_tests};
 use super::text::{count, markup, short_line};
 use super::{table, tenths_by_column};
-use crate::grade::{Assignment, Class, Grade, points};
+use crate::grade::{Assignment, Grade, points};
 use crate::status::Status;
 
 /// A list shows this many items, and folds the others away.

@@ -4,7 +4,9 @@
 //! it is needed. A student's workspace lacks the packages that have or need the solution.
 
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
+
+use plumbing::cargo::{self, Program};
 
 /// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. The list lacks
 /// the later subcommands, because a longer array would change its type.
@@ -13,34 +15,22 @@ pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
 ];
 
-/// A program of the workspace.
-struct Program {
-    /// The package's folder in `tests/tools`.
-    folder: &'static str,
-    package: &'static str,
-    name: &'static str,
+/// Another program of the workspace, with its subcommands.
+struct Tool {
+    program: Program,
     /// The names and help texts of the subcommands that the program implements.
     verbs: &'static [(&'static str, &'static str)],
 }
 
-const SUBMIT: Program = Program {
-    folder: "submit",
-    package: "submit",
-    name: "lab-submit",
+const SUBMIT: Tool = Tool {
+    program: Program::SUBMIT,
     verbs: &[("submit", "Check your work with more seeds than the grade has, and pack it into a hand-in")],
 };
 
-const GRADER: Program = Program {
-    folder: "grader",
-    package: "grader",
-    name: "lab-grader",
-    verbs: &[("grade", "Grade the hand-ins of a class")],
-};
+const GRADER: Tool = Tool { program: Program::GRADER, verbs: &[("grade", "Grade the hand-ins of a class")] };
 
-const COURSE: Program = Program {
-    folder: "audit",
-    package: "course",
-    name: "course",
+const AUDIT: Tool = Tool {
+    program: Program::AUDIT,
     verbs: &[
         COURSE_VERBS[0],
         ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
@@ -50,15 +40,14 @@ const COURSE: Program = Program {
     ],
 };
 
-/// Returns the programs that the workspace at `root` has.
-fn programs(root: &Path) -> impl Iterator<Item = Program> {
-    let is_there = |program: &Program| root.join("tests/tools").join(program.folder).join("Cargo.toml").is_file();
-    [SUBMIT, GRADER, COURSE].into_iter().filter(is_there)
+/// Returns the tools that the workspace at `root` has.
+fn tools(root: &Path) -> impl Iterator<Item = Tool> {
+    [SUBMIT, GRADER, AUDIT].into_iter().filter(|tool| tool.program.is_in(root))
 }
 
 /// Adds the subcommands of the workspace's other programs to the help text.
 pub(super) fn extended(command: clap::Command, root: &Path) -> clap::Command {
-    let verbs = programs(root).flat_map(|program| program.verbs);
+    let verbs = tools(root).flat_map(|tool| tool.verbs);
     command.subcommands(verbs.map(|(name, about)| clap::Command::new(name).about(about)))
 }
 
@@ -69,24 +58,10 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
     // `report` joins the results of sweeps, which are files, and those of `lab grade`, which are folders.
     let is_about_class = verb == "report" && words[1..].iter().any(|word| Path::new(word).is_dir());
     let verb = if is_about_class { "grade" } else { verb };
-    let Some(program) = programs(root).find(|program| program.verbs.iter().any(|(name, _)| *name == verb)) else {
+    let Some(tool) = tools(root).find(|tool| tool.verbs.iter().any(|(name, _)| *name == verb)) else {
         let advice =
             "a starter has no grader; instructors call their installed command here: `lab grade` or `lab report`";
         return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
     };
-    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.arg("run").arg("--quiet").arg("--manifest-path").arg(root.join("Cargo.toml"));
-    cargo.args(["--package", program.package, "--bin", program.name, "--"]).args(&words);
-    Some(start(cargo).map_err(|error| format!("cargo cannot be started: {error}")))
-}
-
-/// Lets the command take the place of this process, so that it gets all signals.
-#[cfg(unix)]
-fn start(mut command: Command) -> std::io::Result<ExitCode> {
-    Err(std::os::unix::process::CommandExt::exec(&mut command))
-}
-
-#[cfg(not(unix))]
-fn start(mut command: Command) -> std::io::Result<ExitCode> {
-    Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
+    Some(tool.program.run(cargo::command().args(["run", "--quiet"]), root, &words).map_err(cargo::unstarted))
 }

@@ -37,14 +37,14 @@ fn run(names: &[String], seeds: &str) {
         .iter()
         .filter(|(part, test, ..)| names.is_empty() || names.iter().any(|name| name == part || name == test));
     for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
-        for (_, test, ..) in named.clone() {
+        for (part, test, ..) in named.clone() {
             let verdict = match *test {
                 "adversary_2b" if seed % 7 == 0 => r#""fail","code":"two-leaders","class":"safety""#,
                 "slow_2b" if seed % 2 == 0 => r#""fail","code":"no-leader","class":"failure""#,
                 "stub_2c" => r#""fail","code":"panic","class":"failure","message":"2C: not implemented yet""#,
                 _ => r#""pass""#,
             };
-            println!(r#"{{"test":"{test}","seed":"{seed}","verdict":{verdict}}}"#);
+            println!(r#"{{"test":"{test}","part":"{part}","seed":"{seed}","warnings":[],"verdict":{verdict}}}"#);
             if seed > 0 && std::env::var_os("MOCK_WAITS").is_some() {
                 std::fs::write("waits", "").unwrap();
                 std::thread::sleep(std::time::Duration::from_secs(600));

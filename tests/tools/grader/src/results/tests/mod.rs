@@ -9,10 +9,11 @@ mod worksheets;
 
 use std::fs;
 
+use plumbing::run_json::Class;
 use tempfile::TempDir;
 
 use super::ResultOptions;
-use crate::grade::{AssignedPart, Assignment, Class, Example, Grade, Mistake, PartGrade, TestGrade};
+use crate::grade::{AssignedPart, Assignment, Example, Grade, Mistake, PartGrade, TestGrade};
 use crate::hand_in::{Account, Identity, Submitter};
 use crate::status::Status;
 

@@ -5,6 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use plumbing::process_status::ProcessStatus;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions};
 
 use super::NOT_CONFINED;
@@ -59,18 +60,12 @@ fn watch(pid: Pid, memory_mib: u64, deadline: Instant) -> Option<Limit> {
         if Instant::now() > deadline {
             return Some(Limit::Time);
         }
-        if own_memory_kib(pid).is_some_and(|kib| kib > memory_mib << 10) {
+        if ProcessStatus::of(pid.as_raw_nonzero().get().unsigned_abs()).anonymous_kib > memory_mib << 10 {
             return Some(Limit::Memory);
         }
         std::thread::sleep(POLL_INTERVAL);
     }
     None
-}
-
-/// Returns the resident memory of a process without mapped files, which the kernel can drop when memory is short.
-fn own_memory_kib(pid: Pid) -> Option<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", pid.as_raw_nonzero())).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.split_whitespace().next()?.parse().ok())
 }
 
 /// Adds up the fields 14 to 17 of proc_pid_stat(5). The name in field 2 may contain any character.

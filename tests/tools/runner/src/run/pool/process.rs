@@ -11,6 +11,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use labsim::load::{self, Load};
+use plumbing::process_status::ProcessStatus;
 
 use super::exit_status::{self, KillReason};
 use super::protocol::{Decoded, Decoder, Task, WorkerReply, WorkerRequest, draw_token};
@@ -224,12 +225,12 @@ impl Process {
         let passed = self.checked.elapsed().min(CHECK_GAP_MAX);
         self.checked = Instant::now();
         self.exit_status = self.child.try_wait().unwrap_or_default();
-        let status = limits::status(Some(self.child.id()));
+        let status = ProcessStatus::of(self.child.id());
         self.resident_kib = status.resident_kib.max(self.resident_kib);
         let usable = if self.stopwatch.needs_load() { self.load.work(passed) } else { passed };
         let time = self.stopwatch.advance(passed, usable, self.setting.limits.wall_of(self.setting.mode));
         // A user may examine the worker, or this process, in a debugger for any time.
-        let is_debugged = || status.is_traced || limits::status(None).is_traced;
+        let is_debugged = || status.is_traced || ProcessStatus::own().is_traced;
         if status.resident_kib > self.setting.limits.memory_kib {
             self.kill(KillReason::Memory);
         } else if time != TimeLeft::Some && !is_debugged() {

@@ -1,0 +1,22 @@
+//! Tests the table of the workspace's programs against what cargo knows of them.
+
+use plumbing::cargo::{self, Program};
+use serde_json::Value;
+
+use super::root;
+
+#[test]
+fn each_program_of_the_table_is_a_binary_of_the_package_in_its_folder() {
+    let output = cargo::command().args(["metadata", "--no-deps", "--offline", "--format-version=1"]).output().unwrap();
+    let metadata: Value = serde_json::from_slice(&output.stdout).unwrap();
+    for program in [Program::LAB, Program::GUIDE, Program::SUBMIT, Program::GRADER, Program::AUDIT] {
+        let mut packages = metadata["packages"].as_array().unwrap().iter();
+        let package = packages.find(|package| package["name"] == program.package).expect(program.package);
+        assert_eq!(
+            root().join(program.folder).join("Cargo.toml"),
+            std::path::Path::new(package["manifest_path"].as_str().unwrap())
+        );
+        let is_binary = |target: &Value| target["name"] == program.binary && target["kind"][0] == "bin";
+        assert!(package["targets"].as_array().unwrap().iter().any(is_binary), "{program:?}");
+    }
+}

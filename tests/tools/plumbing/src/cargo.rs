@@ -1,0 +1,110 @@
+//! Lists the programs of a workspace, and has cargo build or run them.
+
+use std::ffi::OsString;
+use std::io;
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+/// The folder of the tools in a workspace.
+const TOOLS: &str = "tests/tools";
+/// The folder in which workspaces of earlier releases have their tools.
+const FORMER_TOOLS: &str = "tests";
+
+/// A program of a workspace.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Program {
+    /// The folder of its package, from the root of the workspace.
+    pub folder: &'static str,
+    /// The name of its package.
+    pub package: &'static str,
+    /// The name of its binary.
+    pub binary: &'static str,
+}
+
+impl Program {
+    /// The program that contains the student's code and the tests.
+    pub const LAB: Self = Self { folder: "tests", package: "tests", binary: "lab" };
+    /// The program of `lab watch`, `lab next` and `lab hint`.
+    pub const GUIDE: Self = Self { folder: "tests/tools/guide", package: "guide", binary: "lab-guide" };
+    /// The program of `lab submit`.
+    pub const SUBMIT: Self = Self { folder: "tests/tools/submit", package: "submit", binary: "lab-submit" };
+    /// The program of `lab grade`.
+    pub const GRADER: Self = Self { folder: "tests/tools/grader", package: "grader", binary: "lab-grader" };
+    /// The program of the maintainers' commands, such as `lab bugs`.
+    pub const AUDIT: Self = Self { folder: "tests/tools/audit", package: "course", binary: "course" };
+
+    /// Returns true if the workspace at `root`, which is of this release, has the program.
+    pub fn is_in(self, root: &Path) -> bool {
+        root.join(self.folder).join("Cargo.toml").is_file()
+    }
+
+    /// Returns true if the workspace at `root`, which may be of an earlier release, has the program.
+    pub fn is_in_any_release(self, root: &Path) -> bool {
+        let former_folder = self.folder.replacen(TOOLS, FORMER_TOOLS, 1);
+        self.is_in(root) || root.join(former_folder).join("Cargo.toml").is_file()
+    }
+
+    /// Returns the arguments that select the program for `cargo build` or `cargo run`.
+    pub fn selection(self) -> [&'static str; 4] {
+        ["--package", self.package, "--bin", self.binary]
+    }
+
+    /// Returns the command that builds the program of the workspace at `root`.
+    pub fn build(self, root: &Path) -> Command {
+        let mut cargo = command();
+        cargo.arg("build").args(self.selection()).arg("--manifest-path").arg(root.join("Cargo.toml"));
+        cargo
+    }
+
+    /// Builds and runs the program of the workspace at `root`, with `words` as its arguments. `cargo_run` is `cargo run`
+    /// with the caller's own flags. On Unix the program takes the place of this process, so that it gets all signals.
+    ///
+    /// # Errors
+    ///
+    /// If cargo cannot be started.
+    pub fn run(self, cargo_run: &mut Command, root: &Path, words: &[OsString]) -> io::Result<ExitCode> {
+        cargo_run.arg("--manifest-path").arg(root.join("Cargo.toml")).args(self.selection());
+        hand_over(cargo_run.arg("--").args(words))
+    }
+}
+
+/// Returns a command for the cargo that has started this process, or else for the cargo on the `PATH`.
+pub fn command() -> Command {
+    Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+/// Returns the message for an error in starting cargo.
+pub fn unstarted(error: io::Error) -> String {
+    format!("cargo cannot be started: {error}")
+}
+
+#[cfg(unix)]
+fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
+    Err(std::os::unix::process::CommandExt::exec(command))
+}
+
+#[cfg(not(unix))]
+fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
+    Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn a_tool_of_an_earlier_release_is_found_where_it_lay() {
+        let root = std::env::temp_dir().join(format!("raftlab-plumbing-{}", std::process::id()));
+        for folder in ["tests/guide", "tests/tools/submit"] {
+            fs::create_dir_all(root.join(folder)).unwrap();
+            fs::write(root.join(folder).join("Cargo.toml"), "").unwrap();
+        }
+        let programs = [Program::GUIDE, Program::SUBMIT, Program::GRADER];
+        let found = programs.map(|program| [program.is_in(&root), program.is_in_any_release(&root)]);
+        fs::remove_dir_all(root).unwrap();
+        assert_eq!(found, [[false, true], [true, true], [false, false]]);
+    }
+}

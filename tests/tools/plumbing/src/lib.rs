@@ -1,0 +1,17 @@
+//! Has what several tools need to start, stop and read other programs.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`cargo`] | lists the programs of a workspace, and has cargo build or run them |
+//! | [`signals`] | notes the signals that ask a process to end |
+//! | [`process_status`] | reads what Linux says about a process |
+//! | [`run_json`] | has the types into which a line of `lab run --json` is read |
+//!
+//! Boundary: knows no lab and no other crate of the workspace. It serves only the tools, and its names may change.
+
+#![warn(missing_docs, unreachable_pub)]
+
+pub mod cargo;
+pub mod process_status;
+pub mod run_json;
+pub mod signals;
