@@ -75,7 +75,8 @@ fn resolve(from: &str, path: &str, modules: &Modules) -> Option<String> {
 fn imports(module: &str, modules: &Modules) -> BTreeSet<String> {
     let code = &modules[module];
     let starts = code.match_indices("super::").chain(code.match_indices("crate::"));
-    let written = starts.filter(|(at, _)| !code[..*at].ends_with("::")).flat_map(|(at, _)| paths(&code[at..]));
+    let is_import = |before: &str| !before.ends_with("::") && !before.ends_with("pub(in ");
+    let written = starts.filter(|(at, _)| is_import(&code[..*at])).flat_map(|(at, _)| paths(&code[at..]));
     let submodules = modules.keys().filter(|other| other.starts_with(&format!("{module}::"))).cloned();
     let all = written.filter_map(|path| resolve(module, &path, modules)).chain(submodules);
     all.filter(|other| other != module).collect()

@@ -9,7 +9,7 @@ use std::path::Path;
 use super::entry_kind::Kind;
 use super::gradescope::{self, METADATA, Teams};
 use super::meter::Meter;
-use super::names::{self, EntryPath};
+use super::names::EntryPath;
 use super::platform;
 use super::roster::{self, Layout};
 use super::student_uploads::HandIn;

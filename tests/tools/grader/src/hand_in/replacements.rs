@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::identity::{Account, Identity};
+use super::platform;
 use super::student_uploads::HandIn;
 use super::upload::Upload;
-use super::{names, platform};
 
 /// The most entries of a folder, hidden entries included, among which a single repair is looked for.
 const ENTRIES_MAX: usize = 16;
