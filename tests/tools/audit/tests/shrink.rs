@@ -98,7 +98,7 @@ fn expect(command: &mut Command, code: i32, parts: &[&str]) -> String {
 fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     let (student, file) = (Student::with_bug(), "target/lab/adversary_2b-0.run");
     let parts = [
-        "= shrinking: made smaller, to ",
+        "faults and no preemption;",
         "= whole run: cargo lab run ",
         "= passes without: ",
         " are held back\n",

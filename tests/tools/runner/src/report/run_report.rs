@@ -255,7 +255,7 @@ mod tests {
         report.run.faults = lines("action");
         report.run.output.first = lines("first");
         report.run.output.left_out = 7;
-        report.run.output.last = lines("last");
+        report.run.output.last = lines("last").into();
         report.story = Some(Story { servers: lines("server"), ..Story::default() });
         let short = full_report(&report, Style::default());
         let long = full_report(&report, Style::VERBOSE);
