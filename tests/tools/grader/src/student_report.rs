@@ -5,6 +5,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use plumbing::run_json::Class;
 use starter::Files;
 
 use crate::files::at;
@@ -129,7 +130,7 @@ fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
             );
         }
     }
-    for warning in grade.mistakes.iter().filter(|mistake| mistake.class == crate::grade::Class::Warning) {
+    for warning in grade.mistakes.iter().filter(|mistake| mistake.class == Class::Warning) {
         text += &format!("warning[{}]: {}\n  {}\n", warning.code, warning.example.headline, warning.example.command());
     }
     text

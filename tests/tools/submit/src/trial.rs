@@ -100,7 +100,7 @@ fn choose<'a>(
                 continue;
             };
             let is_begun = match steps.iter().find(|step| step.part == part.name) {
-                _ if !first.message.as_ref().is_some_and(|message| message.contains(STUB)) => true,
+                _ if !first.finding.message.as_ref().is_some_and(|message| message.contains(STUB)) => true,
                 Some(step) => lab.probe(&[&step.name])?.iter().any(|run| run.verdict == "pass"),
                 None => false,
             };
