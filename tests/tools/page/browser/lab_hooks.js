@@ -33,8 +33,8 @@ const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
   await sign.click();
   assert.match(await text(page, "#about"), /^a ballot begins; round 7/);
   const head = await page.locator("#states .chart").boundingBox();
-  const mark = await page.locator("#picture g", { hasText: /^a ballot begins$/ }).locator(".mark").boundingBox();
-  assert.ok(head && mark && head.width === 60 && mark.x > head.x + head.width, "the nodes make room for the chart");
+  const firstBar = await page.locator("#picture rect").first().boundingBox();
+  assert.ok(head && firstBar && head.width === 60 && firstBar.x > head.x + head.width, "the nodes make room for the chart");
 };
 
 /** @type {[string, Use][]} */

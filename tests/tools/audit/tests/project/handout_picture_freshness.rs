@@ -108,6 +108,8 @@ fn twice(record: &Record, _: usize) -> Option<u64> {
 fn digest(page: &str) -> u64 {
     let (before, rest) = page.split_once("id=\"run\">").expect("it has a run");
     let (run, after) = rest.split_once("</script>").expect("the run ends");
+    // The labs' scripts follow that of the page. They leave these runs alone, so a new lab needs no new pictures.
+    let (after, _) = after.split_once("</script>").expect("the page's script ends");
     let mut run: Json = serde_json::from_str(run).expect("it is JSON");
     let header = run["header"].as_object_mut().expect("it has a header");
     for name in ["fingerprint", "hash", "steps"] {
