@@ -1,7 +1,8 @@
 # Short names for the commands of the README. Each of them is one cargo command.
 
-# A goal that begins with a digit is a part. The tests know which parts there are.
-PARTS := $(filter 1% 2% 3% 4% 5% 6% 7% 8% 9%,$(MAKECMDGOALS))
+# A goal is a part if the workspace has that part. For a goal that begins with a digit, the tests say which parts there are.
+KNOWN := $(shell sed -n 's/^ *Part { name: "\([a-z0-9]*\)".*/\1/p' tests/src/parts.rs)
+PARTS := $(filter $(KNOWN) $(shell echo $(KNOWN) | tr a-z A-Z) 1% 2% 3% 4% 5% 6% 7% 8% 9%,$(MAKECMDGOALS))
 
 .PHONY: help lab test check real $(PARTS)
 

@@ -58,7 +58,7 @@ impl Unreliability {
 
 impl DelayOrLoss {
     /// Returns the loss or delay that really hits the call's request or reply (`leg`), and records it as a fault of the
-    /// run. A replay that minimizes a failed run may switch a drawn fault off, and the result then omits it.
+    /// run. A replay that shrinks a failed run may switch a drawn fault off, and the result then omits it.
     #[inline]
     pub(crate) fn kept(self, call: CallId, leg: Leg) -> Self {
         if self.is_lost && call.keeps(Kind::Loss, leg, &|| "is lost".to_owned()) {

@@ -1,4 +1,4 @@
-//! Lets a replay leave out single faults and preemptions ("decisions") of a run, in order to minimize a failure.
+//! Lets a replay leave out single faults and preemptions ("decisions") of a run, in order to shrink a failure.
 //!
 //! A *decision* is something unusual that a run does and could leave out: a message is lost, a thread is preempted, a
 //! server crashes. Each has a [`Name`]. Leaving a decision out (the API says *calm*) does not change the draws of the
@@ -35,13 +35,13 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// What is left, at most, of a random delay above its minimum when a replay removes the delay to minimize a failure.
+/// What is left, at most, of a random delay above its minimum when a replay removes the delay to shrink a failure.
 /// Shorter delays are never removed. If a delay could shrink to zero, a client that retries at once would make more
 /// calls than any real network allows.
 const CALM: Duration = Duration::from_micros(200);
 
 /// Asks whether the fault or other optional event with the id `name` should happen in this run. The answer is false
-/// only in a replay whose [`Decider`] leaves the event out, to minimize a failure. `text` describes the event for
+/// only in a replay whose [`Decider`] leaves the event out, to shrink a failure. `text` describes the event for
 /// reports.
 ///
 /// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
@@ -70,14 +70,14 @@ pub fn keeps_all(kind: Kind) -> bool {
         != Some(true)
 }
 
-/// True if this run may leave out some faults or preemptions, because a [`Decider`] is installed to minimize a failure.
+/// True if this run may leave out some faults or preemptions, because a [`Decider`] is installed to shrink a failure.
 #[inline]
 pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
 /// Returns how long a randomly delayed message, sync or thread start really waits. That is the drawn delay, or nearly
-/// the minimum `least` if a replay removes the delay to minimize a failure. `text` turns the formatted delay into a
+/// the minimum `least` if a replay removes the delay to shrink a failure. `text` turns the formatted delay into a
 /// description for reports.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {

@@ -103,7 +103,7 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// Removes the loss, duplicate or delay from a message's `fate`, if the replay leaves that fault out to minimize a
+/// Removes the loss, duplicate or delay from a message's `fate`, if the replay leaves that fault out to shrink a
 /// failure. `what` describes the message for reports.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {

@@ -1,6 +1,6 @@
 // The code of the build script. `main.rs` describes it, and `labsim/build.rs` includes it too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::Path;
@@ -10,45 +10,88 @@ use std::time::UNIX_EPOCH;
 /// `.cargo/config.toml`). Cargo then reruns the script when another workspace uses the same target folder.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
-/// The other packages whose lists of source files are compiled into the `tests` crate, beside its own list. The `lab`
-/// command uses the lists to detect a stale build.
-const OTHERS: [&str; 7] = ["raft", "kvraft", "kvraft/shards", "kvraft/single", "tests/suites/raft/harness", "tests/tools/runner", "tests/suites/shards/checks"];
-/// Maps a package to the dependencies whose source files are added to its list of sources. Those dependencies do not
-/// produce a list of their own with this build script.
-const OTHERS_OF: [(&str, &[&str]); 4] = [
-    ("kvraft/shards", &["kvraft/replica", "kvraft/versioned"]),
-    ("tests/suites/shards/checks", &["kvraft/shards/config"]),
-    ("tests/suites/raft/harness", &["labsim", "labrpc", "raft/config", "tests/tools/course-config", "tests/linear", "tests/suites/raft/interface", "tests/suites/raft/scenario-file"]),
-    ("tests/tools/runner", &["tests/linear/history-reader", "tests/tools/page", "tests/tools/plumbing", "tests/tools/std-uses", "tests/tools/story"]),
-];
-
 fn main() {
     let here = std::env::current_dir().expect("cargo starts this in the package's folder");
     let Some(root) = here.ancestors().find(|folder| folder.join("tests/build/source_list.rs").is_file()) else {
         return println!("cargo::rerun-if-changed=Cargo.toml"); // The crate lies outside of a workspace of the labs.
     };
     let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().replace('\\', "/");
-    let mut sources = vec![list(root, &package)];
+    let mut lists = received_lists();
+    let is_listed = |folder: &String| lists.values().any(|list| list.contains(&format!(" {folder}/Cargo.toml")));
+    let mut unlisted = Vec::from_iter(dependency_folders(root, &package).into_iter().filter(|folder| !is_listed(folder)));
+    // A crate of the framework lists the crates below it that have no list. A student's crate lists only itself, so that an
+    // edit reads few files. What is left at the top is listed as it is now, such as a crate with an old manifest.
     if package == "tests" {
-        // A workspace need not have the crate of an optional part.
-        for other in OTHERS.into_iter().filter(|other| root.join(other).join("Cargo.toml").is_file()) {
-            let name = other.rsplit('/').next().unwrap_or(other).replace("harness", "grading").replace("checks", "shard-tests");
-            let listed = std::env::var(format!("DEP_RAFTLAB_{}_SOURCES", name.to_uppercase().replace('-', "_")));
-            // The manifest of a crate may be older than this script. Then it is listed as it is now.
-            sources.push(listed.unwrap_or_else(|_| list(root, other)));
-        }
-        println!("cargo::rustc-env=LAB_SOURCES={}", sources.join("\t"));
+        lists.extend(unlisted.drain(..).map(|folder| (folder.clone(), list(root, &folder, &[]))));
     }
-    println!("cargo::metadata=SOURCES={}", sources.join("\t"));
+    unlisted.retain(|_| package.starts_with("tests/"));
+    let own = list(root, &package, &unlisted);
+    let all = Vec::from_iter([own].into_iter().chain(lists.into_values()));
+    if package == "tests" {
+        println!("cargo::rustc-env=LAB_SOURCES={}", all.join("\t"));
+    }
+    println!("cargo::metadata=SOURCES={}", all.join(SEPARATOR));
+}
+
+/// The text between two lists that a build script passes on.
+const SEPARATOR: &str = "\t\t";
+
+/// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
+fn received_lists() -> BTreeMap<String, String> {
+    let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let mut lists = BTreeMap::new();
+    for (_, value) in variables.filter(|(name, _)| name.starts_with("DEP_RAFTLAB_") && name.ends_with("_SOURCES")) {
+        for list in value.split(SEPARATOR) {
+            // The folder is followed by a space and a time.
+            let head = list.split('\t').next().and_then(|head| head.rsplit_once(' '));
+            lists.extend(head.map(|(folder, _)| (folder.to_owned(), list.to_owned())));
+        }
+    }
+    lists
+}
+
+/// Returns the folders of all crates of the workspace that the library of `package` is built from.
+fn dependency_folders(root: &Path, package: &str) -> BTreeSet<String> {
+    let table = |folder: &str, heading: &str| {
+        let manifest = fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default();
+        let lines = manifest.lines().map(str::trim).skip_while(|line| *line != heading).skip(1);
+        let entry = |line: &str| {
+            let name = line.split([' ', '.', '=']).next()?.to_owned();
+            let path = line.split_once("path = \"").and_then(|(_, rest)| rest.split('"').next());
+            Some((name, path.map(|path| joined(folder, path))))
+        };
+        BTreeMap::from_iter(lines.take_while(|line| !line.starts_with('[')).filter_map(entry))
+    };
+    let shared = table("", "[workspace.dependencies]");
+    let mut found = BTreeSet::new();
+    let mut due = vec![package.to_owned()];
+    while let Some(user) = due.pop() {
+        let entries = table(&user, "[dependencies]").into_iter();
+        let folders = entries.filter_map(|(name, path)| path.or_else(|| shared.get(&name).cloned()?)?);
+        due.extend(folders.filter(|folder| found.insert(folder.clone())));
+    }
+    found
+}
+
+/// Joins a folder and a path from its manifest. Returns `None` if that path leaves the workspace.
+fn joined(folder: &str, path: &str) -> Option<String> {
+    let mut names = Vec::from_iter(folder.split('/').filter(|name| !name.is_empty()));
+    for name in path.split('/').filter(|name| !["", "."].contains(name)) {
+        match name {
+            ".." => _ = names.pop()?,
+            _ => names.push(name),
+        }
+    }
+    Path::new(path).is_relative().then(|| names.join("/"))
 }
 
 /// Builds the list of a package's source files with which `lab` later detects a stale build. It is one tab-separated
-/// string: the package's name and the current time, then each file's hash and path.
-fn list(root: &Path, package: &str) -> String {
+/// string: the package's name and the current time, then each file's hash and path. It also has the files of the
+/// crates in the folders `further`.
+fn list(root: &Path, package: &str, further: &[String]) -> String {
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
     let mut files = BTreeMap::new();
-    let further = OTHERS_OF.iter().filter(|(user, _)| *user == package).flat_map(|(_, used)| *used);
-    for folder in [package].iter().chain(further) {
+    for folder in [package].into_iter().chain(further.iter().map(String::as_str)) {
         read(root, &format!("{folder}/Cargo.toml"), &mut files);
         read_below(root, &format!("{folder}/src"), &mut files);
     }

@@ -14,8 +14,7 @@ use left_out::LeftOut;
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 fn main() {
-    println!("cargo::rustc-check-cfg=cfg(has_part, unwritten, values(any()))");
-    println!("cargo::rustc-check-cfg=cfg(has_service)");
+    println!("cargo::rustc-check-cfg=cfg(has_part, unwritten, written, values(any()))");
     // The path is relative, since a copy of the workspace may have a copy of what was built here.
     let left_out = LeftOut::read(Path::new("../.."));
     for part in &left_out.parts {
@@ -24,8 +23,8 @@ fn main() {
     for part in &left_out.unwritten {
         println!("cargo::rustc-cfg=unwritten={part:?}");
     }
-    if left_out.has_service {
-        println!("cargo::rustc-cfg=has_service");
+    for part in &left_out.written {
+        println!("cargo::rustc-cfg=written={part:?}");
     }
     for file in &left_out.inputs {
         println!("cargo::rerun-if-changed={}", file.display());

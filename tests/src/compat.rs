@@ -24,7 +24,9 @@ pub(crate) mod adversary {
 pub(crate) mod check {
     use grading::check;
     #[doc(hidden)]
-    pub use grading::check::{IDS, Id, MEMBERSHIP, PROMISES, RULES, Signature, often, says, section, sections};
+    pub use grading::check::{Id, Signature, sections};
+    #[doc(hidden)]
+    pub use testbed::compat::{IDS, MEMBERSHIP, PROMISES, RULES, often, says, section};
 
     renamed! {
         Broken = check::Violation;

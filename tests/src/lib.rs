@@ -1,6 +1,6 @@
 //! Links the tests of the labs with the Raft and the key-value service of this workspace.
 //!
-//! The tests themselves are in the crate [`grading`], the code that runs them in [`runner`], and the check of histories
+//! Each lab has its tests in a crate of its own, which `linked_labs.rs` links. The registry is in [`grading`], the code that runs them in [`runner`], and the check of histories
 //! in [`linear`]. Here they meet the student's programs (`student_adapter.rs`). `cargo lab` and `cargo test 2a` start here.
 //!
 //! This file lists what a test of your own needs; `tests/README.md` has examples. `compat.rs` keeps the names that
@@ -9,12 +9,10 @@
 //! Boundary: joins the crates. Everything that it exports is theirs, except for the events with a student's own types.
 
 mod compat;
+mod linked_labs;
 mod observed_events;
 mod parts;
-#[cfg(feature = "shards")]
-mod sharded_store;
-#[cfg(feature = "single")]
-mod single_server;
+mod raft_calls;
 mod student_adapter;
 
 pub mod linear {
@@ -38,7 +36,7 @@ pub mod adversary {
 pub mod check {
     //! The findings of tests and invariant checks, and the rules that they break.
     pub use crate::compat::check::*;
-    pub use grading::check::{Class, Code, Finding, Kind, ResourceUsage, Rule, Violation};
+    pub use grading::check::{Class, Code, CodeDefinition, Finding, Kind, ResourceUsage, Rule, RuleId, Violation};
 }
 
 pub mod cli {
@@ -55,7 +53,7 @@ pub mod harness {
         Client, ClientHandle, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching,
         WeakLab, command,
     };
-    pub use grading::testbed::{Group, Host, Testbed};
+    pub use testbed::{Group, Host, Testbed};
 }
 
 pub mod run {

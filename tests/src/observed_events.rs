@@ -97,7 +97,7 @@ impl<'a> MessageEvent<'a> {
     pub fn read(at: Duration, message: &ObservedMessage<'a>) -> Option<Self> {
         let said = RaftMessage::read(message.value)?;
         let topology = Topology::current();
-        let server = |node: Node| ServerId(topology.locate(node.id()).map_or(node.id().0, |(_, server)| server.0));
+        let server = |node: Node| ServerId(topology.locate(node.id()).map_or(node.id().0, |(_, server)| server));
         let (from, to) = (server(message.from()), server(message.to()));
         Some(Self { at, call: message.call, from, to, leaves: message.leaves(), said })
     }

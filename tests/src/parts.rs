@@ -1,5 +1,5 @@
-// Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
-// `UPDATE_COPIES=1 cargo test -p course --test project copied_file` does in the repository with the solution.
+// Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
+// and `cargo lab generate` does in the repository with the solution.
 
 //! The parts of this workspace, as a constant.
 
@@ -20,4 +20,5 @@ pub const PARTS: &[Part] = &[
     Part { name: "4a", title: "moving shards" },
     Part { name: "4b", title: "a controller fails" },
     Part { name: "4c", title: "several controllers" },
+    Part { name: "tk", title: "a ticket server" },
 ];

@@ -14,6 +14,8 @@ use labsim::watch;
 use grading::raft_interface as known;
 use grading::student::{Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted};
 
+use crate::raft_calls::{raft_settings, started};
+
 #[linkme::distributed_slice(STUDENTS)]
 static OWN: &'static dyn Student = &Own;
 
@@ -156,17 +158,6 @@ impl Clerk for Client {
     fn append(&mut self, key: &str, value: &str) -> Result<(), String> {
         self.0.append(key, value).map_err(|error| error.to_string())
     }
-}
-
-pub(crate) fn raft_settings(settings: known::Settings) -> raft::Settings {
-    raft::Settings { batch_entries: settings.batch_entries }
-}
-
-pub(crate) fn started(raft: &raft::Raft, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-    raft.start(command).map(id).map_err(|error| match error {
-        raft::StartError::NotLeader => known::StartError::NotLeader,
-        raft::StartError::Killed => known::StartError::Killed,
-    })
 }
 
 fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {

@@ -1,4 +1,4 @@
-//! Tests that a replay can keep or remove each single loss, delay or duplicate, as minimizing a failed run requires.
+//! Tests that a replay can keep or remove each single loss, delay or duplicate, as shrinking a failed run requires.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;

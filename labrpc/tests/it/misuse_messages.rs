@@ -91,8 +91,8 @@ fn arguments_of_another_type_are_named() {
         let _ = end.call::<u64, String>("greet", &300);
     });
     assert_eq!(failure.kind, FailureKind::Panic);
-    let said = "the arguments of greet are no alloc::string::String: not an encoding of the type asked for";
-    assert!(failure.message.contains(said), "{failure}");
+    let output = "the arguments of greet are no alloc::string::String: not an encoding of the type asked for";
+    assert!(failure.message.contains(output), "{failure}");
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("server"), "greet"));
 }
 
@@ -114,8 +114,8 @@ fn a_reply_of_another_type_is_named() {
         let _ = end.call::<String, (String, u64)>("greet", &"you".to_owned());
     });
     assert_eq!(failure.kind, FailureKind::Panic);
-    let said = "the reply of greet is no (alloc::string::String, u64): not an encoding of the type asked for";
-    assert!(failure.message.contains(said), "{failure}");
+    let output = "the reply of greet is no (alloc::string::String, u64): not an encoding of the type asked for";
+    assert!(failure.message.contains(output), "{failure}");
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("client"), "caller"));
 }
 

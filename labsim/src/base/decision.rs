@@ -1,4 +1,4 @@
-//! Identifies a run's random events ("decisions"), such as lost messages, so that a replay can omit them to minimize a
+//! Identifies a run's random events ("decisions"), such as lost messages, so that a replay can omit them to shrink a
 //! failure.
 //!
 //! The module `decision` explains what a decision is.
@@ -9,21 +9,21 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The kind of a random event ("decision") that a replay can omit to minimize a failure, such as a lost message.
+/// The kind of a random event ("decision") that a replay can omit to shrink a failure, such as a lost message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
     /// The test plays one of its scenarios (a scripted sequence of faults and calls), or one repetition of a scenario.
-    /// A replay that minimizes a failure may skip it.
+    /// A replay that shrinks a failure may skip it.
     Scenario,
-    /// The test uses more servers, clients or threads than the minimum. A replay that minimizes a failure may use
+    /// The test uses more servers, clients or threads than the minimum. A replay that shrinks a failure may use
     /// fewer.
     Size,
     /// The test causes a fault, such as a crash or a cut link.
     Fault,
-    /// A client of the test makes a call. A replay that minimizes a failure may skip the call.
+    /// A client of the test makes a call. A replay that shrinks a failure may skip the call.
     Operation,
-    /// The test waits for a while. A replay that minimizes a failure may leave the wait out.
+    /// The test waits for a while. A replay that shrinks a failure may leave the wait out.
     Pause,
     /// A message is lost.
     Loss,
@@ -112,7 +112,7 @@ pub struct Decision {
     pub text: String,
 }
 
-/// The random events (faults, preemptions and so on) that a minimized replay keeps. It omits all others. The default
+/// The random events (faults, preemptions and so on) that a shrunk replay keeps. It omits all others. The default
 /// keeps none.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct Kept {
@@ -180,7 +180,7 @@ impl fmt::Display for Taken {
 }
 
 /// A random delay of a message, a disk sync or a thread's start, with its id and its lower bound. A replay that
-/// minimizes a failure may shorten the delay to that bound.
+/// shrinks a failure may shorten the delay to that bound.
 #[derive(Clone, Copy)]
 pub(crate) struct Drawn {
     pub(crate) name: Name,

@@ -93,7 +93,7 @@ impl Check {
             .filter(|outcome| outcome.result.is_err())
     }
 
-    /// Finds the first seed under which `body` fails, and minimizes that run to the fewest faults and preemptions.
+    /// Finds the first seed under which `body` fails, and shrinks that run to the fewest faults and preemptions.
     /// Returns None if all seeds pass, or if the failed run cannot be repeated. Prints nothing.
     #[track_caller]
     pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
@@ -106,7 +106,7 @@ impl Check {
         Program { config: Config { seed, ..self.config.clone() }, body: Arc::clone(body), place }
     }
 
-    /// Runs `body` under each seed, and panics at the first failure. A failed run is [minimized](crate::shrink), unless
+    /// Runs `body` under each seed, and panics at the first failure. A failed run is [shrunk](crate::shrink), unless
     /// `LAB_SHRINK=0` is set, and is saved to a file in cargo's target folder. The environment variable `LAB_SEED=S`
     /// chooses one seed instead, and `LAB_SEEDS=N` or `LAB_SEEDS=A..B` several. `LAB_RUN=FILE` replays only that saved
     /// run.

@@ -13,9 +13,9 @@ use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The number of simulation steps that all replays together may take to minimize one failed run.
+/// The number of simulation steps that all replays together may take to shrink one failed run.
 const STEPS: u64 = 4_000_000;
-/// The CPU time that minimizing a failed run may take. It matters for programs whose steps are very slow.
+/// The CPU time that shrinking a failed run may take. It matters for programs whose steps are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
 /// A test body with one seed and configuration, which can be replayed again and again.
@@ -79,7 +79,7 @@ fn signature(failure: &Failure) -> Signature {
 struct Trials<'a> {
     program: &'a Program,
     wanted: Signature,
-    /// The CPU time that is left for minimizing the failed run. None once it is used up, or once a replay had to be
+    /// The CPU time that is left for shrinking the failed run. None once it is used up, or once a replay had to be
     /// abandoned; no further replay is made then.
     cpu_left: Option<Duration>,
 }

@@ -36,7 +36,7 @@ impl Trial {
     }
 }
 
-/// The verdict on one replay that was tried to minimize a failed run.
+/// The verdict on one replay that was tried to shrink a failed run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// The trial fails in the same way as the original run.
@@ -50,7 +50,7 @@ pub enum Verdict {
     Lost,
 }
 
-/// The result of one replay that was tried to minimize a failed run.
+/// The result of one replay that was tried to shrink a failed run.
 #[derive(Clone, Debug)]
 pub struct TrialResult {
     /// How the trial has ended.

@@ -1,4 +1,4 @@
-//! Reads and writes a minimized failing run as a text file, which a person can read and a program can replay.
+//! Reads and writes a shrunk failing run as a text file, which a person can read and a program can replay.
 //!
 //! ```text
 //! labsim run, version 1

@@ -35,7 +35,7 @@ const TRIAL_STEPS: u64 = 300;
 /// The search cuts a run's events of one kind, such as client calls, into at most this many slices. It then tries
 /// whether one slice alone reproduces the failure (`keep_one_part`).
 const PARTS: usize = 16;
-/// The most preemptions, lost messages or other simulator events of one kind that a minimized run lists individually.
+/// The most preemptions, lost messages or other simulator events of one kind that a shrunk run lists individually.
 /// If there are more, it just says that all of that kind are kept, since nobody could read the list.
 const STORY_MAX: usize = 200;
 
@@ -93,7 +93,7 @@ impl Search<'_> {
         stage(self)
     }
 
-    /// The first, coarse stage of minimizing a failed run. It tries to remove large parts of the test, and whole kinds
+    /// The first, coarse stage of shrinking a failed run. It tries to remove large parts of the test, and whole kinds
     /// of simulator events, such as all preemptions. If the failure needs such a kind, all events of that kind stay for
     /// now.
     fn take_large_steps(&mut self) -> Option<()> {

@@ -1,4 +1,4 @@
-//! Tests the writing and reading of run files. A run file stores a minimized failing run, so that it can be replayed.
+//! Tests the writing and reading of run files. A run file stores a shrunk failing run, so that it can be replayed.
 
 use std::time::Duration;
 

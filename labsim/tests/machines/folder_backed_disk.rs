@@ -238,8 +238,8 @@ fn a_disk_waits_for_a_free_file_descriptor() {
         let mut limited = std::process::Command::new("sh");
         limited.args(["-c", "ulimit -n 64 && exec \"$@\"", "sh"]).arg(std::env::current_exe().unwrap());
         let output = limited.arg("a_disk_waits_for_a_free_file_descriptor").env(IS_LIMITED, "1").output().unwrap();
-        let said = String::from_utf8_lossy(&output.stdout);
-        return assert!(said.contains("ok. 1 passed"), "{said}");
+        let printed = String::from_utf8_lossy(&output.stdout);
+        return assert!(printed.contains("ok. 1 passed"), "{printed}");
     }
     let (folder, (wait_tx, wait_rx)) = (tempfile::tempdir().unwrap(), mpsc::channel());
     let disk = Disk::open(&folder).unwrap();

@@ -10,11 +10,11 @@ fn notes_come_in_order_with_time_node_and_thread() {
     let outcome = simulate(Config::seed(1), || {
         note!("test", "begins");
         let node = Node::new("S1");
-        let said = node.spawn("talker", || {
+        let output = node.spawn("talker", || {
             thread::sleep(5 * MS);
             note!("vote", "granted to {}", 3);
         });
-        said.join().unwrap();
+        output.join().unwrap();
         note!("test", "ends");
     });
     let notes = outcome.notes;

@@ -150,7 +150,7 @@ fn messages_and_notifications_wait_until_a_node_is_resumed() {
         let theirs = Arc::clone(&shared);
         // It times out before the message comes, but runs only after that.
         let receives = node.spawn("receiver", move || rx.recv_timeout(10 * MS));
-        let waits = node.spawn("waiter", move || theirs.1.wait_while(&mut theirs.0.lock(), |said| !*said));
+        let waits = node.spawn("waiter", move || theirs.1.wait_while(&mut theirs.0.lock(), |output| !*output));
         let parks = node.spawn("parker", thread::park);
         thread::sleep(5 * MS);
         node.pause();

@@ -118,24 +118,24 @@ mod tests {
 
     /// Publishes each of `logs` in turn, and returns for each the first index that the `Publisher` reports as changed.
     /// A log is given as its snapshot's last index and the terms of its entries.
-    fn said(logs: &[(Index, &[Term])]) -> Vec<Index> {
+    fn changes_from(logs: &[(Index, &[Term])]) -> Vec<Index> {
         let mut publisher = Publisher::default();
         logs.iter().map(|(base, terms)| publisher.note(*base, &entries_of(terms))).collect()
     }
 
     #[test]
     fn a_view_says_from_where_on_the_log_is_new_2b() {
-        assert_eq!(said(&[(0, &[]), (0, &[1]), (0, &[1]), (0, &[1, 1, 2])]), [1, 1, 2, 2]);
-        assert_eq!(said(&[(0, &[1, 1, 2, 2]), (0, &[1, 1, 3])]), [1, 3], "a tail has given way");
-        assert_eq!(said(&[(0, &[1, 1, 2, 2]), (0, &[1, 1])]), [1, 3], "a tail is gone");
+        assert_eq!(changes_from(&[(0, &[]), (0, &[1]), (0, &[1]), (0, &[1, 1, 2])]), [1, 1, 2, 2]);
+        assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (0, &[1, 1, 3])]), [1, 3], "a tail has given way");
+        assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (0, &[1, 1])]), [1, 3], "a tail is gone");
     }
 
     #[test]
     fn a_snapshot_is_no_change_of_what_follows_it_2d() {
-        assert_eq!(said(&[(0, &[1, 1, 2, 2]), (2, &[2, 2]), (2, &[2, 2, 2])]), [1, 5, 5]);
-        assert_eq!(said(&[(0, &[1, 1]), (9, &[]), (9, &[3])]), [1, 10, 10]);
-        assert_eq!(said(&[(0, &[1, 1, 2, 2]), (3, &[])]), [1, 4], "the tail after it is gone");
-        assert_eq!(said(&[(2, &[2, 2]), (1, &[1, 2, 2])]), [3, 2], "it has gone back, which none should");
+        assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (2, &[2, 2]), (2, &[2, 2, 2])]), [1, 5, 5]);
+        assert_eq!(changes_from(&[(0, &[1, 1]), (9, &[]), (9, &[3])]), [1, 10, 10]);
+        assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (3, &[])]), [1, 4], "the tail after it is gone");
+        assert_eq!(changes_from(&[(2, &[2, 2]), (1, &[1, 2, 2])]), [3, 2], "it has gone back, which none should");
     }
 
     proptest! {

@@ -1,14 +1,14 @@
-// Generated from tests/course.toml. `lab starter DIR --update` writes this file anew in a starter, and
-// `UPDATE_COPIES=1 cargo test -p course --test project copied_file` does in the repository with the solution.
+// Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
+// and `cargo lab generate` does in the repository with the solution.
 
 //! The lab tests, as cargo and editors see them: one `#[test]` for each.
 //!
 //! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
-//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in `tests/suites/raft/harness/src/suites`, in
-//! the file of its part, and that of a step is in the folder `steps` there.
+//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in the crate `checks` of its lab,
+//! which has its folder in `tests/suites` or `labs`.
 //!
 //! `../build.rs` sets the conditions: a part that the workspace lacks has no tests, and those of an optional part or a bonus
-//! are ignored until it is written. `cargo test 1a` runs them all the same.
+//! are ignored until it is written. A `cargo test` that names the part runs them all the same.
 
 use tests::run::cargo_test;
 
@@ -54,6 +54,55 @@ fn racing_puts_1a() {
 #[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
 fn reliable_put_1a() {
     cargo_test("reliable_put_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_get_1a() {
+    cargo_test("step_get_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_create_1a() {
+    cargo_test("step_create_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_versions_1a() {
+    cargo_test("step_versions_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_race_1a() {
+    cargo_test("step_race_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_retry_1a() {
+    cargo_test("step_retry_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_maybe_1a() {
+    cargo_test("step_maybe_1a");
+}
+
+#[test]
+#[cfg(has_part = "1a")]
+#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
+fn step_certain_1a() {
+    cargo_test("step_certain_1a");
 }
 
 #[test]
@@ -106,6 +155,62 @@ fn two_locks_1b() {
 }
 
 #[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_acquire_1b() {
+    cargo_test("step_acquire_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_wait_1b() {
+    cargo_test("step_wait_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_release_1b() {
+    cargo_test("step_release_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_names_1b() {
+    cargo_test("step_names_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_rivals_1b() {
+    cargo_test("step_rivals_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_maybe_won_1b() {
+    cargo_test("step_maybe_won_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_maybe_lost_1b() {
+    cargo_test("step_maybe_lost_1b");
+}
+
+#[test]
+#[cfg(has_part = "1b")]
+#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
+fn step_maybe_freed_1b() {
+    cargo_test("step_maybe_freed_1b");
+}
+
+#[test]
 #[cfg(has_part = "2a")]
 #[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
 fn adversary_2a() {
@@ -138,6 +243,111 @@ fn reelection_2a() {
 #[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
 fn swarm_2a() {
     cargo_test("swarm_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_timeouts_2a() {
+    cargo_test("step_timeouts_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_asks_for_votes_2a() {
+    cargo_test("step_asks_for_votes_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_asks_again_2a() {
+    cargo_test("step_asks_again_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_grants_vote_2a() {
+    cargo_test("step_grants_vote_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_one_vote_2a() {
+    cargo_test("step_one_vote_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_old_candidate_2a() {
+    cargo_test("step_old_candidate_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_leads_2a() {
+    cargo_test("step_leads_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_needs_majority_2a() {
+    cargo_test("step_needs_majority_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_old_votes_2a() {
+    cargo_test("step_old_votes_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_heartbeats_2a() {
+    cargo_test("step_heartbeats_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_follows_2a() {
+    cargo_test("step_follows_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_old_leader_2a() {
+    cargo_test("step_old_leader_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_steps_down_2a() {
+    cargo_test("step_steps_down_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_candidate_learns_2a() {
+    cargo_test("step_candidate_learns_2a");
+}
+
+#[test]
+#[cfg(has_part = "2a")]
+#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
+fn step_kill_2a() {
+    cargo_test("step_kill_2a");
 }
 
 #[test]
@@ -225,6 +435,118 @@ fn swarm_2b() {
 }
 
 #[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_start_2b() {
+    cargo_test("step_start_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_last_entry_2b() {
+    cargo_test("step_last_entry_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_short_log_2b() {
+    cargo_test("step_short_log_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_later_term_2b() {
+    cargo_test("step_later_term_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_sends_entries_2b() {
+    cargo_test("step_sends_entries_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_stores_2b() {
+    cargo_test("step_stores_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_gap_2b() {
+    cargo_test("step_gap_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_conflict_2b() {
+    cargo_test("step_conflict_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_late_request_2b() {
+    cargo_test("step_late_request_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_next_index_2b() {
+    cargo_test("step_next_index_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_backs_up_2b() {
+    cargo_test("step_backs_up_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_old_reply_2b() {
+    cargo_test("step_old_reply_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_commits_2b() {
+    cargo_test("step_commits_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_old_term_2b() {
+    cargo_test("step_old_term_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_applies_2b() {
+    cargo_test("step_applies_2b");
+}
+
+#[test]
+#[cfg(has_part = "2b")]
+#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
+fn step_catches_up_2b() {
+    cargo_test("step_catches_up_2b");
+}
+
+#[test]
 #[cfg(has_part = "2c")]
 #[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
 fn adversary_2c() {
@@ -295,6 +617,41 @@ fn unreliable_churn_2c() {
 }
 
 #[test]
+#[cfg(has_part = "2c")]
+#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
+fn step_restarts_2c() {
+    cargo_test("step_restarts_2c");
+}
+
+#[test]
+#[cfg(has_part = "2c")]
+#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
+fn step_keeps_term_2c() {
+    cargo_test("step_keeps_term_2c");
+}
+
+#[test]
+#[cfg(has_part = "2c")]
+#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
+fn step_keeps_vote_2c() {
+    cargo_test("step_keeps_vote_2c");
+}
+
+#[test]
+#[cfg(has_part = "2c")]
+#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
+fn step_keeps_log_2c() {
+    cargo_test("step_keeps_log_2c");
+}
+
+#[test]
+#[cfg(has_part = "2c")]
+#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
+fn step_skips_2c() {
+    cargo_test("step_skips_2c");
+}
+
+#[test]
 #[cfg(has_part = "2d")]
 #[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
 fn adversary_2d() {
@@ -358,6 +715,55 @@ fn swarm_2d() {
 }
 
 #[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_drops_entries_2d() {
+    cargo_test("step_drops_entries_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_before_snapshot_2d() {
+    cargo_test("step_before_snapshot_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_saves_snapshot_2d() {
+    cargo_test("step_saves_snapshot_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_from_snapshot_2d() {
+    cargo_test("step_from_snapshot_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_sends_snapshot_2d() {
+    cargo_test("step_sends_snapshot_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_installs_2d() {
+    cargo_test("step_installs_2d");
+}
+
+#[test]
+#[cfg(has_part = "2d")]
+#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
+fn step_late_snapshot_2d() {
+    cargo_test("step_late_snapshot_2d");
+}
+
+#[test]
 #[cfg(has_part = "2e")]
 #[cfg_attr(unwritten = "2e", ignore = "not written yet; `cargo test 2e` runs it")]
 fn add_servers_2e() {
@@ -415,7 +821,7 @@ fn swarm_2e() {
 
 #[test]
 #[cfg(has_part = "2e")]
-#[cfg_attr(any(unwritten = "2e", not(has_service)), ignore = "it needs parts 2E and 3A")]
+#[cfg_attr(any(unwritten = "2e", not(written = "3a")), ignore = "it needs parts 2E and 3A")]
 fn swarm_service_2e() {
     cargo_test("swarm_service_2e");
 }
@@ -750,496 +1156,6 @@ fn unreliable_3_4a() {
 }
 
 #[test]
-#[cfg(has_part = "4b")]
-#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
-fn adversary_4b() {
-    cargo_test("adversary_4b");
-}
-
-#[test]
-#[cfg(has_part = "4b")]
-#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
-fn join_leave_4b() {
-    cargo_test("join_leave_4b");
-}
-
-#[test]
-#[cfg(has_part = "4b")]
-#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
-fn recover_controller_4b() {
-    cargo_test("recover_controller_4b");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn adversary_4c() {
-    cargo_test("adversary_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn concurrent_reliable_4c() {
-    cargo_test("concurrent_reliable_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn concurrent_unreliable_4c() {
-    cargo_test("concurrent_unreliable_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn numbers_out_of_turn_4c() {
-    cargo_test("numbers_out_of_turn_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn partition_controller_join_4c() {
-    cargo_test("partition_controller_join_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn partition_recovery_reliable_clerks_4c() {
-    cargo_test("partition_recovery_reliable_clerks_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn partition_recovery_reliable_no_clerk_4c() {
-    cargo_test("partition_recovery_reliable_no_clerk_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn partition_recovery_unreliable_clerks_4c() {
-    cargo_test("partition_recovery_unreliable_clerks_4c");
-}
-
-#[test]
-#[cfg(has_part = "4c")]
-#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
-fn partition_recovery_unreliable_no_clerk_4c() {
-    cargo_test("partition_recovery_unreliable_no_clerk_4c");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_get_1a() {
-    cargo_test("step_get_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_create_1a() {
-    cargo_test("step_create_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_versions_1a() {
-    cargo_test("step_versions_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_race_1a() {
-    cargo_test("step_race_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_retry_1a() {
-    cargo_test("step_retry_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_maybe_1a() {
-    cargo_test("step_maybe_1a");
-}
-
-#[test]
-#[cfg(has_part = "1a")]
-#[cfg_attr(unwritten = "1a", ignore = "not written yet; `cargo test 1a` runs it")]
-fn step_certain_1a() {
-    cargo_test("step_certain_1a");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_acquire_1b() {
-    cargo_test("step_acquire_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_wait_1b() {
-    cargo_test("step_wait_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_release_1b() {
-    cargo_test("step_release_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_names_1b() {
-    cargo_test("step_names_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_rivals_1b() {
-    cargo_test("step_rivals_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_maybe_won_1b() {
-    cargo_test("step_maybe_won_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_maybe_lost_1b() {
-    cargo_test("step_maybe_lost_1b");
-}
-
-#[test]
-#[cfg(has_part = "1b")]
-#[cfg_attr(unwritten = "1b", ignore = "not written yet; `cargo test 1b` runs it")]
-fn step_maybe_freed_1b() {
-    cargo_test("step_maybe_freed_1b");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_timeouts_2a() {
-    cargo_test("step_timeouts_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_asks_for_votes_2a() {
-    cargo_test("step_asks_for_votes_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_asks_again_2a() {
-    cargo_test("step_asks_again_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_grants_vote_2a() {
-    cargo_test("step_grants_vote_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_one_vote_2a() {
-    cargo_test("step_one_vote_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_old_candidate_2a() {
-    cargo_test("step_old_candidate_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_leads_2a() {
-    cargo_test("step_leads_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_needs_majority_2a() {
-    cargo_test("step_needs_majority_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_old_votes_2a() {
-    cargo_test("step_old_votes_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_heartbeats_2a() {
-    cargo_test("step_heartbeats_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_follows_2a() {
-    cargo_test("step_follows_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_old_leader_2a() {
-    cargo_test("step_old_leader_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_steps_down_2a() {
-    cargo_test("step_steps_down_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_candidate_learns_2a() {
-    cargo_test("step_candidate_learns_2a");
-}
-
-#[test]
-#[cfg(has_part = "2a")]
-#[cfg_attr(unwritten = "2a", ignore = "not written yet; `cargo test 2a` runs it")]
-fn step_kill_2a() {
-    cargo_test("step_kill_2a");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_start_2b() {
-    cargo_test("step_start_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_last_entry_2b() {
-    cargo_test("step_last_entry_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_short_log_2b() {
-    cargo_test("step_short_log_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_later_term_2b() {
-    cargo_test("step_later_term_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_sends_entries_2b() {
-    cargo_test("step_sends_entries_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_stores_2b() {
-    cargo_test("step_stores_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_gap_2b() {
-    cargo_test("step_gap_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_conflict_2b() {
-    cargo_test("step_conflict_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_late_request_2b() {
-    cargo_test("step_late_request_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_next_index_2b() {
-    cargo_test("step_next_index_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_backs_up_2b() {
-    cargo_test("step_backs_up_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_old_reply_2b() {
-    cargo_test("step_old_reply_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_commits_2b() {
-    cargo_test("step_commits_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_old_term_2b() {
-    cargo_test("step_old_term_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_applies_2b() {
-    cargo_test("step_applies_2b");
-}
-
-#[test]
-#[cfg(has_part = "2b")]
-#[cfg_attr(unwritten = "2b", ignore = "not written yet; `cargo test 2b` runs it")]
-fn step_catches_up_2b() {
-    cargo_test("step_catches_up_2b");
-}
-
-#[test]
-#[cfg(has_part = "2c")]
-#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
-fn step_restarts_2c() {
-    cargo_test("step_restarts_2c");
-}
-
-#[test]
-#[cfg(has_part = "2c")]
-#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
-fn step_keeps_term_2c() {
-    cargo_test("step_keeps_term_2c");
-}
-
-#[test]
-#[cfg(has_part = "2c")]
-#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
-fn step_keeps_vote_2c() {
-    cargo_test("step_keeps_vote_2c");
-}
-
-#[test]
-#[cfg(has_part = "2c")]
-#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
-fn step_keeps_log_2c() {
-    cargo_test("step_keeps_log_2c");
-}
-
-#[test]
-#[cfg(has_part = "2c")]
-#[cfg_attr(unwritten = "2c", ignore = "not written yet; `cargo test 2c` runs it")]
-fn step_skips_2c() {
-    cargo_test("step_skips_2c");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_drops_entries_2d() {
-    cargo_test("step_drops_entries_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_before_snapshot_2d() {
-    cargo_test("step_before_snapshot_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_saves_snapshot_2d() {
-    cargo_test("step_saves_snapshot_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_from_snapshot_2d() {
-    cargo_test("step_from_snapshot_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_sends_snapshot_2d() {
-    cargo_test("step_sends_snapshot_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_installs_2d() {
-    cargo_test("step_installs_2d");
-}
-
-#[test]
-#[cfg(has_part = "2d")]
-#[cfg_attr(unwritten = "2d", ignore = "not written yet; `cargo test 2d` runs it")]
-fn step_late_snapshot_2d() {
-    cargo_test("step_late_snapshot_2d");
-}
-
-#[test]
 #[cfg(has_part = "4a")]
 #[cfg_attr(unwritten = "4a", ignore = "not written yet; `cargo test 4a` runs it")]
 fn step_query_4a() {
@@ -1333,6 +1249,27 @@ fn step_snapshot_4a() {
 #[test]
 #[cfg(has_part = "4b")]
 #[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
+fn adversary_4b() {
+    cargo_test("adversary_4b");
+}
+
+#[test]
+#[cfg(has_part = "4b")]
+#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
+fn join_leave_4b() {
+    cargo_test("join_leave_4b");
+}
+
+#[test]
+#[cfg(has_part = "4b")]
+#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
+fn recover_controller_4b() {
+    cargo_test("recover_controller_4b");
+}
+
+#[test]
+#[cfg(has_part = "4b")]
+#[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
 fn step_nothing_to_recover_4b() {
     cargo_test("step_nothing_to_recover_4b");
 }
@@ -1356,6 +1293,69 @@ fn step_recover_installed_4b() {
 #[cfg_attr(unwritten = "4b", ignore = "not written yet; `cargo test 4b` runs it")]
 fn step_recover_deleted_4b() {
     cargo_test("step_recover_deleted_4b");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn adversary_4c() {
+    cargo_test("adversary_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn concurrent_reliable_4c() {
+    cargo_test("concurrent_reliable_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn concurrent_unreliable_4c() {
+    cargo_test("concurrent_unreliable_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn numbers_out_of_turn_4c() {
+    cargo_test("numbers_out_of_turn_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn partition_controller_join_4c() {
+    cargo_test("partition_controller_join_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn partition_recovery_reliable_clerks_4c() {
+    cargo_test("partition_recovery_reliable_clerks_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn partition_recovery_reliable_no_clerk_4c() {
+    cargo_test("partition_recovery_reliable_no_clerk_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn partition_recovery_unreliable_clerks_4c() {
+    cargo_test("partition_recovery_unreliable_clerks_4c");
+}
+
+#[test]
+#[cfg(has_part = "4c")]
+#[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
+fn partition_recovery_unreliable_no_clerk_4c() {
+    cargo_test("partition_recovery_unreliable_no_clerk_4c");
 }
 
 #[test]
@@ -1398,4 +1398,25 @@ fn step_late_publish_4c() {
 #[cfg_attr(unwritten = "4c", ignore = "not written yet; `cargo test 4c` runs it")]
 fn step_late_controller_4c() {
     cargo_test("step_late_controller_4c");
+}
+
+#[test]
+#[cfg(has_part = "tk")]
+#[cfg_attr(unwritten = "tk", ignore = "not written yet; `cargo test tk` runs it")]
+fn crashes_tk() {
+    cargo_test("crashes_tk");
+}
+
+#[test]
+#[cfg(has_part = "tk")]
+#[cfg_attr(unwritten = "tk", ignore = "not written yet; `cargo test tk` runs it")]
+fn lossy_tk() {
+    cargo_test("lossy_tk");
+}
+
+#[test]
+#[cfg(has_part = "tk")]
+#[cfg_attr(unwritten = "tk", ignore = "not written yet; `cargo test tk` runs it")]
+fn step_first_tk() {
+    cargo_test("step_first_tk");
 }

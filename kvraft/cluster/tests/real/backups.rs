@@ -17,8 +17,8 @@ fn back_up(folder: &Path, file: &Path) -> Result<String, String> {
 
 /// Restores `source` into `folder`, and starts each server with the command that `restore` prints.
 fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<SingleServer> {
-    let said = run(&["restore", text(source), "--dir", text(folder), cluster], "").unwrap();
-    let folders = said.lines().filter_map(|line| Some(line.split_once(": serve --dir ")?.1));
+    let output = run(&["restore", text(source), "--dir", text(folder), cluster], "").unwrap();
+    let folders = output.lines().filter_map(|line| Some(line.split_once(": serve --dir ")?.1));
     folders.map(|folder| SingleServer::start(Path::new(folder), &[])).collect()
 }
 
@@ -67,7 +67,7 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
     assert_eq!(ask("get key", &restored), "before+new\n");
     assert!(
         !run(&["status", &restored], "")
-            .unwrap_or_else(|said| said)
+            .unwrap_or_else(|output| output)
             .contains(&format!("{} follower", machines.address(2)))
     );
 }

@@ -101,13 +101,13 @@ impl Machines {
         serve.env("MACHINE_RATE", self.rates[machine].to_string()).env("MACHINE_PROXIES", proxies);
         let log = File::options().append(true).create(true).open(self.path(machine, "log")).unwrap();
         let mut process = serve.stderr(log).spawn().unwrap();
-        let said =
+        let output =
             eventually("a start", || match (process.try_wait().unwrap(), self.log(machine).split_off(before)) {
-                (Some(status), said) => Some(Err(format!("{status}: {said}"))),
-                (None, said) => said.contains("listens on").then_some(Ok(said)),
+                (Some(status), output) => Some(Err(format!("{status}: {output}"))),
+                (None, output) => output.contains("listens on").then_some(Ok(output)),
             })?;
         self.processes[machine] = Some(process);
-        Ok(said)
+        Ok(output)
     }
 
     pub(crate) fn running(&self) -> Vec<usize> {

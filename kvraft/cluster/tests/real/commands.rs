@@ -12,15 +12,18 @@ fn the_session_of_the_manual_works_and_its_data_stays() {
     let up =
         |input: &str| run(&["up", "--timeout=60", "--port", &port, "--dir", folder.path().to_str().unwrap()], input);
     let typed = include_str!("../../README.md").lines().filter_map(|line| line.strip_prefix("> "));
-    let said = up(&typed.filter(|line| *line != "status").map(|line| format!("{line}\n")).collect::<String>()).unwrap();
-    has(&said, "ok\nS0 is killed\nhello\n");
-    has(&said, "S3 is added; the members are S1, S2, S3\n");
+    let output =
+        up(&typed.filter(|line| *line != "status").map(|line| format!("{line}\n")).collect::<String>()).unwrap();
+    has(&output, "ok\nS0 is killed\nhello\n");
+    has(&output, "S3 is added; the members are S1, S2, S3\n");
 
     std::fs::remove_dir_all(folder.path().join("S0.removed")).unwrap();
-    let said =
+    let output =
         up("\u{feff}append greeting ' $wörld\nquit\n'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n").unwrap_err();
-    ["ok\nhello $wörld\nquit\n", "there is no S9", "2 of the commands failed"].iter().for_each(|part| has(&said, part));
-    assert!(!said.contains("S0 "));
+    ["ok\nhello $wörld\nquit\n", "there is no S9", "2 of the commands failed"]
+        .iter()
+        .for_each(|part| has(&output, part));
+    assert!(!output.contains("S0 "));
 }
 
 #[test]
@@ -28,7 +31,7 @@ fn wrong_input_is_refused_with_the_next_step() {
     let folder = tempfile::tempdir().unwrap();
     let (path, port) = (folder.path().to_str().unwrap(), ports().to_string());
     std::fs::write(folder.path().join("notes"), "mine").unwrap();
-    for (words, said) in [
+    for (words, output) in [
         ("get x --cluster=127.0.0.1:PORT", "start a cluster with `up`"),
         ("get x --cluster=PORT", "HOST:PORT"),
         ("get x --cluster=127.0.0.1:PORT --history=DIR/notes", "name another file"),
@@ -40,7 +43,7 @@ fn wrong_input_is_refused_with_the_next_step() {
     ] {
         let words: Vec<String> =
             words.split(' ').map(|word| word.replace("PORT", &port).replace("DIR", path)).collect();
-        has(&run(&Vec::from_iter(words.iter().map(String::as_str)), "").unwrap_err(), said);
+        has(&run(&Vec::from_iter(words.iter().map(String::as_str)), "").unwrap_err(), output);
     }
     assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1, "nothing was made");
     assert_eq!(std::fs::read(folder.path().join("notes")).unwrap(), b"mine");

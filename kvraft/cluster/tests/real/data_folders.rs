@@ -22,8 +22,8 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     let at = journal.windows(8).position(|bytes| bytes == b"precious").unwrap();
     journal[at] ^= 4;
     fs::write(&path, &journal).unwrap();
-    let said = machines.try_start(0, &[]).unwrap_err();
-    ["exit status: 1:", "journal is damaged at byte", "member remove"].iter().for_each(|part| has(&said, part));
+    let output = machines.try_start(0, &[]).unwrap_err();
+    ["exit status: 1:", "journal is damaged at byte", "member remove"].iter().for_each(|part| has(&output, part));
     assert!(fs::read(&path).unwrap() == journal);
 
     fs::copy(machines.path(1, "data/journal"), &path).unwrap();

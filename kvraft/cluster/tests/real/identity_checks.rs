@@ -86,7 +86,7 @@ fn an_emptied_server_elects_no_stale_server() {
     machines.kill(&[leader, emptied]);
     fs::remove_dir_all(machines.path(emptied, "data")).unwrap();
     start_empty(&mut machines, emptied).unwrap();
-    eventually("its line", || machines.ask("status").err().filter(|said| said.contains("different clusters")));
+    eventually("its line", || machines.ask("status").err().filter(|output| output.contains("different clusters")));
 
     machines.cut(|_, _| false);
     assert_eq!(machines.wait_for_exit(emptied), Some(1));
@@ -146,7 +146,9 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
     }
     machines.cut(|_, _| false);
     wait_for_line(&machines, 2, "runs with another folder than S2 has known");
-    eventually("a refusal", || machines.ask("get x").err().filter(|said| said.contains("are of different clusters")));
+    eventually("a refusal", || {
+        machines.ask("get x").err().filter(|output| output.contains("are of different clusters"))
+    });
     assert_eq!(run(&["get", "x", "--timeout=60", &machines.cluster(2)], "").unwrap(), "second\n");
 
     // It starts beside them too. None of the three has ended by itself.
@@ -168,8 +170,8 @@ fn a_client_refuses_a_list_of_two_clusters() {
     let get = |address: &str| run(&["get", "x", "--timeout=60", "--cluster", address], "").unwrap();
     addresses.iter().for_each(|address| _ = get(address));
     for _ in 0..5 {
-        let said = run(&["append", "x", "1", "--cluster", &addresses.join(",")], "").unwrap_err();
-        has(&said, "are of different clusters: they began with other lists");
+        let output = run(&["append", "x", "1", "--cluster", &addresses.join(",")], "").unwrap_err();
+        has(&output, "are of different clusters: they began with other lists");
     }
     addresses.iter().for_each(|address| assert_eq!(get(address), "\n"));
 }
@@ -198,11 +200,11 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     machines.start(3, &["--id=0", &list]);
     wait_for_line(&machines, 1, "the caller asks for `S1 of");
     wait_for_line(&machines, 3, "S0 and S1 are of different clusters: they began with other lists");
-    let said = eventually("both refusals", || {
-        let said = run(&["status", "--cluster", &machines.address(3)], "").unwrap_err();
-        said.contains("a process at the address of S1, S2 runs").then_some(said)
+    let output = eventually("both refusals", || {
+        let output = run(&["status", "--cluster", &machines.address(3)], "").unwrap_err();
+        output.contains("a process at the address of S1, S2 runs").then_some(output)
     });
-    assert!(!said.contains("start "), "{said}");
+    assert!(!output.contains("start "), "{output}");
     assert_eq!(machines.log(3).matches("S0 and S1 are of").count(), 1);
     machines.kill(&[3]);
 }

@@ -129,7 +129,7 @@ fn every_history_is_linearizable_and_nothing_is_lost() {
         let appends = if round % 4 == 3 { 30 } else { 60 };
         let flags =
             format!("--seconds={seconds} --timeout=2 --pause-ms=5 --value-bytes=0 --gets=40 --appends={appends}");
-        let (Ok(said) | Err(said)) = thread::scope(|scope| {
+        let (Ok(output) | Err(output)) = thread::scope(|scope| {
             let clients = scope.spawn(|| load(round, &flags));
             eventually("the first calls", || {
                 std::fs::read_to_string(history(round)).ok().filter(|text| text.matches("\"ok\"").count() > 100)
@@ -138,7 +138,7 @@ fn every_history_is_linearizable_and_nothing_is_lost() {
             fault(&mut machines, victim);
             clients.join().unwrap()
         });
-        print!("round {round}, {name} of {victim} under leader {leader}: {said}");
+        print!("round {round}, {name} of {victim} under leader {leader}: {output}");
     }
     kill_all(&mut machines);
     for round in 0..rounds {

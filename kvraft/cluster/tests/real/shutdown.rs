@@ -73,8 +73,8 @@ fn a_removed_server_says_so_and_ends() {
 
     // It remembers, also if no member is left to ask.
     machines.kill(&machines.running());
-    let said = machines.try_start(follower, &[]).unwrap_err();
-    ["exit status: 0", "was removed from its cluster"].iter().for_each(|part| has(&said, part));
+    let output = machines.try_start(follower, &[]).unwrap_err();
+    ["exit status: 0", "was removed from its cluster"].iter().for_each(|part| has(&output, part));
 }
 
 #[test]

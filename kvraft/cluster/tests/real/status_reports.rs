@@ -12,13 +12,13 @@ fn status_names_a_leader_that_takes_no_connections() {
     machines.cut(|from, _| from != 2);
     (0..2).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
     let listen = format!("--listen=localhost:{}", machines.port + 5);
-    let said = machines.try_start(2, &["--id=2", &machines.cluster(3), &listen]).unwrap();
-    assert!(!said.contains("listens on localhost"), "it names the IP: {said}");
+    let output = machines.try_start(2, &["--id=2", &machines.cluster(3), &listen]).unwrap();
+    assert!(!output.contains("listens on localhost"), "it names the IP: {output}");
     eventually("the leader's name", || {
-        machines.ask("status").err().filter(|said| said.contains("S2 leads") && said.contains("cannot reach it"))
+        machines.ask("status").err().filter(|output| output.contains("S2 leads") && output.contains("cannot reach it"))
     });
     machines.kill(&[2]);
-    eventually("no leader", || machines.ask("status").err().filter(|said| said.contains("there is no leader")));
+    eventually("no leader", || machines.ask("status").err().filter(|output| output.contains("there is no leader")));
 }
 
 /// Runs the `status` subcommand against three mock servers, and returns its output. `figures` has the term and role
@@ -34,17 +34,17 @@ fn status_of(figures: [Value; 3]) -> Result<String, String> {
     }
     eventually("all answers", || {
         let result = run(&["status", "--cluster", &first.join(",")], "");
-        let (Ok(said) | Err(said)) = &result;
-        (!said.contains("no answer")).then_some(result)
+        let (Ok(output) | Err(output)) = &result;
+        (!output.contains("no answer")).then_some(result)
     })
 }
 
 #[test]
 fn status_fails_for_two_leaders_only_in_one_term() {
     let leader = |term: u64| json!({"term": term, "is_leader": true});
-    let said = status_of([leader(3), leader(4), json!({"term": 4, "is_candidate": true})]).unwrap();
+    let output = status_of([leader(3), leader(4), json!({"term": 4, "is_candidate": true})]).unwrap();
     let roles = ["old leader", " leader ", "candidate"];
-    assert!(said.lines().zip(roles).all(|(line, role)| line.contains(role)), "{said}");
+    assert!(output.lines().zip(roles).all(|(line, role)| line.contains(role)), "{output}");
     has(&status_of([leader(4), leader(4), json!({"term": 4})]).unwrap_err(), "S0 and S1 both lead term 4");
     has(&status_of([leader(3), json!({"term": 4}), json!({"term": 4})]).unwrap_err(), "there is no leader");
 }

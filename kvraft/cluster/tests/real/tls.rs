@@ -79,8 +79,8 @@ mod built {
         let start = |id| SingleServer::start(Path::new(&path(id)), &["--id", id, &cluster, &tls]);
         let mut servers = ["0", "1"].map(start);
         run(&["put", "x", "1", "--timeout=60", &cluster, &tls], "").unwrap();
-        let said = eventually("a leader", || run(&["status", &cluster, &tls], "").ok());
-        let leader = said.lines().position(|line| line.contains(" leader")).unwrap();
+        let output = eventually("a leader", || run(&["status", &cluster, &tls], "").ok());
+        let leader = output.lines().position(|line| line.contains(" leader")).unwrap();
         assert_eq!(servers[leader].end_by(&["TERM"]), Some(0));
         // Of two servers, the other can win only with the vote of the server that leaves.
         servers[1 - leader].wait_for("leads term");

@@ -33,6 +33,6 @@ fn a_value_comes_from_a_file_or_from_standard_input_up_to_the_limit() {
 fn the_shell_keeps_standard_input_for_its_commands() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let flags = ["up", "--timeout=60", "--servers=1", "--port", &port, "--dir", folder.path().to_str().unwrap()];
-    let said = run(&flags, "put k --file -\nput k v\n").unwrap_err();
-    ["ok\n", "give --file the name of a file"].iter().for_each(|part| has(&said, part));
+    let output = run(&flags, "put k --file -\nput k v\n").unwrap_err();
+    ["ok\n", "give --file the name of a file"].iter().for_each(|part| has(&output, part));
 }

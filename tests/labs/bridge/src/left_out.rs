@@ -4,16 +4,15 @@
 //! build script of `labs`. Cargo would compile each dependency of that script a second time, so the file uses only std,
 //! and picks its few keys out of the TOML files itself. The tests report a mistake in those files when they run.
 
-#[path = "../../../suites/raft/harness/src/suites/bonus_detection.rs"]
-mod bonus_detection;
+#[path = "../../../tools/course-config/src/progress.rs"]
+#[allow(unreachable_pub, reason = "the file is a public module of course-config")]
+mod progress;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The course that holds if `tests/course.toml` lists no parts.
 const DEFAULT_COURSE: &str = include_str!("../../../tools/course-config/src/defaults.toml");
-/// The part with the key-value service, which one test of part 2E needs too.
-const SERVICE_PART: &str = "3a";
 
 /// What decides whether a plain `cargo test` runs a lab test.
 #[derive(Debug, Default)]
@@ -22,8 +21,8 @@ pub(crate) struct LeftOut {
     pub(crate) parts: Vec<String>,
     /// The optional parts that still have a stub, and the bonuses that are not begun.
     pub(crate) unwritten: Vec<String>,
-    /// True if the workspace has the key-value service, and no stub of that service is left.
-    pub(crate) has_service: bool,
+    /// The parts that have no stub left.
+    pub(crate) written: Vec<String>,
     /// The files on which the other fields depend.
     pub(crate) inputs: Vec<PathBuf>,
 }
@@ -31,17 +30,18 @@ pub(crate) struct LeftOut {
 impl LeftOut {
     /// Reads the course and the student's sources in the workspace at `root`.
     pub(crate) fn read(root: &Path) -> Self {
-        let inputs = [root.join("Cargo.toml"), root.join("tests/course.toml")];
-        let [manifest, course] = inputs.each_ref().map(|file| fs::read_to_string(file).unwrap_or_default());
-        let mut course = listed_parts(&course);
-        if course.is_empty() {
-            course = listed_parts(DEFAULT_COURSE);
-        }
+        let text_of = |file: &PathBuf| fs::read_to_string(file).unwrap_or_default();
+        let own_files = [root.join("Cargo.toml"), root.join("tests/course.toml")];
+        let [manifest, course] = own_files.each_ref().map(text_of);
+        let lab_files = lab_manifests(root);
+        let course = parts_of_course(&course, &Vec::from_iter(lab_files.iter().map(text_of)));
+        // The generated list of labs changes when a lab is added.
+        let inputs = own_files.into_iter().chain(lab_files).chain([root.join("tests/src/linked_labs.rs")]);
         let chosen = chosen_parts(&manifest);
         let sources = |part: &Part| root.join(&part.package).join("src");
-        let has_stub = |part: &Part| bonus_detection::has_stub(&sources(part), &part.name.to_uppercase());
+        let has_stub = |part: &Part| progress::has_stub(&sources(part), &part.name.to_uppercase());
 
-        let mut found = Self { inputs: inputs.into_iter().filter(|file| file.is_file()).collect(), ..Self::default() };
+        let mut found = Self { inputs: inputs.filter(|file| file.is_file()).collect(), ..Self::default() };
         for part in &course {
             add_rust_files(&sources(part), &mut found.inputs);
             let is_chosen = match &chosen {
@@ -53,12 +53,13 @@ impl LeftOut {
             }
             found.parts.push(part.name.clone());
             let mut needed = course.iter().filter(|other| other.name == part.name || part.needs.contains(&other.name));
-            if part.bonus && !bonus_detection::uses(&sources(part), &part.begun_with)
-                || part.optional && needed.any(has_stub)
+            if part.bonus && !progress::uses(&sources(part), &part.begun_with) || part.optional && needed.any(has_stub)
             {
                 found.unwritten.push(part.name.clone());
             }
-            found.has_service |= part.name == SERVICE_PART && !has_stub(part);
+            if !has_stub(part) {
+                found.written.push(part.name.clone());
+            }
         }
         found.inputs.sort();
         found.inputs.dedup();
@@ -76,7 +77,7 @@ fn add_rust_files(path: &Path, files: &mut Vec<PathBuf>) {
 }
 
 /// The keys of a `[[part]]` that matter here.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Part {
     name: String,
     package: String,
@@ -86,24 +87,83 @@ struct Part {
     begun_with: Vec<String>,
 }
 
-/// Returns the parts that the text of a `course.toml` lists.
-fn listed_parts(course: &str) -> Vec<Part> {
-    let tokens = tokens(course);
-    let part = |keys: &[&str]| {
-        let list = |key| value(keys, key).unwrap_or_default();
-        Part {
-            name: list("name").concat(),
-            package: list("crate").concat(),
-            needs: list("needs"),
-            optional: list("optional") == ["true"],
-            bonus: list("bonus") == ["true"],
-            begun_with: list("begun_with"),
+impl Part {
+    /// Takes over the keys that a `[[part]]` has.
+    fn update(&mut self, keys: &[&str]) {
+        for key in ["name", "crate", "needs", "optional", "bonus", "begun_with"] {
+            let Some(items) = value(keys, key) else { continue };
+            match key {
+                "name" => self.name = items.concat(),
+                "crate" => self.package = items.concat(),
+                "needs" => self.needs = items,
+                "optional" => self.optional = items == ["true"],
+                "bonus" => self.bonus = items == ["true"],
+                _ => self.begun_with = items,
+            }
         }
+    }
+}
+
+/// Returns the manifests of the workspace's labs.
+fn lab_manifests(root: &Path) -> Vec<PathBuf> {
+    let folders = ["tests/suites", "labs"].iter().filter_map(|parent| fs::read_dir(root.join(parent)).ok()).flatten();
+    folders.flatten().map(|folder| folder.path().join("lab.toml")).filter(|file| file.is_file()).collect()
+}
+
+/// Returns the parts of a course, as `course_config` does, from the texts of its file and of the `labs`' manifests.
+fn parts_of_course(course: &str, labs: &[String]) -> Vec<Part> {
+    let course_tokens = tokens(course);
+    let has_overrides = value(&course_tokens, "version").is_some_and(|version| version == ["2"]);
+    let mut parts =
+        if has_overrides { labs.iter().flat_map(|lab| listed_parts(lab)).collect() } else { listed_parts(course) };
+    if parts.is_empty() {
+        parts = listed_parts(DEFAULT_COURSE);
+    }
+    if has_overrides {
+        for keys in part_tables(&course_tokens) {
+            let Some(at) =
+                parts.iter().position(|part| value(keys, "name").is_some_and(|name| name.concat() == part.name))
+            else {
+                continue;
+            };
+            parts[at].update(keys);
+            if value(keys, "dropped").is_some_and(|dropped| dropped == ["true"]) {
+                parts.remove(at);
+            }
+        }
+    } else {
+        let later_labs = labs.iter().filter(|lab| value(&tokens(lab), "number").is_none());
+        for later in later_labs.flat_map(|lab| listed_parts(lab)) {
+            if parts.iter().all(|part| part.name != later.name) {
+                parts.push(later);
+            }
+        }
+    }
+    let lacks_need =
+        |part: &Part, all: &[Part]| part.needs.iter().any(|name| all.iter().all(|other| other.name != *name));
+    while let Some(at) = parts.iter().position(|part| lacks_need(part, &parts)) {
+        parts.remove(at);
+    }
+    parts
+}
+
+/// Returns the parts that the text of a `course.toml` or a `lab.toml` lists.
+fn listed_parts(text: &str) -> Vec<Part> {
+    let part = |keys| {
+        let mut part = Part::default();
+        part.update(keys);
+        part
     };
+    let tokens = tokens(text);
+    part_tables(&tokens).into_iter().map(part).collect()
+}
+
+/// Returns the tokens from the start of each part to the start of the next part.
+fn part_tables<'a>(tokens: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     // A part begins with `[[part]]`, or with the brace of an inline table in `part = [..]`.
     let begins = |at: &usize| matches!(tokens[*at..], ["[", "[", "part", "]", "]", ..] | ["[" | ",", "{", ..]);
     let bounds = Vec::from_iter((0..tokens.len()).filter(begins).chain([tokens.len()]));
-    bounds.windows(2).map(|bounds| part(&tokens[bounds[0]..bounds[1]])).collect()
+    bounds.windows(2).map(|bounds| &tokens[bounds[0]..bounds[1]]).collect()
 }
 
 /// Returns `parts` of `[workspace.metadata.raftlab]`, if the text of the manifest has that key.
@@ -228,7 +288,15 @@ mod tests {
         let inline = "version = 1\npart = [{ name = '1a', title = 'a', crate = 'a', page = 'a', tests = { a_1a = 1 } },
             { name = '1b', title = 'b', crate = 'b', page = 'b', optional = true, tests = {} }]";
         let workspace = Workspace::new("parser");
-        for text in [include_str!("../../../course.toml"), DEFAULT_COURSE, COURSE, inline] {
+        let repository =
+            Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|root| root.join("tests/labs").is_dir());
+        let mut labs = Vec::new();
+        for (number, manifest) in lab_manifests(repository.unwrap()).iter().enumerate() {
+            labs.push(fs::read_to_string(manifest).unwrap());
+            workspace.write(&format!("labs/lab{number}/lab.toml"), &labs[number]);
+        }
+        let overrides = "version = 2\n[[part]]\nname = '2a'\noptional = true\n[[part]]\nname = '2d'\ndropped = true";
+        for text in [include_str!("../../../course.toml"), DEFAULT_COURSE, COURSE, inline, overrides] {
             workspace.write("tests/course.toml", text);
             let parsed = Course::read(&workspace.0).unwrap().parts.into_iter().map(|part| Part {
                 name: part.name,
@@ -238,7 +306,9 @@ mod tests {
                 bonus: part.bonus,
                 begun_with: part.begun_with,
             });
-            assert_eq!(listed_parts(&text.replace('\n', "\r\n")), Vec::from_iter(parsed));
+            let mut both = [parts_of_course(&text.replace('\n', "\r\n"), &labs), Vec::from_iter(parsed)];
+            both.iter_mut().for_each(|parts| parts.sort_by_key(|part| part.name.clone()));
+            assert_eq!(both[0], both[1]);
         }
     }
 
@@ -252,12 +322,14 @@ mod tests {
         let new = workspace.write("three/src/lib.rs", &stub("3A"));
         assert_eq!(new.parts, ["1a", "1b", "2e", "3a"]);
         assert_eq!(new.unwritten, ["1a", "1b", "2e"]);
-        assert!(!new.has_service && new.inputs.contains(&workspace.0.join("one/src/deep/server.rs")));
+        assert!(
+            !new.written.contains(&"3a".into()) && new.inputs.contains(&workspace.0.join("one/src/deep/server.rs"))
+        );
 
         assert_eq!(workspace.write("one/src/deep/server.rs", &stub("1B")).unwritten, ["1b", "2e"]);
         assert_eq!(workspace.write("two/src/lib.rs", "Joint { voters }").unwritten, ["1b"]);
-        assert!(workspace.write("three/src/lib.rs", "").has_service);
+        assert!(workspace.write("three/src/lib.rs", "").written.contains(&"3a".into()));
         let chosen = workspace.write("Cargo.toml", "[workspace.metadata.raftlab]\n# parts = []\nparts = [\"2E\"]");
-        assert!(chosen.parts == ["2e"] && chosen.unwritten.is_empty() && !chosen.has_service, "{chosen:?}");
+        assert!(chosen.parts == ["2e"] && chosen.unwritten.is_empty() && chosen.written == ["2e"], "{chosen:?}");
     }
 }

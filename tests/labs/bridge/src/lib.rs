@@ -6,10 +6,11 @@
 //! library. It reads the filters, and has cargo run the lab tests that are asked for and that no other program runs.
 //!
 //! The tests of an optional part or a bonus are `#[ignore]`d until the part is written. If a filter finds only such tests,
-//! this library runs them, so that `cargo test 1a` is red and not empty.
+//! this library runs them, so that a command that names the part is red and not empty.
 //!
 //! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
 
+mod compat;
 mod left_out;
 mod test_selection;
 
@@ -27,15 +28,11 @@ const FAILED: u8 = 101;
 /// Starts cargo to run the lab tests that this `cargo test` command asks for and would otherwise miss. `package` is the
 /// calling package; tests that another package runs are left to it.
 pub fn forward(package: &str) -> ExitCode {
-    // Cargo turns on a feature of this library for each of these packages that it tests.
-    let features = [
-        (LABS, cfg!(feature = "labs")),
-        ("raft", cfg!(feature = "raft")),
-        ("kvraft", cfg!(feature = "kvraft")),
-        ("shards", cfg!(feature = "shards")),
-        ("single", cfg!(feature = "single")),
-    ];
-    let selected: Vec<&str> = features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect();
+    // Cargo turns on a feature of this library for a package that it tests.
+    let mut selected = Vec::from_iter(compat::tested_packages().chain(cfg!(feature = "labs").then_some(LABS)));
+    if !selected.contains(&package) {
+        selected.push(package);
+    }
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
     let tests = lab_tests(&LeftOut::read(&root));
@@ -67,17 +64,18 @@ fn checked_course(root: &Path) -> Result<Course, String> {
 fn lab_tests(left_out: &LeftOut) -> Vec<LabTest<'static>> {
     let lab_test = |function: &'static str| {
         let (attributes, rest) = function.split_once("\nfn ")?;
-        let has =
-            |key: &str, parts: &[String]| parts.iter().any(|part| attributes.contains(&format!("{key} = {part:?}")));
-        let wanted = if attributes.contains("not(has_service)") && !left_out.has_service {
+        let part_after = |key: &str| attributes.split_once(&format!("{key} = \""))?.1.split('"').next();
+        let is_among = |part: &str, parts: &[String]| parts.iter().any(|other| other == part);
+        let part = part_after("has_part");
+        let wanted = if part_after("not(written").is_some_and(|needed| !is_among(needed, &left_out.written)) {
             Wanted::ByItself
-        } else if has("unwritten", &left_out.unwritten) {
+        } else if part.is_some_and(|part| is_among(part, &left_out.unwritten)) {
             Wanted::WithItsPart
         } else {
             Wanted::Always
         };
-        let is_there = !attributes.contains("has_part") || has("has_part", &left_out.parts);
-        is_there.then_some(LabTest { name: rest.split('(').next()?, wanted })
+        let is_there = part.is_none_or(|part| is_among(part, &left_out.parts));
+        is_there.then_some(LabTest { name: rest.split('(').next()?, part, wanted })
     };
     include_str!("../../tests/labs.rs").split("\n#[test]").skip(1).filter_map(lab_test).collect()
 }

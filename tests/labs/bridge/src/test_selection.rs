@@ -11,6 +11,7 @@ const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-se
 #[derive(Clone, Copy)]
 pub(crate) struct LabTest<'a> {
     pub(crate) name: &'a str,
+    pub(crate) part: Option<&'a str>,
     pub(crate) wanted: Wanted,
 }
 
@@ -70,9 +71,10 @@ impl Request {
         let mut filters: Vec<String> = self.filters.iter().map(|filter| filter.to_lowercase()).collect();
 
         // In another package, a longer filter may be meant for a unit test.
-        let is_for_labs = |filter: &str| part_of(filter).is_some_and(|part| part == filter || selected == [LABS]);
+        let is_for_labs =
+            |filter: &str| named_part(filter, course).is_some_and(|part| part == filter || selected == [LABS]);
         if let Some(filter) = filters.iter().find(|filter| is_for_labs(filter) && !finds(filter, tests)) {
-            let mut parts: Vec<&str> = tests.iter().filter_map(|test| part_of(test)).collect();
+            let mut parts: Vec<&str> = lab_tests.iter().filter_map(|test| test.part).collect();
             parts.sort_unstable();
             parts.dedup();
             let parts = parts.join(", ");
@@ -91,16 +93,25 @@ impl Request {
         // A crate runs the tests of its own parts. It runs those of a crate that cargo is not testing only if a filter
         // finds nothing else.
         let tests_of = |is_meant: &dyn Fn(&str) -> bool| -> Vec<&str> {
-            let part = |test| course.part(part_of(test)?);
-            tests.iter().copied().filter(|test| part(test).is_some_and(|part| is_meant(part.package_name()))).collect()
+            let is_its = |test: &&LabTest<'_>| {
+                test.part.and_then(|part| course.part(part)).is_some_and(|part| is_meant(part.package_name()))
+            };
+            lab_tests.iter().filter(is_its).map(|test| test.name).collect()
         };
         let (own, others) = (tests_of(&|owner| owner == package), tests_of(&|owner| !selected.contains(&owner)));
         let needs_others = |filter: &str| finds(filter, &others) && !finds(filter, &own);
         filters.retain(|filter| finds(filter, &own) || needs_others(filter));
         let mut arguments = self.options.clone();
         if !filters.iter().any(|filter| needs_others(filter)) {
-            let foreign = course.parts.iter().filter(|part| part.package_name() != package);
-            arguments.extend(foreign.flat_map(|part| ["--skip".to_owned(), format!("_{}", part.name)]));
+            for part in course.parts.iter().filter(|part| part.package_name() != package) {
+                // The name of a part may also be a word in the name of another part's test.
+                let ending = format!("_{}", part.name);
+                let of_part =
+                    lab_tests.iter().filter(|test| test.part == Some(&part.name)).map(|test| test.name.to_owned());
+                let skipped =
+                    if own.iter().any(|test| test.contains(&ending)) { of_part.collect() } else { vec![ending] };
+                arguments.extend(skipped.into_iter().flat_map(|name| ["--skip".to_owned(), name]));
+            }
         }
         let has_tests = if self.filters.is_empty() { !own.is_empty() } else { !filters.is_empty() };
         Ok(has_tests.then(|| self.with_filters(arguments, filters, lab_tests)))
@@ -146,8 +157,13 @@ impl Request {
     }
 }
 
-/// Returns the lab part, such as `2a`, with which a name ends, if it ends with a digit and a letter.
-fn part_of(name: &str) -> Option<&str> {
+/// Returns the part that a filter names or ends with. That is a part of the course, or else a digit and a letter, which look
+/// like a mistyped part.
+fn named_part<'a>(name: &'a str, course: &Course) -> Option<&'a str> {
+    let last_word = name.rsplit('_').next().unwrap_or(name);
+    if course.part(last_word).is_some() {
+        return Some(last_word);
+    }
     let end = name.get(name.len().checked_sub(2)?..)?;
     matches!(end.as_bytes(), [b'0'..=b'9', b'a'..=b'z']).then_some(end)
 }
@@ -156,12 +172,16 @@ fn part_of(name: &str) -> Option<&str> {
 mod tests {
     use super::*;
 
+    fn lab_test(name: &str, wanted: Wanted) -> LabTest<'_> {
+        LabTest { name, part: name.rsplit('_').next().filter(|part| part.len() == 2), wanted }
+    }
+
     const TESTS: [&str; 5] = ["election_2a", "snapshot_2d", "every_lab_test_is_here", "basic_3a", "snapshot_3b"];
 
     /// Simulates `cargo test` with the arguments `words` on the packages `selected`. Returns the arguments with which
     /// each of these packages would run the lab tests.
     fn forwarded(selected: &[&str], words: &str) -> Result<Vec<String>, String> {
-        forwarded_among(&TESTS.map(|name| LabTest { name, wanted: Wanted::Always }), selected, words)
+        forwarded_among(&TESTS.map(|name| lab_test(name, Wanted::Always)), selected, words)
     }
 
     fn forwarded_among(tests: &[LabTest<'_>], selected: &[&str], words: &str) -> Result<Vec<String>, String> {
@@ -207,7 +227,7 @@ mod tests {
             ("catch_up_2e", Wanted::WithItsPart),
             ("swarm_service_2e", Wanted::ByItself),
         ];
-        let tests = tests.map(|(name, wanted)| LabTest { name, wanted });
+        let tests = tests.map(|(name, wanted)| lab_test(name, wanted));
         let rows: [(&str, &str, &[&str]); 11] = [
             (LABS, "", &[]),
             (LABS, "swarm", &[]),
@@ -232,5 +252,20 @@ mod tests {
             let error = forwarded(&[package], words).expect_err(words);
             assert!(error.contains("The parts are 2a, 2d, 3a, 3b;"), "{error}");
         }
+    }
+
+    #[test]
+    fn the_name_of_a_part_needs_no_digit() {
+        let part =
+            |name: &str| format!("[[part]]\nname = '{name}'\ntitle = ''\ncrate = '{name}s'\npage = ''\ntests = {{}}\n");
+        let course = Course::parse(Some(["mr", "lock", "px"].map(part).concat().as_bytes()), Vec::new()).unwrap();
+        let tests = [("late_lock_mr", "mr"), ("hold_lock", "lock")];
+        let tests = tests.map(|(name, part)| LabTest { name, part: Some(part), wanted: Wanted::Always });
+        let forwarded = |word: &str| {
+            let request = Request::parse([word.to_owned()].into_iter());
+            request.forwarded("mrs", &["mrs"], &course, &tests).map(|words| words.unwrap_or_default().join(" "))
+        };
+        assert_eq!(forwarded("MR"), Ok("--skip hold_lock --skip _px mr".to_owned()));
+        assert!(forwarded("px").unwrap_err().contains("The parts are lock, mr;"));
     }
 }

@@ -20,14 +20,14 @@ pub struct StarterArguments {
     /// The folder to make; it must not exist yet, or be empty
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The parts that the student writes, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives
-    /// Raft [default: all parts of the course, except for those that show the solutions of others]
+    /// The parts that the student writes, such as 2a,2b. A crate that they only depend on, such as Raft, is given
+    /// solved [default: all parts of the course, except for those that show the solutions of others]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
     /// Update an existing workspace to the current tests. The student's own files stay
     #[arg(long, conflicts_with = "parts")]
     update: bool,
-    /// With --update: the parts to add to the workspace, such as 3a,3b
+    /// With --update: the parts to add to the workspace, such as 2c,2d
     #[arg(long, value_name = "PARTS", value_delimiter = ',', requires = "update", conflicts_with = "parts")]
     add: Vec<String>,
     /// With --update: go on although the new parts show pieces of the solutions of other parts

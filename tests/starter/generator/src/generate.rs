@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use course_config::{COURSE_FILE, Course, Part};
+use course_config::{COURSE_FILE, Course, Lab, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::markdown_docs::Subject;
 use crate::sources::{DEBUGGER, Files, Sources, TEMPLATES, is_program};
-use crate::test_list_codegen::{LABS_FILE, step_names};
-use crate::{SolutionPiece, manifest_trimming, markdown_docs, optional_crates, rust_files};
+use crate::test_list_codegen::rust_files;
+use crate::{SolutionPiece, absent_labs, manifest_trimming, markdown_docs, optional_crates};
 
 /// The files of a student's workspace, held in memory before they are written to disk.
 #[derive(Clone, Debug)]
@@ -21,6 +21,8 @@ pub struct Starter {
     parts: Vec<Part>,
     /// The crates of the repository that this workspace lacks, each with its folder.
     pub(crate) absent_crates: BTreeMap<String, PathBuf>,
+    /// The folders of the crates and the labs that this workspace lacks.
+    pub(crate) absent_folders: Vec<PathBuf>,
     /// The pieces of solutions that this workspace has.
     pub(crate) pieces: Vec<SolutionPiece>,
     /// The folders of the crates that the student gets with their solution.
@@ -48,15 +50,26 @@ impl Starter {
             files,
             parts: parts.iter().copied().cloned().collect(),
             absent_crates: BTreeMap::new(),
+            absent_folders: Vec::new(),
             pieces: Vec::new(),
             solved_crates: solved.iter().copied().map(str::to_owned).collect(),
         };
-        let (optional, mut subjects) = (optional_crates::of_tests(&starter.files)?, Vec::new());
+        let (labs, absent): (Vec<&Lab>, Vec<&Lab>) =
+            course.labs.iter().partition(|lab| parts.iter().any(|part| lab.part(&part.name).is_some()));
+        for lab in absent {
+            let is_needed = solved.iter().any(|package| Path::new(package).starts_with(&lab.folder));
+            starter.absent_folders.extend(absent_labs::remove(&mut starter.files, lab, is_needed)?);
+        }
+        let optional = optional_crates::of_tests(&starter.files)?;
+        let linked = optional_crates::dependencies(&starter.files, Path::new("tests"))?;
+        let mut subjects = Vec::new();
         let crates = sources.student_crates(&course);
         for package in &crates {
             let (name, is_solved) = (package.rsplit('/').next().unwrap_or_default(), solved.contains(package.as_str()));
-            if optional.contains(name) && !is_solved && !parts.iter().any(|part| part.package == *package) {
+            let is_optional = optional.contains(name) || !linked.contains(name);
+            if is_optional && !is_solved && !parts.iter().any(|part| part.package == *package) {
                 drop(starter.take(package));
+                starter.absent_folders.push(package.into());
                 optional_crates::unlink_from_tests(&mut starter.files, name)?;
                 continue;
             }
@@ -67,16 +80,18 @@ impl Starter {
         let users = crates.iter().map(PathBuf::from).chain(["tests".into()]);
         optional_crates::remove_unused(&mut starter.files, &optional, users)?;
         starter.absent_crates = optional_crates::absent(&starter.files)?;
+        starter.absent_folders.extend(starter.absent_crates.values().cloned());
+        manifest_trimming::unlink_absent(&mut starter.files)?;
         starter.pieces = SolutionPiece::all_in(&starter.files)?;
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
         if !solved.contains("raft") {
             starter.edit(DEBUGGER, markdown_docs::without_source)?;
         }
         let templates = starter.take(TEMPLATES);
-        let labs = String::from_utf8_lossy(sources.files.get(Path::new(LABS_FILE)).map_or(&[], Vec::as_slice));
-        starter.files.extend(templates.into_iter().chain(rust_files(&parts, &step_names(&labs))));
-        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &subjects))?;
-        markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(starter.absent_crates.values()));
+        starter.files.extend(templates.into_iter().chain(rust_files(&course, &parts, &labs)));
+        let pieces = starter.pieces.clone();
+        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &subjects, &pieces))?;
+        markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(&starter.absent_folders));
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
@@ -181,7 +196,7 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
     let Some((path, (number, line))) = marked else { return Ok(()) };
     Err(format!(
         "{}, line {number}: `{}`: there are no marks in a solution any more; what students begin with is in \
-         raft/skeleton and kvraft/skeleton: take the marks out, and change the files there",
+         each crate's folder `skeleton`, such as raft/skeleton: take the marks out, and change the files there",
         path.display(),
         line.trim()
     ))

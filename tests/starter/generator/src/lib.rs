@@ -8,6 +8,7 @@
 
 #![warn(missing_docs, unreachable_pub)]
 
+mod absent_labs;
 mod archive;
 mod command;
 mod file_list;
@@ -32,5 +33,5 @@ pub use self::optional_crates::SolutionPiece;
 pub use self::package::Package;
 pub use self::package_command::PackageArguments;
 pub use self::sources::{Files, Sources, collect};
-pub use self::test_list_codegen::rust_files;
+pub use self::test_list_codegen::outdated_files;
 pub use self::write::write_over;

@@ -16,11 +16,45 @@ const HANDOUT: i64 = 3;
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
+/// The tables of a manifest that name the crates of labs.
+const DEPENDENCY_KINDS: [&str; 2] = ["dependencies", "dev-dependencies"];
+
+/// Removes each dependency whose `path` leads to no crate from the manifests below the root.
+pub(crate) fn unlink_absent(files: &mut Files) -> Result<(), String> {
+    let manifests = Vec::from_iter(files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned());
+    for path in manifests {
+        let manifest = read(files, &path)?;
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let tables = DEPENDENCY_KINDS.iter().filter_map(|kind| manifest.get(kind)?.as_table_like());
+        for (name, needed) in tables.flat_map(|all| all.iter()) {
+            let target = needed.get("path").and_then(Item::as_str).map(|target| within(folder, Path::new(target)));
+            if target.is_some_and(|target| !files.contains_key(&target.join("Cargo.toml"))) {
+                unlink(files, &path, name)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the folders of the crates that an entry of `members` names, in which `*` stands for any one folder.
+fn members_named(files: &Files, pattern: &str) -> Vec<String> {
+    let folders = files.keys().filter(|path| path.ends_with("Cargo.toml")).filter_map(|path| path.parent());
+    let matches = |folder: &String| {
+        folder.split('/').count() == pattern.split('/').count()
+            && folder.split('/').zip(pattern.split('/')).all(|(name, wanted)| wanted == "*" || wanted == name)
+    };
+    folders.map(with_slashes).filter(matches).collect()
+}
+
 /// Removes the dependency `name` from the manifest at `path`, and from that package in the lock file.
 pub(crate) fn unlink(files: &mut Files, path: &Path, name: &str) -> Result<(), String> {
     let is_other = |word: &Value| word.as_str().is_none_or(|word| word.trim_start_matches("dep:") != name);
     let mut manifest = read(files, path)?;
-    table(&mut manifest, "dependencies")?.remove(name);
+    for kind in DEPENDENCY_KINDS {
+        if let Some(all) = manifest.get_mut(kind).and_then(Item::as_table_like_mut) {
+            all.remove(name);
+        }
+    }
     let features = manifest.get_mut("features").and_then(Item::as_table_mut).into_iter().flat_map(Table::iter_mut);
     for enabled in features.filter_map(|(_, list)| list.as_array_mut()) {
         enabled.retain(is_other);
@@ -45,7 +79,11 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     let root = table(&mut workspace, "workspace")?;
     root.remove("exclude");
     if let Some(members) = root.get_mut("members").and_then(Item::as_array_mut) {
-        members.retain(|member| member.as_str().is_some_and(has));
+        // The patterns are spelled out. Cargo refuses a pattern without a match, and a folder that an update has left.
+        let folders = members.iter().filter_map(Value::as_str).flat_map(|pattern| members_named(files, pattern));
+        *members = Array::from_iter(folders.map(|folder| Value::from(folder).decorated("\n    ", "")));
+        members.set_trailing("\n");
+        members.set_trailing_comma(true);
     }
     let dependencies = table(root, "dependencies")?;
     dependencies.retain(|_, needed| needed.get("path").and_then(Item::as_str).is_none_or(has));

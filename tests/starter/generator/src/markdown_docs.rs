@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use course_config::Part;
 
-use crate::Files;
 use crate::manifest_trimming::{read, within};
 use crate::optional_crates::setting;
+use crate::{Files, SolutionPiece};
 
 /// The headings of the README sections that are kept for a crate that the student does not write.
 const SECTIONS_FOR_ALL: [&str; 2] = ["How to read a report", "Where to read on"];
@@ -114,7 +114,7 @@ impl Subject {
 }
 
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
-pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject]) -> String {
+pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[SolutionPiece]) -> String {
     let parts_in = |folder: &str| Vec::from_iter(parts.iter().copied().filter(|part| part.package == folder));
     let mut own = Vec::from_iter(subjects.iter().filter(|subject| !parts_in(&subject.folder).is_empty()));
     own.sort_by_key(|subject| parts.iter().position(|part| part.package == subject.folder));
@@ -124,15 +124,23 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject]) -> String 
         if items.is_empty() { last } else { format!("{}{before_last}{last}", items.join(between)) }
     };
     let given = if subjects.iter().any(|subject| subject.is_solved) { ", which is given" } else { "" };
-    let mut page = page.to_owned();
-    for Subject { folder, is_solved, .. } in subjects {
+    let mut rows = String::new();
+    let others = subjects.iter().filter(|subject| parts_in(&subject.folder).is_empty());
+    for Subject { folder, is_solved, .. } in own.iter().copied().chain(others) {
         let owner = match &parts_in(folder)[..] {
             [] if *is_solved => "given, solved".to_owned(),
             [] => "not in your course; the tests are built with it".to_owned(),
             parts if parts.iter().all(|part| part.optional) => format!("yours, and optional: {}", in_words(parts)),
             parts => format!("yours: {}", in_words(parts)),
         };
-        page = page.replace(&format!("{{{folder}}}"), &owner);
+        rows += &format!("| [{folder}]({folder}/README.md) | {owner} |\n");
+    }
+    for SolutionPiece { folder, part, description, .. } in pieces {
+        let folder = crate::sources::with_slashes(folder);
+        let part = part.to_uppercase();
+        rows += &format!(
+            "| [{folder}]({folder}/src/lib.rs) | given: {description}. It shows some of the solution of {part} |\n"
+        );
     }
     let optional = Vec::from_iter(parts.iter().copied().take_while(|part| part.optional));
     let skip = parts.get(optional.len()).filter(|_| !optional.is_empty()).map_or(String::new(), |next| {
@@ -155,6 +163,7 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject]) -> String 
             ),
         ),
         ("{write}", list(&|subject| format!("`{}/src`", subject.folder), [", ", " and "])),
+        ("{crates}\n", rows),
         ("{skip}", skip),
         ("{first}", parts[0].name.clone()),
         ("{word}", word.to_owned()),
@@ -162,7 +171,7 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject]) -> String 
         ("{folder}", parts[0].package.clone()),
         ("{crate}", parts[0].package_name().to_owned()),
     ];
-    filled.iter().fold(page, |page, (place, what)| page.replace(place, what))
+    filled.iter().fold(page.to_owned(), |page, (place, what)| page.replace(place, what))
 }
 
 /// Joins words for a sentence, as `a, b and c`.

@@ -6,7 +6,7 @@
 //!
 //! ```toml
 //! [package.metadata.raftlab]
-//! solution-of = "3a"
+//! solution-of = "2d"
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 use toml_edit::{DocumentMut, Item, Value};
 
 use crate::Files;
-use crate::manifest_trimming::{read, unlink, write};
+use crate::manifest_trimming::{read, unlink, within, write};
 use crate::markdown_docs::with_and;
 
 /// The manifest of the crate that links the tests with the crates of students.
-const TESTS_MANIFEST: &str = "tests/Cargo.toml";
+pub(crate) const TESTS_MANIFEST: &str = "tests/Cargo.toml";
 
 /// A crate that is a piece of the solution of one part, and that another part may build on.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,6 +31,8 @@ pub struct SolutionPiece {
     pub folder: PathBuf,
     /// The name of the part whose solution the crate shows.
     pub part: String,
+    /// The crate's description in its manifest.
+    pub description: String,
 }
 
 impl SolutionPiece {
@@ -42,14 +44,17 @@ impl SolutionPiece {
     pub fn all_in(files: &Files) -> Result<Vec<Self>, String> {
         let mut pieces = Vec::new();
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
-            let part = setting(&read(files, &folder.join("Cargo.toml"))?, "solution-of");
-            pieces.extend(part.map(|part| Self { name, folder, part }));
+            let manifest = read(files, &folder.join("Cargo.toml"))?;
+            if let Some(part) = setting(&manifest, "solution-of") {
+                let description = manifest.get("package").and_then(|package| package.get("description")?.as_str());
+                pieces.push(Self { name, folder, part, description: description.unwrap_or_default().to_owned() });
+            }
         }
         Ok(pieces)
     }
 }
 
-/// Says what some pieces show, as in `parts of the solutions of 3A and 1A (in kvraft/a and kvraft/b)`.
+/// Says what some pieces show, as in `parts of the solutions of 2A and 2B (in raft/a and raft/b)`.
 pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
     let mut parts = Vec::from_iter(pieces.iter().map(|piece| piece.part.to_uppercase()));
     parts.dedup();
@@ -82,13 +87,23 @@ pub(crate) fn absent(files: &Files) -> Result<BTreeMap<String, PathBuf>, String>
 }
 
 /// Returns the names in `[dependencies]` of the crate in `folder`, or none if `files` lack that crate.
-fn dependencies(files: &Files, folder: &Path) -> Result<BTreeSet<String>, String> {
+pub(crate) fn dependencies(files: &Files, folder: &Path) -> Result<BTreeSet<String>, String> {
     if !has_crate(files, folder) {
         return Ok(BTreeSet::new());
     }
     let manifest = read(files, &folder.join("Cargo.toml"))?;
     let all = manifest.get("dependencies").and_then(Item::as_table_like).into_iter().flat_map(|all| all.iter());
     Ok(all.map(|(name, _)| name.to_owned()).collect())
+}
+
+/// Returns the folder of the dependency `name` of the crate in `user`, if the crate has that dependency by a path.
+pub(crate) fn dependency_folder(files: &Files, user: &Path, name: &str) -> Result<Option<PathBuf>, String> {
+    let manifest = read(files, &user.join("Cargo.toml"))?;
+    let Some(needed) = manifest.get("dependencies").and_then(|all| all.get(name)) else { return Ok(None) };
+    Ok(match needed.get("path").and_then(Item::as_str) {
+        Some(path) => Some(within(user, Path::new(path))),
+        None => folders(files)?.remove(name),
+    })
 }
 
 /// Returns the names of the optional dependencies of the tests.

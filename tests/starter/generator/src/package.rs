@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use course_config::layout::is_lab_manifest;
+
 use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
 use crate::{Files, SolutionPiece, Sources, Starter, archive, manifest_trimming, markdown_docs};
 
@@ -110,12 +112,20 @@ fn of_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Sources, St
     let of_skeleton = |package| ["src", "Cargo.toml"].map(|name| format!("{package}/skeleton/{name}"));
     let skeletons = BTreeSet::from_iter(crates.iter().filter(is_present).flat_map(of_skeleton));
     let mut kept = sources.clone();
+    // The starter has moved the manifests of the labs that it lacks.
+    kept.files.extend(
+        starter
+            .files()
+            .iter()
+            .filter(|(path, _)| is_lab_manifest(path))
+            .map(|(path, bytes)| (path.clone(), bytes.clone())),
+    );
     kept.keep_solutions(&course, &starter.solved_crates);
     kept.files.retain(|path, _| {
         let is_given = !is_program(path) && starter.files().contains_key(path);
         is_given || path.starts_with(TEMPLATES) || skeletons.iter().any(|skeleton| path.starts_with(skeleton))
     });
-    markdown_docs::remove_links(&mut kept.files, &Vec::from_iter(starter.absent_crates.values()));
+    markdown_docs::remove_links(&mut kept.files, &Vec::from_iter(&starter.absent_folders));
     let names = Vec::from_iter(starter.parts().iter().map(|part| part.name.as_str()));
     kept.files.insert(COURSE_PARTS.into(), names.join("\n").into_bytes());
     Ok(kept)

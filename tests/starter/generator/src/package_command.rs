@@ -23,7 +23,7 @@ pub struct PackageArguments {
     /// The archive to write, such as raftlab.tar.gz, or a folder that does not exist yet or is empty
     #[arg(value_name = "FILE_OR_DIR")]
     place: PathBuf,
-    /// The parts of the course, such as 2a,2b. A crate that they only depend on is given solved: 3a,3b gives Raft
+    /// The parts of the course, such as 2a,2b. A crate that they only depend on, such as Raft, is given solved
     /// [default: those of `lab starter`]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course_config::{COURSE_FILE, Course};
+use course_config::layout::{self, LABS};
+use course_config::{COURSE_FILE, Course, Lab};
 
 use crate::git::tracked;
 use crate::{Starter, archive, markdown_docs, optional_crates};
@@ -48,15 +49,23 @@ impl Sources {
         }
         let (copied, left_out) = (&course.starter.copied, &course.starter.left_out);
         // A misspelled name would hand out the folder that it was meant for.
-        if let Some(name) = left_out.iter().find(|name| !root.join(name).exists())
+        if let Some(name) =
+            left_out.iter().find(|name| !root.join(name).exists() && !layout::is_kept_back(Path::new(name)))
             && course.starter != Course::default().starter
         {
             return Err(format!(
                 "{COURSE_FILE}: `left_out` names {name}, which is not there; correct or remove the name"
             ));
         }
-        let mut files = collect(root, copied.iter().map(String::as_str))?;
-        files.retain(|path, _| !left_out.iter().any(|name| path.starts_with(name)));
+        let of_labs = course.labs.iter().flat_map(|lab| lab.left_out.iter().map(move |name| (lab, name)));
+        if let Some((lab, name)) = of_labs.clone().find(|(_, name)| !root.join(name).exists()) {
+            let manifest = format!("{}/{}", lab.folder, layout::LAB_FILE);
+            return Err(format!("{manifest}: `left_out` names {name}, which is not there; correct or remove the name"));
+        }
+        let left_out = Vec::from_iter(left_out.iter().chain(of_labs.map(|(_, name)| name)));
+        let copied = copied.iter().map(String::as_str).filter(|name| *name != LABS || root.join(LABS).is_dir());
+        let mut files = collect(root, copied)?;
+        files.retain(|path, _| !layout::is_kept_back(path) && !left_out.iter().any(|name| path.starts_with(name)));
         files.extend(collect(root, [PROGRAM, GRADER].into_iter().filter(|folder| root.join(folder).is_dir()))?);
         files.retain(|path, _| !GRADER_TESTS.iter().any(|folder| path.starts_with(folder)));
         // An editor may have left a copy of the solution beside it.
@@ -65,6 +74,15 @@ impl Sources {
             files.retain(|path, _| tracked.contains(path));
             untracked
         });
+        if let Some(Lab { folder, .. }) =
+            course.labs.iter().find(|lab| !files.contains_key(&Path::new(&lab.folder).join(layout::LAB_FILE)))
+        {
+            return Err(format!(
+                "{folder}/{} would not be handed out; let git know the lab with `git add {folder}`, and check `copied` and \
+                 `left_out` in {COURSE_FILE}",
+                layout::LAB_FILE
+            ));
+        }
         Ok(Self { files, untracked })
     }
 
@@ -119,8 +137,13 @@ impl Sources {
     ///
     /// If the course's file has a mistake.
     pub fn course(&self) -> Result<Course, String> {
+        let mut labs = Vec::new();
+        for (path, bytes) in self.files.iter().filter(|(path, _)| layout::is_lab_manifest(path)) {
+            let folder = with_slashes(path.parent().unwrap_or(path));
+            labs.push(Lab::parse(&folder, bytes).map_err(|error| format!("{}: {error}", path.display()))?);
+        }
         let bytes = self.files.get(Path::new(COURSE_FILE));
-        Course::parse(bytes.map(Vec::as_slice)).map_err(|error| format!("{COURSE_FILE}: {error}"))
+        Course::parse(bytes.map(Vec::as_slice), labs).map_err(|error| format!("{COURSE_FILE}: {error}"))
     }
 
     /// Removes the solution of each crate that is never handed to students in solved form (those not in `given_solved`

@@ -22,7 +22,7 @@ pub(crate) struct Bugs {
     /// The bugs to plant, each given by its number, its name or a piece of its name [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
-    /// Take the bugs from tests/bugs/hard, which are modelled on real projects, and not from the bank
+    /// Take the bugs from the labs' folders bugs/hard, which are modelled on real projects, and not from the bank
     #[arg(long)]
     hard: bool,
     /// Run only the swarm tests of each bug's part
@@ -137,7 +137,7 @@ impl Bugs {
             let is_red = found.as_ref().is_some_and(|found| found.finding.class() != Class::Warning);
             (tried, red, warned) =
                 (tried + 1, red + usize::from(is_red), warned + usize::from(found.is_some() && !is_red));
-            let (step, code) = found.map(|found| (found.test, found.finding.code.name())).unzip();
+            let (step, code) = found.map(|found| (found.test, found.finding.definition().name())).unzip();
             let line = if self.json {
                 serde_json::json!({ "bug": bug.name, "step": step, "code": code, "is_red": is_red }).to_string()
             } else {

@@ -8,7 +8,7 @@ use tests::check::Kind;
 use tests::cli::{print, processors, workspace};
 
 use course::bank::ScratchCopy;
-use course::habits::{self, Case, Grader, PROGRAMS, Program};
+use course::habits::{self, Case, Grader, Program};
 
 /// Grade sample student programs with harmless coding habits switched on, and check how many points each habit costs
 #[derive(Args)]
@@ -36,7 +36,8 @@ impl Habits {
     pub(crate) fn execute(self) -> Result<ExitCode, String> {
         let root = workspace()?;
         let habits = habits::load(&root)?;
-        let mut programs = PROGRAMS.map(|program| (program, Case::all(program, &habits)));
+        let mut programs =
+            Vec::from_iter(habits::programs().iter().map(|program| (*program, Case::all(*program, &habits))));
         let names: Vec<&str> = programs.iter().flat_map(|(_, cases)| cases).map(|case| case.name.as_str()).collect();
         if let Some(word) = self.words.iter().find(|word| !names.iter().any(|name| name.contains(*word))) {
             return Err(format!("no habit is called `{word}`; there are {}", names.join(", ")));

@@ -1,4 +1,4 @@
-//! The `lab` command plus the maintainers' subcommands `bugs`, `habits`, `mutants`, `package` and `starter`.
+//! The `lab` command plus the maintainers' subcommands `bugs`, `generate`, `habits`, `mutants`, `package` and `starter`.
 //! `cargo lab bugs` starts it.
 //!
 //! Boundary: arguments in, an exit code out.
@@ -29,6 +29,9 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Verb {
     Bugs(Bugs),
+    /// Write the files that follow from the manifests of the labs: the lists of labs, parts and tests, and the copies of
+    /// given files
+    Generate,
     Habits(Habits),
     Mutants(Mutants),
     Package(PackageArguments),
@@ -42,11 +45,21 @@ fn main() -> ExitCode {
     }
     match Arguments::parse().verb {
         Verb::Bugs(bugs) => cli::finish(cli::with_own_code().and_then(|()| bugs.execute(&Registry::labs()))),
+        Verb::Generate => cli::finish(generate()),
         Verb::Habits(habits) => cli::finish(habits.execute()),
         Verb::Mutants(mutants) => cli::finish(mutants.execute()),
         Verb::Package(package) => hand_out(|sources, root| package.execute(sources, Some(root))),
         Verb::Starter(starter) => hand_out(|sources, root| starter.execute(sources, Some(root))),
     }
+}
+
+fn generate() -> Result<ExitCode, String> {
+    let root = cli::workspace()?;
+    let files = starter::outdated_files(&root)?;
+    starter::write_over(&files, &root)?;
+    let written = String::from_iter(files.keys().map(|path| format!("wrote {}\n", path.display())));
+    cli::print(if written.is_empty() { "all generated files are up to date\n" } else { &written });
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Checks the course, and calls `write` with the sources and the root of this workspace.

@@ -1,16 +1,21 @@
-//! Defines and parses `tests/course.toml`, which sets a course's lab parts, points, seeds and files for students.
+//! Defines and parses `tests/course.toml`, which sets a course's points, seeds and files for students, and may
+//! change what the labs say of their parts.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::path::{Component, Path};
+use std::path::Path;
 
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use crate::layout::{LAB_FILE, LABS};
+use crate::part::PartOverride;
+use crate::{Lab, Part, compat};
+
 /// The path of the course's configuration file, relative to the workspace root.
 pub const COURSE_FILE: &str = "tests/course.toml";
 /// The format version of `course.toml`. It rises when an older program would misread a newer file.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// The keys that are allowed at the top level of `course.toml`.
 const KEYS: [&str; 6] = ["version", "points", "seeds", "part", "hand_in", "starter"];
 
@@ -25,8 +30,11 @@ pub struct Course {
     #[serde(default = "default_seeds")]
     pub seeds: Seeds,
     /// The parts of the course, such as 2A, in the order in which students solve them.
-    #[serde(default = "default_parts", rename = "part")]
+    #[serde(skip)]
     pub parts: Vec<Part>,
+    /// The manifests of all labs, in the order of the course. A starter also has the manifests of the labs that it lacks.
+    #[serde(skip)]
+    pub labs: Vec<Lab>,
     /// What a hand-in may use.
     #[serde(default = "default_hand_in")]
     pub hand_in: HandInRules,
@@ -66,41 +74,6 @@ pub struct Seeds {
     pub tests: BTreeMap<String, NonZeroU32>,
 }
 
-/// One assignment of a course, such as 2A, with its handout and its tests.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-pub struct Part {
-    /// The lab part's name, such as `2a`, which is also the suffix of its tests' names.
-    pub name: String,
-    /// A short title that names the topic of the lab part.
-    pub title: String,
-    /// The folder of the crate in which students write this lab part.
-    #[serde(rename = "crate")]
-    pub package: String,
-    /// The path of the page that gives students the instructions for this lab part.
-    pub page: String,
-    /// The names of the earlier lab parts that this one builds on.
-    #[serde(default)]
-    pub needs: Vec<String>,
-    /// Whether this lab part is a bonus. Its tests then run only on request, or once the student has begun to write it.
-    #[serde(default)]
-    pub bonus: bool,
-    /// The words by which a student's work on this bonus lab part is detected. The work counts as begun once the code
-    /// of one source file contains them all.
-    #[serde(default)]
-    pub begun_with: Vec<String>,
-    /// Whether students may skip this lab part. Its tests then run only on request, or once no stub of its skeleton is
-    /// left, and its points stand apart from the course's total.
-    #[serde(default)]
-    pub optional: bool,
-    /// Whether a starter has this lab part only if the part is named. Its tests are then a crate of their own.
-    #[serde(default)]
-    pub on_request: bool,
-    /// The points of each test, by its name.
-    pub tests: BTreeMap<String, u16>,
-}
-
 /// What a hand-in, which is the `src` of each crate that a student writes, may use and contain.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -133,13 +106,6 @@ pub struct StarterFiles {
     pub given_solved: Vec<String>,
 }
 
-impl Part {
-    /// Returns the name that cargo has for the part's crate, which is that of the crate's folder.
-    pub fn package_name(&self) -> &str {
-        self.package.rsplit('/').next().unwrap_or_default()
-    }
-}
-
 impl Default for Weights {
     fn default() -> Self {
         Self {
@@ -154,7 +120,11 @@ impl Default for Weights {
 
 impl Default for Course {
     fn default() -> Self {
-        crate::from_toml(include_bytes!("defaults.toml")).expect("the defaults are a course")
+        let defaults = include_bytes!("defaults.toml");
+        let mut course: Self = crate::from_toml(defaults).expect("the defaults are a course");
+        course.parts = listed(defaults).ok().flatten().expect("the defaults have parts");
+        course.starter.update_paths();
+        course
     }
 }
 
@@ -162,8 +132,71 @@ fn default_seeds() -> Seeds {
     Course::default().seeds
 }
 
-fn default_parts() -> Vec<Part> {
-    Course::default().parts
+/// Returns the tables `[[part]]` of a course's file, if it has any.
+fn listed<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<Option<Vec<T>>, String> {
+    #[derive(Deserialize)]
+    struct File<T> {
+        part: Option<Vec<T>>,
+    }
+    crate::from_toml(bytes).map(|File { part }| part)
+}
+
+/// Returns the parts of the `labs`, with the changes that a course's file makes.
+fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, String> {
+    let mut parts = Vec::from_iter(labs.iter().flat_map(|lab| &lab.parts).cloned());
+    if parts.is_empty() {
+        parts = Course::default().parts;
+    }
+    let all = Vec::from_iter(parts.iter().map(|part| part.name.as_str())).join(", ");
+    let mut dropped = Vec::new();
+    for change in overrides {
+        let Some(part) = parts.iter_mut().find(|part| part.name == change.name) else {
+            return Err(format!("no {LAB_FILE} has a part `{}`; there are {all}", change.name));
+        };
+        if change.dropped {
+            dropped.push(change.name.clone());
+        }
+        change.apply(part);
+    }
+    for part in &parts {
+        if part.needs.iter().any(|needed| dropped.contains(needed)) {
+            dropped.push(part.name.clone());
+        }
+    }
+    parts.retain(|part| !dropped.contains(&part.name));
+    Ok(parts)
+}
+
+/// Refuses two labs with one name, or with a part of one name, since no command could tell them apart.
+fn check_labs_differ(labs: &[Lab]) -> Result<(), String> {
+    for (position, lab) in labs.iter().enumerate() {
+        for earlier in &labs[..position] {
+            let part = lab.parts.iter().find(|part| earlier.part(&part.name).is_some());
+            let shared = match part {
+                Some(part) => format!("have a part `{}`", part.name),
+                None if lab.name() == earlier.name() => format!("are of a lab `{}`", lab.name()),
+                None if lab.linked == earlier.linked => format!("link the package `{}`", lab.linked),
+                None => continue,
+            };
+            return Err(format!(
+                "{}/{LAB_FILE} and {}/{LAB_FILE} both {shared}; rename it in one of the two labs",
+                earlier.folder, lab.folder
+            ));
+        }
+    }
+    Ok(())
+}
+
+impl StarterFiles {
+    /// Follows the folders that have moved since an earlier release, and adds the folder of further labs.
+    fn update_paths(&mut self) {
+        for path in self.copied.iter_mut().chain(&mut self.left_out).chain(&mut self.untested) {
+            *path = compat::present_path(path);
+        }
+        if !self.copied.iter().any(|name| name == LABS) {
+            self.copied.push(LABS.to_owned());
+        }
+    }
 }
 
 fn default_hand_in() -> HandInRules {
@@ -175,29 +208,34 @@ fn default_starter() -> StarterFiles {
 }
 
 impl Course {
-    /// Reads the course configuration from `tests/course.toml` in the workspace at `root`.
+    /// Reads the course configuration from `tests/course.toml` and the manifests of the labs, in the workspace at `root`.
     ///
     /// # Errors
     ///
     /// If the file cannot be read or has a mistake. The text names the file and the mistake.
     pub fn read(root: &Path) -> Result<Self, String> {
-        crate::read(&root.join(COURSE_FILE), Self::parse)
+        let labs = Lab::read_all(root)?;
+        check_labs_differ(&labs)?;
+        crate::read(&root.join(COURSE_FILE), |bytes| Self::parse(bytes, labs))
     }
 
-    /// Parses the contents of `course.toml`. `None` stands for a missing file, and gives the default course.
+    /// Parses the contents of `course.toml`. `None` stands for a missing file, and gives the default course. `labs` are
+    /// the manifests of the workspace.
     ///
     /// # Errors
     ///
     /// If the contents have a mistake.
-    pub fn parse(bytes: Option<&[u8]>) -> Result<Self, String> {
-        #[derive(Deserialize)]
-        struct Header {
-            version: Option<u32>,
-        }
-        let Some(bytes) = bytes else { return Ok(Self::default()) };
-        let Header { version } = crate::from_toml(bytes)?;
-        if let Some(version) = version.filter(|version| *version != VERSION) {
-            return Err(format!("it has version {version}, and these tests read version {VERSION}; update them"));
+    pub fn parse(bytes: Option<&[u8]>, mut labs: Vec<Lab>) -> Result<Self, String> {
+        labs.sort_by(|one, other| {
+            (one.number.is_none(), one.number, one.name()).cmp(&(other.number.is_none(), other.number, other.name()))
+        });
+        check_labs_differ(&labs)?;
+        let bytes = bytes.unwrap_or_default();
+        let version = crate::version_of(bytes)?;
+        if let Some(version) = version.filter(|version| !(1..=VERSION).contains(version)) {
+            return Err(format!(
+                "it has version {version}, and these tests read versions up to {VERSION}; update them"
+            ));
         }
         // A file without a version may have foreign tables beside `[points]`.
         let keys: BTreeMap<String, IgnoredAny> = crate::from_toml(bytes)?;
@@ -205,13 +243,26 @@ impl Course {
         if let Some(key) = keys.keys().find(|key| is_strict && !KEYS.contains(&key.as_str())) {
             return Err(format!("unknown key `{key}`, expected one of {}", KEYS.join(", ")));
         }
-        let course: Self = crate::from_toml(bytes)?;
+        let mut course: Self = crate::from_toml(bytes)?;
+        if version == Some(VERSION) {
+            course.parts = overridden(&labs, listed(bytes)?.unwrap_or_default())?;
+        } else {
+            course.parts = listed(bytes)?.unwrap_or_else(|| Self::default().parts);
+            compat::complete_parts(&mut course.parts, &labs);
+        }
+        course.starter.update_paths();
+        course.labs = labs;
         course.check().map(|()| course)
     }
 
     /// Returns the lab part with this name, such as `2a`, if the course has one.
     pub fn part(&self, name: &str) -> Option<&Part> {
         self.parts.iter().find(|part| part.name == name)
+    }
+
+    /// Returns the lab that has the part with this name.
+    pub fn lab_of(&self, part: &str) -> Option<&Lab> {
+        self.labs.iter().find(|lab| lab.part(part).is_some())
     }
 
     /// Returns the lab parts with these names, in the order of the course.
@@ -241,12 +292,8 @@ impl Course {
         if let Some((key, _)) = weights.iter().find(|(_, percent)| !(0.0..=100.0).contains(percent)) {
             return Err(format!("`{key}` has to be a number from 0 to 100"));
         }
-        // Paths are compared as they are written, so `./tests/bugs` would leave nothing out.
-        let is_plain = |path: &&String| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
         let paths = self.starter.copied.iter().chain(&self.starter.left_out);
-        if let Some(path) = paths.chain(self.parts.iter().map(|part| &part.package)).find(|path| !is_plain(path)) {
-            return Err(format!("write the path `{path}` from the root of the workspace, without `.` or `..`"));
-        }
+        crate::check_paths(paths.chain(self.parts.iter().map(|part| &part.package)))?;
         if self.parts.is_empty() {
             return Err("a course needs at least one `[[part]]`".to_owned());
         }
@@ -273,7 +320,7 @@ mod tests {
     const PART: &str = "[[part]]\nname = \"2a\"\ntitle = \"t\"\ncrate = \"raft\"\npage = \"p\"\ntests = { a_2a = 4 }\n";
 
     fn parse(text: &str) -> Result<Course, String> {
-        Course::parse(Some(text.as_bytes()))
+        Course::parse(Some(text.as_bytes()), Vec::new())
     }
 
     #[test]
@@ -285,13 +332,62 @@ mod tests {
         assert_eq!(parse(PART).unwrap().parts[0].tests["a_2a"], 4);
     }
 
+    fn lab(name: &str, number: &str, parts: &[(&str, &str)]) -> Lab {
+        let mut text = format!("version = 1\nlinked = '{name}'\n{number}\n");
+        for (name, needs) in parts {
+            text += &format!(
+                "[[part]]\nname = '{name}'\ntitle = 't'\ncrate = 'c'\npage = 'p'\nneeds = [{needs}]\n\
+                 steps = ['step_{name}']\ntests = {{ a_{name} = 1, b_{name} = 2 }}\n"
+            );
+        }
+        Lab::parse(&format!("labs/{name}"), text.as_bytes()).unwrap()
+    }
+
+    fn with_labs(text: &str) -> Course {
+        let raft = lab("raft", "number = 2", &[("2a", ""), ("2b", "'2a'")]);
+        let labs = vec![lab("px", "", &[("px", "'2b'")]), lab("mr", "", &[("mr", "")]), raft];
+        Course::parse(Some(text.as_bytes()), labs).unwrap()
+    }
+
+    fn names(course: &Course) -> Vec<&str> {
+        course.parts.iter().map(|part| part.name.as_str()).collect()
+    }
+
+    #[test]
+    fn the_course_overrides_what_the_labs_say() {
+        assert_eq!(names(&with_labs("version = 2")), ["2a", "2b", "mr", "px"]);
+        let course = with_labs(
+            "version = 2\npart = [{ name = 'mr', optional = true, tests = { a_mr = 7 } }, { name = '2b', dropped = true }]",
+        );
+        assert_eq!(names(&course), ["2a", "mr"]);
+        let part = &course.parts[1];
+        assert_eq!((part.optional, &*part.title, part.tests["a_mr"], part.tests["b_mr"]), (true, "t", 7, 2));
+    }
+
+    #[test]
+    fn a_file_of_version_1_keeps_its_parts_and_gets_later_labs() {
+        let starter = "[starter]\ncopied = []\nleft_out = ['tests/course', 'tests/course.toml']\ngiven_solved = []";
+        let course = with_labs(&format!("version = 1\n{PART}{starter}"));
+        assert_eq!(names(&course), ["2a", "mr"]);
+        assert_eq!(course.parts[0].tests, [("a_2a".to_owned(), 4)].into());
+        assert_eq!(course.parts[0].steps, ["step_2a"]);
+        assert_eq!(course.starter.left_out, ["tests/tools/audit", "tests/course.toml"]);
+    }
+
+    #[test]
+    fn a_copied_lab_has_to_rename_its_part() {
+        let error = Course::parse(None, vec![lab("a", "", &[("mr", "")]), lab("b", "", &[("mr", "")])]).unwrap_err();
+        assert!(error.starts_with("labs/a/lab.toml and labs/b/lab.toml both have a part `mr`"), "{error}");
+    }
+
     #[test]
     fn a_mistake_is_refused_with_the_reason() {
         for (text, reason) in [
             ("[points", "line 1"),
             ("[point]", "unknown key `point`"),
             ("version = 1\n[points]\n[seed]", "unknown key `seed`"),
-            ("version = 2\npart = 1", "it has version 2"),
+            ("version = 3\npart = 1", "it has version 3"),
+            ("version = 2\n[[part]]\nname = '9z'", "no lab.toml has a part `9z`"),
             ("[points]\nwarning = 2", "unknown field `warning`"),
             ("[points]\nwarning_percent = \"2\"", "line 2"),
             ("[points]\nwarning_percent = -1", "from 0 to 100"),
@@ -309,6 +405,6 @@ mod tests {
             let error = parse(text).unwrap_err();
             assert!(error.contains(reason), "{text}: {error}");
         }
-        assert!(Course::parse(Some(b"\xff\xfe#\0")).unwrap_err().contains("save it as UTF-8"));
+        assert!(Course::parse(Some(b"\xff\xfe#\0"), Vec::new()).unwrap_err().contains("save it as UTF-8"));
     }
 }

@@ -1,17 +1,63 @@
-//! Tells from the path of a source file whose code it is.
+//! Knows where the labs of a workspace lie, and tells from the path of a source file whose code it is.
 //!
 //! The compiler names a file of the workspace by its path from the root, and any other file by an absolute path. A
 //! program under test need not lie in a crate of the course, since a user's own test may bring its own program. So this
 //! module knows the given code, and takes all other code for the user's.
+
+use std::path::Path;
+
+use crate::compat::FORMER_SOLUTION_FOLDERS;
 
 /// The crates on which programs under test are built.
 const LIBRARIES: [&str; 2] = ["labsim", "labrpc"];
 /// The folder of the framework. It is a crate itself, and has further crates in it.
 const FRAMEWORK: &str = "tests";
 /// The folder that has a folder for each further lab.
-const LABS: &str = "labs";
+pub const LABS: &str = "labs";
+/// The folder that has a folder for each lab whose students' crates lie elsewhere.
+pub const SUITES: &str = "tests/suites";
+/// The manifest in a lab's folder.
+pub const LAB_FILE: &str = "lab.toml";
+/// The folder in a lab's folder that has mistakes, which the lab's tests must find.
+pub const BUGS: &str = "bugs";
+/// The folder in a lab's folder that has harmless habits.
+pub const HABITS: &str = "habits";
+/// The folders in a lab's folder that no starter has.
+const KEPT_BACK: [&str; 4] = [BUGS, HABITS, "solutions", "browser"];
+/// The page for the authors of labs, which no starter has either.
+const AUTHORS_PAGE: &str = "tests/docs/write-a-lab.md";
 /// The crate in a lab's folder that has the lab's tests and watchers.
-const CHECKS: &str = "checks";
+pub const CHECKS: &str = "checks";
+
+/// Returns the folders in the workspace at `root` that have the manifest of a lab.
+pub fn lab_folders(root: &Path) -> Vec<String> {
+    let mut folders = Vec::new();
+    for parent in [SUITES, LABS] {
+        let entries = std::fs::read_dir(root.join(parent)).into_iter().flatten().flatten();
+        let labs = entries.filter(|entry| entry.path().join(LAB_FILE).is_file());
+        folders.extend(labs.map(|entry| format!("{parent}/{}", entry.file_name().to_string_lossy())));
+    }
+    folders.sort();
+    folders
+}
+
+/// Returns the path of a file within the folder of its lab, if it lies in such a folder.
+fn within_lab(path: &Path) -> Option<&Path> {
+    let mut names = [SUITES, LABS].iter().find_map(|parent| path.strip_prefix(parent).ok())?.components();
+    names.next().map(|_| names.as_path())
+}
+
+/// Returns true for the manifest of a lab.
+pub fn is_lab_manifest(path: &Path) -> bool {
+    within_lab(path) == Some(Path::new(LAB_FILE))
+}
+
+/// Returns true for a file or a folder that students never get, whatever a course's own file says. That file may be older
+/// than a lab, and would then hand out the lab's solution.
+pub fn is_kept_back(path: &Path) -> bool {
+    within_lab(path).is_some_and(|inside| KEPT_BACK.iter().any(|folder| inside.starts_with(folder)))
+        || FORMER_SOLUTION_FOLDERS.iter().chain([&AUTHORS_PAGE]).any(|name| path.starts_with(name))
+}
 
 /// Returns the folder of the crate whose `src` has this file, as a list of names.
 fn crate_of(path: &str) -> Option<Vec<&str>> {
@@ -48,10 +94,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_solutions_of_a_lab_are_kept_back() {
+        let secret =
+            ["labs/a/bugs/1.bug", "tests/suites/raft/solutions", "labs/a/habits/b.habit", "tests/bugs/own.bug"];
+        assert_eq!(secret.map(|path| is_kept_back(Path::new(path))), [true; 4]);
+        let given = ["labs/bugs/src/lib.rs", "labs/a/checks/src/bugs/mod.rs", "labs/a/lab.toml", "labs"];
+        assert_eq!(given.map(|path| is_kept_back(Path::new(path))), [false; 4]);
+    }
+
+    #[test]
     fn a_path_says_whose_code_it_is() {
         // Each row has: is of the checks, is given, is of a test.
         let rows = [
-            ("tests/suites/raft/harness/src/suites/part_2a.rs:7:1", [true, true, true]),
+            ("tests/suites/raft/checks/src/part_2a.rs:7:1", [true, true, true]),
             ("tests/suites/shards/checks/src/driver.rs", [true, true, true]),
             (r"tests\src\student_adapter.rs:1:1", [true, true, true]),
             ("labs/paxos/checks/src/lib.rs", [true, true, true]),

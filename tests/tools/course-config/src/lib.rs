@@ -1,21 +1,29 @@
-//! Reads a course's configuration from `tests/course.toml`, and from `[workspace.metadata.raftlab]` in `Cargo.toml`.
+//! Reads a course's configuration from three kinds of files.
 //!
-//! The first file describes the whole course, and the second says which parts and which handout one workspace has.
+//! Each lab describes its parts in its `lab.toml`. `tests/course.toml` is the instructor's file, and overrides the labs.
+//! `[workspace.metadata.raftlab]` in `Cargo.toml` says which parts and which handout one workspace has.
 //! The tests, the starter and the grader read them through this crate. It also has what the grader shares with the commands
 //! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`. [`layout`] knows
-//! which folders have given code.
+//! where labs lie, and which folders have given code.
 //!
-//! Boundary: reads and checks the two files. Knows no test.
+//! Boundary: reads and checks these files. Knows no test.
 
 #![warn(missing_docs, unreachable_pub)]
 
+mod compat;
 mod course;
+mod lab;
 pub mod layout;
+mod part;
+pub mod progress;
 mod shard;
 mod unsafe_words;
 mod workspace;
 
-pub use self::course::{COURSE_FILE, Course, HandInRules, Part, Seeds, StarterFiles, Weights};
+pub use self::compat::present_path;
+pub use self::course::{COURSE_FILE, Course, HandInRules, Seeds, StarterFiles, Weights};
+pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
+pub use self::part::Part;
 pub use self::shard::Shard;
 pub use self::unsafe_words::without_unsafe_words;
 pub use self::workspace::{Metadata, workspace_around};
@@ -38,4 +46,24 @@ fn from_toml<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, String> 
     let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
     let text = text.ok_or("its encoding is not UTF-8 (it may be UTF-16); save it as UTF-8")?;
     toml_edit::de::from_str(text).map_err(|error| error.to_string())
+}
+
+/// Returns the key `version` of a TOML file, which is read before any other key.
+fn version_of(bytes: &[u8]) -> Result<Option<u32>, String> {
+    #[derive(serde::Deserialize)]
+    struct Header {
+        version: Option<u32>,
+    }
+    from_toml(bytes).map(|Header { version }| version)
+}
+
+/// Refuses a path that does not simply lead down from the root. Paths are compared as they are written, so `./raft`
+/// would leave nothing out.
+fn check_paths<'a>(mut paths: impl Iterator<Item = &'a String>) -> Result<(), String> {
+    use std::path::{Component, Path};
+    let is_plain = |path: &&String| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
+    match paths.find(|path| !is_plain(path)) {
+        Some(path) => Err(format!("write the path `{path}` from the root of the workspace, without `.` or `..`")),
+        None => Ok(()),
+    }
 }

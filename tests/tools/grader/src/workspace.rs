@@ -104,13 +104,14 @@ impl Workspace {
         self.files_where(|path| is_source_of(crates, path))
     }
 
-    /// Returns the files that a hand-in finds around its sources: what marks a workspace, the points, and the pages that
+    /// Returns the files that a hand-in finds around its sources: what marks a workspace, the parts and points, and the pages that
     /// the sources may include. The tests are not among them, since the instructor may have private tests.
     pub(crate) fn surroundings(&self) -> Files {
         let crates = BTreeSet::from_iter(self.course.parts.iter().map(|part| &part.package));
         let mut files = self.files_where(|path| {
             let is_in_crate = crates.iter().any(|folder| path.starts_with(folder));
             ["Cargo.toml", "tests/Cargo.toml", COURSE_FILE].iter().any(|name| path == Path::new(name))
+                || course_config::layout::is_lab_manifest(path)
                 || is_in_crate
                     && (path.ends_with("Cargo.toml") || path.extension().is_some_and(|ending| ending == "md"))
         });

@@ -13,7 +13,7 @@ use std::ops::{ControlFlow, Deref, DerefMut};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use grading::check::{Finding, Kind, ResourceUsage, Rule, Violation};
+use grading::check::{Finding, Kind, ResourceUsage, RuleId, Violation};
 use grading::harness::Watching;
 use grading::suites::{LabTest, Registry, Scoring, Weights};
 use grading::watch::Strictness::Lenient;
@@ -222,7 +222,7 @@ impl From<Report> for Run {
             servers,
             story,
             page,
-            symptom: symptom.map(|(rule, at)| (rule.id(), at)),
+            symptom: symptom.map(|(rule, at)| (rule.as_str(), at)),
             output: run.output,
             notes,
             warnings: run.remarks,
@@ -295,7 +295,7 @@ impl From<Run> for Report {
             story,
             page,
             repairs,
-            symptom: result.symptom.and_then(|(id, at)| Some((Rule::from_id(id)?, at))),
+            symptom: result.symptom.and_then(|(id, at)| Some((RuleId::find(id)?, at))),
             isolated_ending: result.alone,
             scenario: None,
         }
@@ -304,7 +304,7 @@ impl From<Run> for Report {
 
 impl From<Run> for RunResult {
     fn from(Run { mut result, warnings, .. }: Run) -> Self {
-        let sentence = |warning: &Finding| format!("warning[{}]: {}", warning.code, warning.sentence());
+        let sentence = |warning: &Finding| format!("warning[{}]: {}", warning.definition(), warning.sentence());
         result.warnings.extend(warnings.iter().map(sentence));
         result
     }

@@ -25,3 +25,6 @@ pub mod report;
 pub mod run;
 mod units;
 pub mod worker;
+
+#[cfg(test)]
+use {kv_tests as _, raft_tests as _, single_tests as _};

@@ -17,7 +17,7 @@ pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
     });
     let Some(both) = both else {
         let own = failed.events_of(server).rev().filter(is!(Apply { .. } | Installed { .. } | Crash | Restart));
-        return Some(failed.story(own.take(STEPS_MAX - 1).map(|event| failed.said(event))));
+        return Some(failed.story(own.take(STEPS_MAX - 1).map(|event| failed.described(event))));
     };
     let fact = |event: Event<'_>| {
         let (server, Apply { index, command, .. }) = (event.node?, &event.what) else { return None };
@@ -25,7 +25,7 @@ pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
     };
     Some(Story {
         facts: both.into_iter().filter_map(fact).collect(),
-        ..failed.story(both.map(|event| failed.said(event)))
+        ..failed.story(both.map(|event| failed.described(event)))
     })
 }
 
@@ -36,9 +36,9 @@ pub(super) fn not_as_committed(failed: &FailedRun<'_>) -> Option<Story> {
     let index = failed.finding.index.unwrap_or(failed.now(server)?.applied);
     let started = failed.last(server, is!(Boot(_)))?.number;
     let steps = [
-        failed.said_last(server, is!(Commit { .. })),
-        failed.said_last(server, is!(Applied { .. })),
-        failed.said_last(server, is!(Apply { .. })),
+        failed.described_last(server, is!(Commit { .. })),
+        failed.described_last(server, is!(Applied { .. })),
+        failed.described_last(server, is!(Apply { .. })),
         failed.stored(server, index, failed.end),
     ];
     Some(failed.story(steps.map(|step| step.filter(|step| step.event > started))))

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use grading::check::Code;
+
 use super::failed_run::Event;
 use super::{FailedRun, STEPS_MAX, Step, Story, step};
 use crate::events::event_descriptions::short;
@@ -64,6 +66,9 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
             steps.extend((outcome.is_some() && !mishaps.is_empty()).then_some((Weight::Start, starts)));
             steps.extend(mishaps);
         }
+    }
+    if steps.is_empty() && failed.finding.code == Code::Registered {
+        return None;
     }
     steps.sort_by_key(|(weight, step)| (*weight, std::cmp::Reverse(step.event)));
     steps.truncate(STEPS_MAX);

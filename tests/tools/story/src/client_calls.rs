@@ -158,7 +158,7 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
         let between = write.invoke.number..reply.number;
         let won = failed.before.iter().rfind(|event| between.contains(&event.number) && event.won_term().is_some());
         if story.steps.len() < STEPS_MAX {
-            story.steps.extend(restored.or_else(|| failed.said(won?)));
+            story.steps.extend(restored.or_else(|| failed.described(won?)));
         }
     }
     story.steps = at_most(story.steps);

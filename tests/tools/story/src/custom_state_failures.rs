@@ -23,7 +23,9 @@ pub(super) fn changes(failed: &FailedRun<'_>) -> Option<Story> {
         changes().find(is_own),
         changes().find(|event| event.node != last.node),
     ];
-    let steps = [failed.said(last), failed.occasion(last)].into_iter().chain(earlier.map(|event| failed.said(event?)));
+    let steps = [failed.described(last), failed.occasion(last)]
+        .into_iter()
+        .chain(earlier.map(|event| failed.described(event?)));
     Some(failed.story(steps.flatten().take(STEPS_MAX - 1).map(Some)))
 }
 

@@ -36,7 +36,7 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
     };
     let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| match reason.arrived() {
         Some(message) => Some(step(reason, heard(message))),
-        None => failed.role(server, until).filter(|role| role.at == reason.at).or_else(|| failed.said(reason)),
+        None => failed.role(server, until).filter(|role| role.at == reason.at).or_else(|| failed.described(reason)),
     });
 
     let last = *settings.last()?;

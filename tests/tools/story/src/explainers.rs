@@ -124,10 +124,6 @@ fn explainers(code: Code) -> &'static [Explainer] {
         ClerkStuck => &[stuck_clerks::tries],
         NotLinearizable => &[cited_calls::with_their_messages, disputed_writes::with_its_readers, client_calls::calls],
         MinorityAnswers | ExecutedTwice => &[cited_calls::with_their_messages, client_calls::calls],
-        WrongAnswer | ReturnsWithoutReply | CallNeverReturns | RefusedPutTookEffect | NeedlessMaybe | MaybeMissing
-        | ServerGrows | ServerStateHidden | TwoHolders | LockNotStored | LockStuck => {
-            &[cited_calls::with_their_messages]
-        }
         WrongMajority
         | MemberNeglected
         | NonMemberCampaigns
@@ -144,6 +140,10 @@ fn explainers(code: Code) -> &'static [Explainer] {
             client_calls::calls,
             traffic_failures::too_much,
         ],
+        // A lab without Raft cites calls, or has watched the values of a server. A story of narrated events comes first.
+        _ if code == Registered || code.rule().is_some_and(|rule| !rule.is_of_raft()) => {
+            &[cited_calls::with_their_messages, custom_state_failures::changes]
+        }
         _ => &[],
     }
 }
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn every_code_of_a_rule_has_steps_of_its_own() {
-        let needs_steps = |code: &&Code| code.rule().is_some_and(|rule| !rule.is_narrated());
+        let needs_steps = |code: &&Code| code.rule().is_some();
         let without = Vec::from_iter(Code::ALL.iter().filter(needs_steps).filter(|code| explainers(**code).is_empty()));
         assert!(without.is_empty(), "add these to `explainers`: {without:?}");
     }

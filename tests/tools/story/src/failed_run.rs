@@ -139,13 +139,13 @@ impl<'a> FailedRun<'a> {
     }
 
     /// Describes a change of state or a message as a step of the explanation.
-    pub(super) fn said(&self, event: Event<'_>) -> Option<Step> {
+    pub(super) fn described(&self, event: Event<'_>) -> Option<Step> {
         Some(step(event, sentence(self.trace.record, event)?))
     }
 
     /// Describes the last event of `server` that matches the predicate `is_it`, as a step of the explanation.
-    pub(super) fn said_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
-        self.said(self.last(server, is_it)?)
+    pub(super) fn described_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
+        self.described(self.last(server, is_it)?)
     }
 
     /// Creates the final step of the explanation, with this text, at the event of the finding.
@@ -201,7 +201,7 @@ impl<'a> FailedRun<'a> {
         }
         let cause = self.trace.origin(event)?;
         match cause.what {
-            Deliver(_) => self.said(cause),
+            Deliver(_) => self.described(cause),
             Call { server, .. } => Some(step(cause, format!("A client offers {server} a command"))),
             Timer { waited } => {
                 let (name, node) = (thread(self.trace.record, cause.raw), node(self.trace.record, cause.raw));

@@ -17,17 +17,18 @@ pub(super) fn along_causes(failed: &FailedRun<'_>) -> Story {
     let causes = chain(trace.record, last.copied()).filter_map(|event| trace.event(event.number));
     let causes = causes.filter(|event| event.number < end.number && is_notable(event));
     // A vote or a role that comes with a new term says the term too.
-    let is_said_next = |event: Event<'_>| {
+    let is_described_next = |event: Event<'_>| {
         let next = trace.event(event.number + 1).filter(|next| next.node == event.node);
         let says_term = next.is_some_and(is!(RaftEvent::Role { .. } | RaftEvent::Vote { .. }));
         says_term && matches!(event.what, RaftEvent::Term { .. })
     };
     let mut steps: Vec<Step> = Vec::new();
     // One moment may have several events; the last of them says most.
-    for event in evidence.iter().rev().copied().take(EVIDENCE_SHOWN).chain(causes).filter(|event| !is_said_next(event))
+    for event in
+        evidence.iter().rev().copied().take(EVIDENCE_SHOWN).chain(causes).filter(|event| !is_described_next(event))
     {
         // A message leaves and arrives in the same words.
-        let step = failed.said(event).filter(|new| steps.iter().all(|step| step.text != new.text));
+        let step = failed.described(event).filter(|new| steps.iter().all(|step| step.text != new.text));
         steps.extend(step);
         if steps.len() == STEPS_MAX - 1 {
             break;

@@ -25,7 +25,8 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
     let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
     let chapter = |event: &TypedEvent<'_>| {
         cluster.step(event);
-        if event.raw.field("groups").is_some() {
+        // An event of a lab may have a field of the same name.
+        if event.raw.field("groups").is_some() && event.raw.field("narration").is_none() {
             return Some((Topic::Partition, step(event, partition(&cluster))));
         }
         let server = event.node?;

@@ -17,6 +17,6 @@ pub(super) fn ignored(failed: &FailedRun<'_>) -> Option<Story> {
             && finding.since.is_none_or(|since| event.at <= since)
     })?;
     let message = arrival.arrived()?;
-    let request = failed.request_of(message).filter(|_| !message.is_request).and_then(|sent| failed.said(sent));
+    let request = failed.request_of(message).filter(|_| !message.is_request).and_then(|sent| failed.described(sent));
     Some(failed.story([failed.role(server, arrival), request, Some(step(arrival, heard(message)))]))
 }

@@ -18,15 +18,17 @@ pub(super) fn match_index(failed: &FailedRun<'_>) -> Option<Story> {
     let election = failed.last(server, |event| event.won_term().is_some());
     if let Some(election) = election.filter(|election| steps.last().is_none_or(|last| last.event < election.number)) {
         steps.drain(..steps.len().saturating_sub(1));
-        steps.extend(failed.said(election));
+        steps.extend(failed.described(election));
     }
     if failed.finding.code == Code::UnstoredSnapshotCounted {
         steps.drain(..steps.len().saturating_sub(1));
         let arrival = failed.last_arrival(peer, |request| {
             request.from == server && matches!(request.body, Body::SnapshotRequest { .. })
         });
-        steps.extend(arrival.and_then(|arrival| failed.said(arrival)));
-        steps.extend(failed.said_last(peer, |event| event.sent().is_some_and(|sent| sent.body == Body::SnapshotReply)));
+        steps.extend(arrival.and_then(|arrival| failed.described(arrival)));
+        steps.extend(
+            failed.described_last(peer, |event| event.sent().is_some_and(|sent| sent.body == Body::SnapshotReply)),
+        );
     }
     Some(failed.story(steps.into_iter().map(Some)))
 }

@@ -105,7 +105,7 @@ pub use self::run_divergence::{diff, first_effect};
 pub use self::service_findings::is_above_raft;
 use crate::events::event_descriptions::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
-use grading::check::{Code, Finding, Kind, says};
+use grading::check::{Code, Finding, Kind};
 
 /// The largest number of steps that an explainer chooses. The faults that the run needs are added to them.
 const STEPS_MAX: usize = 5;
@@ -315,7 +315,7 @@ impl Story {
 }
 
 fn rule_of(finding: &Finding) -> Option<String> {
-    finding.rule.map(|rule| says(rule.id())).filter(|rule| !rule.is_empty()).map(str::to_owned)
+    finding.rule_id()?.statement()
 }
 
 fn step(event: &TypedEvent<'_>, text: impl Into<String>) -> Step {

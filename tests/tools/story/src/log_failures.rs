@@ -22,7 +22,7 @@ pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
     };
     let had = entry_at(&then, index);
     let steps = [
-        snapshot.map_or_else(|| failed.role(server, change), |snapshot| failed.said(snapshot)),
+        snapshot.map_or_else(|| failed.role(server, change), |snapshot| failed.described(snapshot)),
         had.as_ref().and_then(|_| failed.stored(server, index, change)),
         failed.occasion(change),
     ];
@@ -58,7 +58,7 @@ pub(super) fn differ(failed: &FailedRun<'_>) -> Option<Story> {
         facts.push(entry_fact(failed.end, server, index, has));
         steps.push(failed.stored(server, index, moment));
     }
-    steps.push(failed.said(theirs));
+    steps.push(failed.described(theirs));
     Some(Story { facts, ..failed.story(steps) })
 }
 
@@ -70,7 +70,7 @@ pub(super) fn sent_twice(failed: &FailedRun<'_>) -> Option<Story> {
         (prev.index + 1..).zip(terms).any(|carried| carried == (index, &term))
     };
     let sent = [failed.before.iter().find(carries)?, failed.before.iter().rfind(carries)?];
-    let steps = sent.map(|sent| [sent.node.and_then(|by| failed.stored(by, index, sent)), failed.said(sent)]);
+    let steps = sent.map(|sent| [sent.node.and_then(|by| failed.stored(by, index, sent)), failed.described(sent)]);
     Some(failed.story(steps.concat()))
 }
 
@@ -100,7 +100,7 @@ pub(super) fn offered(failed: &FailedRun<'_>) -> Option<Story> {
     let append = failed.last(won.node?, is!(Append { .. })).filter(|append| append.number > won.number)?;
     let Append { from, .. } = append.what else { return None };
     let commit = first_commit(failed, won.node?, from).filter(|commit| commit.number > append.number);
-    let steps = [Some(won), Some(append), commit].map(|event| failed.said(event?));
+    let steps = [Some(won), Some(append), commit].map(|event| failed.described(event?));
     Some(failed.story(steps.into_iter().chain([failed.occasion(append)])))
 }
 

@@ -12,7 +12,7 @@ const SHOWN: usize = 2;
 pub(super) fn acted(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let changes = failed.events_of(server).rev().filter(|event| event.at < failed.end.at).filter(is!(Members { .. }));
-    let mut steps: Vec<_> = changes.take(SHOWN).map(|event| failed.said(event)).collect();
+    let mut steps: Vec<_> = changes.take(SHOWN).map(|event| failed.described(event)).collect();
     steps.push(failed.role(server, failed.end));
     steps.push(match failed.finding.rule? {
         Rule::Membership6 => failed.last(server, is!(Term { .. })).and_then(|term| failed.occasion(term)),
@@ -20,7 +20,7 @@ pub(super) fn acted(failed: &FailedRun<'_>) -> Option<Story> {
             let last = failed
                 .last(server, is!(Boot(_) | Snapshot(_) | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
             last.map(|event| {
-                failed.said(event).unwrap_or_else(|| step(event, format!("{server} starts from its disk")))
+                failed.described(event).unwrap_or_else(|| step(event, format!("{server} starts from its disk")))
             })
         }
         _ if failed.finding.is_omission => None,

@@ -1,9 +1,10 @@
 //! Tells a failure that spans several groups, from events that carry their own sentences.
 //!
-//! A watcher above the groups, such as that of the sharded store, knows which of its events have led to a finding. It
+//! A lab's watcher knows which of its events have led to a finding. It
 //! gives each event a `narration`, and cites the events by their times. A client's call is cited by its start.
 //!
-//! That watcher sees only messages. So the story adds where the server with the wrong answer has its state from.
+//! That watcher sees only messages. So the story adds where a Raft server with the wrong answer has its state from. For that,
+//! an event may name the Raft `group` that has executed a command, and the kind of that command as its `step`.
 
 use grading::check::Finding;
 use labsim::record::{Event, Record};

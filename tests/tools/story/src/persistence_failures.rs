@@ -70,7 +70,7 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     let occasion = failed.occasion(change);
     let since = occasion.as_ref().map_or(change.number, |step| step.event);
     let disk = failed.last(server, is!(Write { .. } | Sync { .. })).filter(|disk| disk.number > since);
-    let mut made = failed.said(change)?;
+    let mut made = failed.described(change)?;
     match disk {
         None => made.text += ", in memory only",
         Some(disk) if disk.number < change.number => {
@@ -103,7 +103,7 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
         Part::Log => Field::Message,
     };
     let change = failed.last_before(server, crash, |event| part.is_changed_by(event));
-    let mut steps = Vec::from([promise, change].map(|event| failed.said(event?)));
+    let mut steps = Vec::from([promise, change].map(|event| failed.described(event?)));
     steps.extend(last_syncs(failed, promise.or(change), crash));
     let had = part.words(&then);
     let before = match promise {
@@ -165,10 +165,10 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
         let after = failed.cluster_after(|event| event.at <= change.at).server(server)?.log.last();
         let does = match &change.what {
             Truncate(gone) => format!("{server} removes {}, and has {}", span(gone), log(after)),
-            _ => failed.said(change)?.text,
+            _ => failed.described(change)?.text,
         };
         // The view shows the change only after the writes, so the step has the time of its cause.
-        steps.push(Some(match failed.said(cause).filter(|_| cause.arrived().is_some()) {
+        steps.push(Some(match failed.described(cause).filter(|_| cause.arrived().is_some()) {
             Some(request) => step(cause, format!("{}; {does}", request.text)),
             None => step(change, does),
         }));

@@ -22,7 +22,7 @@ pub(super) fn kept(failed: &FailedRun<'_>) -> Option<Story> {
     let winner = failed.before.iter().find(|event| event.won_term() == Some(term));
     let story = failed.story([
         failed.role(server, change),
-        winner.and_then(|winner| failed.said(winner)),
+        winner.and_then(|winner| failed.described(winner)),
         failed.occasion(change),
         Some(step(change, format!("{server} takes term {term} on, and stays a leader"))),
     ]);
@@ -41,5 +41,5 @@ pub(super) fn wrong_request(failed: &FailedRun<'_>) -> Option<Story> {
         _ => failed.finding.index,
     };
     let cause = index.map_or_else(|| failed.occasion(sent), |index| failed.stored(server, index, sent));
-    Some(about_entry(failed.story([failed.role(server, sent), cause, failed.said(sent)]), index))
+    Some(about_entry(failed.story([failed.role(server, sent), cause, failed.described(sent)]), index))
 }

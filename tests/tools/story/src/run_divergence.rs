@@ -25,10 +25,10 @@ type Parting<'a> = [Option<&'a Event>; 2];
 /// Describes in a few lines where two runs, called A and B, diverge. Returns `None` if they have the same events.
 pub fn diff(runs: [&Record; 2]) -> Option<String> {
     let [one, other] = comparable(runs);
-    let said =
+    let described =
         |run: usize, event: &Event| (event.kind, node_of(event), thread(runs[run], event), words(runs[run], event));
     let pairs = || one.iter().zip(&other);
-    let mut same = pairs().take_while(|(one, other)| said(0, one) == said(1, other)).count();
+    let mut same = pairs().take_while(|(one, other)| described(0, one) == described(1, other)).count();
     // Times count only if nothing else differs: each step of another seed takes another time.
     if same == one.len().max(other.len()) {
         same = pairs().take_while(|(one, other)| one.at == other.at).count();

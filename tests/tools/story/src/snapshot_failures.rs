@@ -15,7 +15,8 @@ pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
         | Crash
         | Restart
         | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
-    Some(failed.story(events.take(STEPS_MAX - 1).map(|event| failed.said(event)))).filter(|story| story.steps.len() > 1)
+    Some(failed.story(events.take(STEPS_MAX - 1).map(|event| failed.described(event))))
+        .filter(|story| story.steps.len() > 1)
 }
 
 /// Explains why a service did not get its snapshot after a restart. It shows the snapshot, and what the service
@@ -26,10 +27,10 @@ pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
     let base = failed.state_after(server, boot)?.log.base.index;
     let first = failed.events_of(server).filter(|event| event.number > boot.number).find(is!(Apply { .. }));
     Some(failed.story([
-        failed.last_before(server, boot, is!(Snapshot(_))).and_then(|snapshot| failed.said(snapshot)),
-        failed.said_last(server, is!(Crash)),
+        failed.last_before(server, boot, is!(Snapshot(_))).and_then(|snapshot| failed.described(snapshot)),
+        failed.described_last(server, is!(Crash)),
         Some(step(boot, format!("{server} starts from its disk, with a snapshot up to entry {base}"))),
-        first.and_then(|first| failed.said(first)),
+        first.and_then(|first| failed.described(first)),
     ]))
 }
 
@@ -44,8 +45,11 @@ pub(super) fn longest_log(failed: &FailedRun<'_>) -> Option<Story> {
     let grown = failed.last(server, is!(Append { .. })).zip(held).map(|(append, held)| {
         step(append, format!("{server} has {} in its log, and applies up to entry {applied}", span(&held)))
     });
-    let steps =
-        [failed.said_last(server, is!(Snapshot(_))), grown, failed.last(server, is!(Write { .. })).and_then(on_disk)];
+    let steps = [
+        failed.described_last(server, is!(Snapshot(_))),
+        grown,
+        failed.last(server, is!(Write { .. })).and_then(on_disk),
+    ];
     let hint = format!("{server} has applied {applied} entries, and has made no snapshot: its log can only grow");
     Some(Story { hint: (base == 0 && applied > 0).then_some(hint), ..failed.story(steps) })
 }

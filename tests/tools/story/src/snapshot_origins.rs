@@ -35,7 +35,7 @@ pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
     let (crash, boot) = interrupted.or_else(|| with_its_crash(source))?;
 
     let mut steps = until_restart(failed, last_syncs(failed, None, crash), crash, boot)?;
-    steps.extend(arrivals.iter().rev().filter_map(|arrival| failed.said(arrival)));
+    steps.extend(arrivals.iter().rev().filter_map(|arrival| failed.described(arrival)));
     steps.push(failed.last_step(headline(failed.finding)));
     let advice = match interrupted {
         Some(_) => {

@@ -14,7 +14,7 @@ pub(super) fn tries(failed: &FailedRun<'_>) -> Option<Story> {
         _ => None,
     });
     let tries = cited().map(|event| one_try(failed, event));
-    let elected = failed.peer().and_then(|leader| failed.said_last(leader, |event| event.won_term().is_some()));
+    let elected = failed.peer().and_then(|leader| failed.described_last(leader, |event| event.won_term().is_some()));
     Some(failed.story(tries.chain([call, elected])))
 }
 

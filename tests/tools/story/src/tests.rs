@@ -8,12 +8,12 @@ mod of_timers;
 mod of_waits;
 
 use labsim::record::Value;
-use raft_interface::{EntryId, ServerId};
+use raft_interface::ServerId;
 
 use super::*;
 use crate::events::testing::Written;
 use grading::check::Violation;
-use grading::check::measurement_labels;
+use grading::measurement_labels;
 
 const S1: ServerId = ServerId(1);
 const S2: ServerId = ServerId(2);

@@ -120,14 +120,17 @@ pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
         let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(failed, &all);
         end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
     });
-    let steps =
-        [applied.and_then(|applied| failed.said(applied)), applier, failed.said_last(server, is!(Commit { .. }))];
+    let steps = [
+        applied.and_then(|applied| failed.described(applied)),
+        applier,
+        failed.described_last(server, is!(Commit { .. })),
+    ];
     Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
 }
 
 /// Explains a thread that survives `kill`. It shows when the thread began to wait, and when `kill` was called.
 pub(super) fn left_after_kill(failed: &FailedRun<'_>) -> Option<Story> {
-    let mut story = failed.story([blamed_wait(failed), failed.said_last(failed.server()?, is!(Kill))]);
+    let mut story = failed.story([blamed_wait(failed), failed.described_last(failed.server()?, is!(Kill))]);
     story.steps.last_mut()?.place = failed.finding.place.as_deref().map(source_line);
     Some(story)
 }
@@ -158,13 +161,13 @@ pub(super) fn running(failed: &FailedRun<'_>) -> Option<Story> {
     };
     let (own, who) = (|| failed.before.iter().rev().filter(is_own), full_name(failed, name, node));
     let begun = || own().find(is!(ThreadBegin)).map(|event| step(event, format!("{who} begins")));
-    let mut steps = vec![failed.occasion(end).or_else(begun), own().find_map(|event| failed.said(event))];
+    let mut steps = vec![failed.occasion(end).or_else(begun), own().find_map(|event| failed.described(event))];
     let place = failed.finding.place.as_deref().or(end.raw.text_of("place")).map(source_line);
     let mut facts = Vec::new();
     if rule == Some(Rule::Stuck) {
         // The thread's condition has come true, and this is the last change of its server.
         steps.push(node.and_then(|server| {
-            failed.said_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
+            failed.described_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
         }));
     } else if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
         let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));

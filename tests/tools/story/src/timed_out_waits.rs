@@ -14,7 +14,8 @@ use super::{
 };
 use crate::events::RaftEvent::{Call, Commit, Crash, Invoke, Link, Write};
 use crate::events::event_descriptions::{listed, machine, seconds};
-use grading::check::{Code, measurement_labels};
+use grading::check::Code;
+use grading::measurement_labels;
 
 /// How many of the first elections a story lists if a test timed out while waiting. The last election is listed as
 /// well.
@@ -68,10 +69,10 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
         .iter()
         .rfind(|event| matches!(event.what, Invoke { .. }) && failed.finding.moments.contains(&event.at));
     let steps = [
-        failed.said_last(server, |event| event.at <= since && matches!(event.what, Commit { .. })),
+        failed.described_last(server, |event| event.at <= since && matches!(event.what, Commit { .. })),
         thread_failures::blamed_wait(failed),
-        call.and_then(|call| failed.said(call)),
-        failed.said_last(server, is!(Commit { .. })),
+        call.and_then(|call| failed.described(call)),
+        failed.described_last(server, is!(Commit { .. })),
     ];
     let lasted = failed.end.at.saturating_sub(since).as_secs_f64();
     let headline = format!("Thread `{name}` of {server} has been blocked for {lasted:.1} s");
@@ -130,7 +131,7 @@ fn fault(failed: &FailedRun<'_>) -> Option<Step> {
     let mut isolated = cluster.isolated();
     isolated.retain(|server| cluster.configuration(*server).is_voter(server.0));
     match (&fault.what, &isolated[..]) {
-        (Crash, _) => failed.said(fault),
+        (Crash, _) => failed.described(fault),
         (_, []) => None,
         (_, [one]) => Some(step(fault, format!("{one} is cut off from a majority"))),
         (_, all) => Some(step(fault, format!("{} are cut off from a majority", listed(all)))),
@@ -143,7 +144,7 @@ pub(super) fn wasted(failed: &FailedRun<'_>) -> Option<Story> {
     match failed.finding.figure.as_deref()? {
         measurement_labels::LEADERS => {
             let won = failed.before.iter().rev().filter(|event| event.won_term().is_some());
-            Some(failed.story(won.take(STEPS_MAX - 1).map(|event| failed.said(event))))
+            Some(failed.story(won.take(STEPS_MAX - 1).map(|event| failed.described(event))))
         }
         measurement_labels::CALL_MS => client_calls::slowest(failed),
         measurement_labels::SNAPSHOTS => snapshot_failures::history(failed),

@@ -52,7 +52,7 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
     let silence =
         format!("{leader} has sent {peer} nothing for {} ms", failed.end.at.saturating_sub(since.at).as_millis());
     let steps = [
-        failed.said(won),
+        failed.described(won),
         last.map(|sent| step(sent, format!("{leader} sends {peer} its last message"))),
         open.map(|(event, sent)| {
             step(event, format!("{leader} calls {} on {}, and has no reply yet", sent.method, sent.to))
@@ -79,16 +79,16 @@ pub(super) fn exchange(failed: &FailedRun<'_>) -> Option<Story> {
         || requests(failed).filter(|(event, sent)| (sent.from, sent.to) == (leader, peer) && event.number > won.number);
     let carrier = finding.index.and_then(|index| own().rfind(|(_, sent)| sent.indexes().contains(&index)));
     let mut steps = match (carrier, finding.index) {
-        (Some((event, sent)), _) => vec![failed.said(event), fate(failed, sent)],
-        (None, Some(index)) => vec![failed.said(won), failed.stored(leader, index, failed.end)],
+        (Some((event, sent)), _) => vec![failed.described(event), fate(failed, sent)],
+        (None, Some(index)) => vec![failed.described(won), failed.stored(leader, index, failed.end)],
         (None, None) => {
             let first = finding.waited_since.and_then(|since| own().find(|(event, _)| event.at >= since));
-            vec![failed.said(won), first.and_then(|(event, _)| failed.said(event))]
+            vec![failed.described(won), first.and_then(|(event, _)| failed.described(event))]
         }
     };
     let last_reply = failed.last_arrival(leader, |reply| reply.from == peer && !reply.is_request);
     let last = [own().next_back().map(|(event, _)| event), last_reply.filter(|reply| reply.number > won.number)];
-    steps.extend(last.map(|event| failed.said(event?)));
+    steps.extend(last.map(|event| failed.described(event?)));
     Some(failed.story(steps))
 }
 
@@ -99,13 +99,13 @@ pub(super) fn long_batch(failed: &FailedRun<'_>) -> Option<Story> {
         leader,
         is!(Send(Message { body: Body::AppendRequest { terms, .. }, .. }) if terms.len() as u64 == count),
     )?;
-    Some(failed.story([failed.role(leader, sent), failed.occasion(sent), failed.said(sent)]))
+    Some(failed.story([failed.role(leader, sent), failed.occasion(sent), failed.described(sent)]))
 }
 
 /// Returns an explanation step for what became of `request`: its reply, or the loss of the request or of the reply.
 fn fate(failed: &FailedRun<'_>, request: Message<'_>) -> Option<Step> {
     if let Some(reply) = reply(failed, request) {
-        return failed.said(reply);
+        return failed.described(reply);
     }
     let loss = failed.before.iter().rfind(is!(Loss { call, .. } if call == request.call))?;
     let what =

@@ -23,8 +23,8 @@ pub(super) fn second_vote(failed: &FailedRun<'_>) -> Option<Story> {
     let asks_for_vote = |message: Message<'_>| matches!(message.body, Body::VoteRequest { .. });
     let request = failed.trace.origin(second).filter(|cause| cause.arrived().is_some_and(asks_for_vote));
     let steps = [
-        failed.said(first),
-        crash.and_then(|crash| failed.said(crash)),
+        failed.described(first),
+        crash.and_then(|crash| failed.described(crash)),
         request.map(|request| step(request, format!("{other} asks it for its vote in term {term}"))),
     ];
     let votes =
@@ -51,7 +51,7 @@ pub(super) fn vote_changed(failed: &FailedRun<'_>) -> Option<Story> {
         }
         _ => return None,
     };
-    let votes = failed.said(first)?;
+    let votes = failed.described(first)?;
     Some(Story {
         facts: vec![fact(first, Field::Vote, votes.text.clone()), fact(change, Field::Vote, format!("it {does}"))],
         relation,
@@ -113,7 +113,7 @@ pub(super) fn two_leaders(failed: &FailedRun<'_>) -> Option<Story> {
             for_other.iter().map(|(voter, vote)| step(vote, format!("{voter}'s vote for {other} arrives"))).collect()
         }
     };
-    steps.extend(failed.said(first));
+    steps.extend(failed.described(first));
     let last = step(second, format!("{other} becomes the leader of term {term} too"));
     let leads = |event, server| fact(event, Field::Role, format!("{server} leads term {term}"));
     Some(Story {
@@ -181,7 +181,7 @@ mod tests {
         Story::of(&written.record(), 3, Some(&Violation::new(Kind::Safety, rule, "it leads")))
     }
 
-    fn said(story: &Story) -> (Vec<&str>, Vec<&str>) {
+    fn described(story: &Story) -> (Vec<&str>, Vec<&str>) {
         let facts = story.facts.iter().map(|fact| &*fact.text).collect();
         (story.steps.iter().map(|step| &*step.text).collect(), facts)
     }
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn a_leader_without_a_majority_has_its_votes_counted() {
         assert_eq!(
-            said(&story("Candidates.2", &[(0, &[])], &[0])),
+            described(&story("Candidates.2", &[(0, &[])], &[0])),
             (
                 vec![
                     "S0 becomes a candidate in term 2, and votes for itself",
@@ -205,7 +205,7 @@ mod tests {
         let both = story("Figure3.ElectionSafety", &[(0, &[2]), (1, &[2])], &[0, 1]);
         assert_eq!(both.headline, "S0 and S1 both lead term 2");
         assert_eq!(
-            said(&both).0,
+            described(&both).0,
             [
                 "S2 has voted for S0",
                 "S0 becomes the leader of term 2",
@@ -214,6 +214,6 @@ mod tests {
             ]
         );
         let alone = story("Figure3.ElectionSafety", &[(0, &[2]), (1, &[])], &[0, 1]);
-        assert_eq!(said(&alone).0, ["S0 becomes the leader of term 2", "S1 becomes the leader of term 2 too"]);
+        assert_eq!(described(&alone).0, ["S0 becomes the leader of term 2", "S1 becomes the leader of term 2 too"]);
     }
 }

@@ -27,17 +27,17 @@ pub(super) fn answered(failed: &FailedRun<'_>) -> Option<Story> {
         arrival,
         is!(Role { role, term, .. } if role != RoleName::Follower && term == request.term),
     );
-    let mut steps = vec![sender.and_then(|role| failed.said(role)), failed.said(arrival)];
+    let mut steps = vec![sender.and_then(|role| failed.described(role)), failed.described(arrival)];
     // How the receiver came to what it has.
     let mut index = None;
     if failed.finding.code == Code::ReplyTermStale || own.term > request.term {
-        steps.push(failed.said_last(server, is!(Term { .. })));
+        steps.push(failed.described_last(server, is!(Term { .. })));
     } else if let Body::VoteRequest { .. } = request.body {
         index = Some(last);
     } else if let Body::AppendRequest { prev, .. } = request.body {
         index = Some(failed.finding.index.unwrap_or(prev.index).min(last));
         let snapshot = failed.last_before(server, arrival, is!(Snapshot(base) if prev.index <= base.index));
-        steps.push(snapshot.and_then(|snapshot| failed.said(snapshot)));
+        steps.push(snapshot.and_then(|snapshot| failed.described(snapshot)));
     }
     let index = index.filter(|index| *index > own.log.base.index);
     steps.push(index.and_then(|index| failed.stored(server, index, arrival)));

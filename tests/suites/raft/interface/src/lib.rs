@@ -16,3 +16,10 @@ pub use message::{
     RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
 pub use view::{PeerProgress, RoleName, Shown, View};
+
+/// The testbed knows a server by its number in its group.
+impl From<ServerId> for u32 {
+    fn from(server: ServerId) -> Self {
+        server.0
+    }
+}

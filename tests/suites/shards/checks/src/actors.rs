@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use grading::check::{Code, Finding};
 use grading::harness::{Client, for_declared_timeouts};
 use grading::student::Clerk;
-use labsim::channel::{self, Receiver, RecvTimeoutError, Sender};
+use labsim::channel;
 use labsim::node::Node;
 use labsim::time::Duration;
-use parking_lot::Mutex;
 use shard_config::{ShardConfig, shard_of};
+use testbed::check::{Code, Finding};
+use testbed::{Actor, ClientHandle, Host};
 
 use crate::cluster::{Cluster, SERVERS};
 use crate::faults::Trap;
@@ -18,34 +18,15 @@ use crate::watch::{Diagnosis, OpenCall, remark};
 
 /// How long a call may take while its groups work, for a Raft with the usual timeouts. The handout states it.
 const PATIENCE_MS: u64 = 20_000;
-/// The interval at which the test looks at a call that it waits for.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which the test looks whether a trap has sprung.
 const TRAP_INTERVAL: Duration = Duration::from_millis(5);
-
-type Job<C> = Box<dyn FnOnce(&mut C) + Send>;
-type Activity = Arc<Mutex<Option<OpenCall>>>;
-
-/// A node with one clerk or one controller, which does the test's jobs one after the other.
-pub(crate) struct Actor<C> {
-    pub(crate) node: Node,
-    jobs: Sender<Job<C>>,
-    activity: Activity,
-}
-
-/// A job that an actor has been given.
-pub(crate) struct Task<T> {
-    pub(crate) node: Node,
-    result: Receiver<T>,
-    activity: Activity,
-}
 
 /// A student's controller, whose calls are shown to the watcher.
 pub(crate) struct Controller {
     cluster: Cluster,
     name: Arc<str>,
     inner: Box<dyn student::Controller>,
-    activity: Activity,
+    node: Node,
 }
 
 /// A student's clerk, whose open call the test can see.
@@ -53,88 +34,76 @@ struct TrackedClerk {
     cluster: Cluster,
     name: Arc<str>,
     inner: Box<dyn Clerk>,
-    activity: Activity,
-}
-
-impl<C> Actor<C> {
-    pub(crate) fn start<T: Send + 'static>(&self, job: impl FnOnce(&mut C) -> T + Send + 'static) -> Task<T> {
-        let (result_tx, result) = channel::bounded(1);
-        // Neither channel has a receiver left if the actor has crashed, or if the test does not wait for it.
-        let _ = self.jobs.send(Box::new(move |own| _ = result_tx.send(job(own))));
-        Task { node: self.node, result, activity: Arc::clone(&self.activity) }
-    }
-}
-
-impl<T> Task<T> {
-    pub(crate) fn is_done(&self) -> bool {
-        !self.result.is_empty()
-    }
+    node: Node,
 }
 
 impl Cluster {
     /// Adds a client. Its calls are part of the run's history.
     pub(crate) fn add_client(&self) -> Actor<Client> {
-        let ((jobs, due), activity) = (channel::unbounded::<Job<Client>>(), Activity::default());
-        let ((node_tx, node_rx), programs, tracked) = (channel::bounded(1), self.programs, Arc::clone(&activity));
-        let cluster = self.clone();
-        let clerk = move |host: &grading::testbed::Host| -> Box<dyn Clerk> {
-            let _ = node_tx.send(host.node());
-            let inner = programs.clerk(host.ends("store").remove(0));
-            Box::new(TrackedClerk { cluster, name: host.node().name(), inner, activity: tracked })
-        };
-        self.lab.client_with(&[], clerk, move |client| due.iter().for_each(|job| job(client)));
-        Actor { node: node_rx.recv().expect("the client has started"), jobs, activity }
+        Actor::new(|inbox| {
+            let (node_tx, node_rx) = channel::bounded(1);
+            let cluster = self.clone();
+            let clerk = move |host: &Host| -> Box<dyn Clerk> {
+                let node = host.node();
+                let _ = node_tx.send(node);
+                let inner = cluster.programs.clerk(host.ends("store").remove(0));
+                Box::new(TrackedClerk { cluster, name: node.name(), inner, node })
+            };
+            self.lab.client_with(&[], clerk, move |client| inbox.serve(client));
+            node_rx.recv().expect("the client has started")
+        })
     }
 
     pub(crate) fn add_controller(&self) -> Actor<Controller> {
         let name = (0..).map(|number| format!("controller{number}")).find(|name| Node::named(name).is_none());
         let node = Node::new(name.expect("some name is free"));
-        let ((jobs, due), activity) = (channel::unbounded::<Job<Controller>>(), Activity::default());
-        let (cluster, tracked) = (self.clone(), Arc::clone(&activity));
-        node.spawn("controller", move || {
-            let inner = cluster.programs.controller(cluster.network().end(node, cluster.store_node()));
-            let mut controller = Controller { cluster, name: node.name(), inner, activity: tracked };
-            due.iter().for_each(|job| job(&mut controller));
-        });
-        Actor { node, jobs, activity }
+        let cluster = self.clone();
+        Actor::new(|inbox| {
+            node.spawn("controller", move || {
+                let inner = cluster.programs.controller(cluster.network().end(node, cluster.store_node()));
+                inbox.serve(&mut Controller { cluster, name: node.name(), inner, node });
+            });
+            node
+        })
+    }
+
+    /// Runs `body`, and keeps it as the open call of `node` meanwhile.
+    fn track<T>(&self, node: Node, call: OpenCall, body: impl FnOnce() -> T) -> T {
+        let index = self.calls().begin(node.id().0.into(), call);
+        let output = body();
+        self.calls().end(index, ());
+        output
     }
 
     /// Waits for the result of a task. All that the task needs must work by now, since a call that makes no progress
     /// for too long fails the run.
-    pub(crate) fn finish<T>(&self, task: Task<T>) -> T {
+    pub(crate) fn finish<T>(&self, task: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
-        loop {
-            match task.result.recv_timeout(CHECK_INTERVAL) {
-                Ok(result) => return result,
-                Err(RecvTimeoutError::Timeout) => self.check_progress(&task, begun),
-                Err(RecvTimeoutError::Disconnected) => {
-                    self.end(Finding::quoting(Code::HarnessFault, format!("{} has ended", task.node.name())))
-                }
-            }
-        }
+        let node = task.node();
+        self.wait_for(task, || self.check_progress(node, begun))
     }
 
     /// Sets a trap for a controller, unless shrinking has left the trap out.
     pub(crate) fn set_trap(&self, controller: Node, trap: &Trap) {
         let fate = if trap.holds { "is held up" } else { "loses a message" };
         if self.keeps_fault(|| format!("{} {fate} {}", controller.name(), trap.point)) {
-            self.faults().traps.insert(controller.id(), trap.clone());
+            self.faults().set_trap(controller, trap);
         }
     }
 
     /// Waits until a trap has sprung, or until the task has ended without meeting it. Returns true in the first case.
-    pub(crate) fn wait_for_trap<T>(&self, trap: &Trap, task: &Task<T>) -> bool {
+    pub(crate) fn wait_for_trap<T>(&self, trap: &Trap, task: &ClientHandle<T>) -> bool {
         let begun = labsim::elapsed();
         while trap.sprung.get().is_none() && !task.is_done() {
             self.run_for(TRAP_INTERVAL);
-            self.check_progress(task, begun);
+            self.check_progress(task.node(), begun);
         }
         trap.sprung.get().is_some()
     }
 
-    /// Ends the run if the open call of a task has made no progress for too long since the time `begun`.
-    fn check_progress<T>(&self, task: &Task<T>, begun: Duration) {
-        let Some(call) = task.activity.lock().clone() else { return };
+    /// Ends the run if the open call of a node has made no progress for too long since the time `begun`.
+    fn check_progress(&self, node: Node, begun: Duration) {
+        let Some(call) = self.calls().open_call(node.id().0.into()).map(|open| open.call.clone()) else { return };
         let last_step_at = self.with_watcher(|watcher| watcher.last_step_at());
         let since = call.since.max(begun).max(if call.shard.is_none() { last_step_at } else { begun });
         if labsim::elapsed() < since + Duration::from_millis(for_declared_timeouts(PATIENCE_MS)) {
@@ -142,16 +111,13 @@ impl Cluster {
         }
         // A wrong answer is the better explanation, and may be the cause.
         self.judge_history();
-        let (name, down) = (task.node.name(), self.down());
+        let (name, down) = (node.name(), self.down());
         match self.with_watcher(|watcher| watcher.diagnose(&name, &call, &down)) {
-            Diagnosis::Found(mut finding) => {
-                finding.waited_since = Some(since);
-                self.end(finding.by_omission())
-            }
+            Diagnosis::Found(finding) => self.end(finding.waited_since(since)),
             Diagnosis::SilentGroup(group, text) => {
                 let group = self.raft_of(group);
                 let waits = format!("{name}'s {} does not return", call.method);
-                if let Some(finding) = group.clerk_at_fault(task.node, call.since, since, &waits) {
+                if let Some(finding) = group.clerk_at_fault(node, call.since, since, &waits) {
                     group.end(finding);
                 }
                 group.fail_waiting("NoProgress", since, &Vec::from_iter(0..SERVERS), &text)
@@ -213,12 +179,12 @@ impl Controller {
 
     /// Replaces the student's controller by a new one on the same node.
     pub(crate) fn renew(&mut self) {
-        let node = Node::current().expect("a controller runs on its node");
-        self.inner = self.cluster.programs.controller(self.cluster.network().end(node, self.cluster.store_node()));
+        self.inner = self.cluster.programs.controller(self.cluster.network().end(self.node, self.cluster.store_node()));
     }
 
     fn call<T>(&mut self, method: &'static str, body: impl FnOnce(&mut dyn student::Controller) -> T) -> T {
-        tracked(&self.activity, OpenCall { since: labsim::elapsed(), method, shard: None }, || body(&mut *self.inner))
+        self.cluster
+            .track(self.node, OpenCall { since: labsim::elapsed(), method, shard: None }, || body(&mut *self.inner))
     }
 }
 
@@ -230,7 +196,7 @@ impl TrackedClerk {
         body: impl FnOnce(&mut dyn Clerk) -> Result<T, String>,
     ) -> Result<T, String> {
         let call = OpenCall { since: labsim::elapsed(), method, shard: Some(shard_of(key)) };
-        let result = tracked(&self.activity, call.clone(), || body(&mut *self.inner));
+        let result = self.cluster.track(self.node, call.clone(), || body(&mut *self.inner));
         result.inspect(|_| self.cluster.with_watcher(|watcher| watcher.clerk_returns(&self.name, &call)))
     }
 }
@@ -247,11 +213,4 @@ impl Clerk for TrackedClerk {
     fn append(&mut self, key: &str, value: &str) -> Result<(), String> {
         self.call("append", key, |clerk| clerk.append(key, value))
     }
-}
-
-fn tracked<T>(activity: &Activity, call: OpenCall, body: impl FnOnce() -> T) -> T {
-    *activity.lock() = Some(call);
-    let output = body();
-    *activity.lock() = None;
-    output
 }

@@ -16,14 +16,15 @@ use labsim::rand::Stream;
 use labsim::time::Duration;
 use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, ShardConfig, ShardId};
 
-use crate::actors::{Actor, Controller, Task};
+use crate::actors::Controller;
 use crate::cluster::SERVERS;
 use crate::driver::{Driver, key_of_each_shard, play, toggled};
-use crate::faults::{Act, Copies, Point, Trap};
+use crate::faults::{Act, Point, Trap};
 use crate::student::StepKind::{Delete, Freeze, Install};
 use crate::watch::Purpose;
 use crate::workload::Workload;
 use crate::{PART_4A, PART_4B, PART_4C, RELIABLE};
+use testbed::{Actor, ClientHandle};
 
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4A, "adversary_4a", DRAWN, |lab| run(lab, Level::Moves))
@@ -74,9 +75,9 @@ struct Adversary<'a> {
     /// The shards that the clients use.
     busy: Vec<ShardId>,
     /// The controllers that are held up. A controller that has crashed has no task, and only its last request is left.
-    stragglers: Vec<(Actor<Controller>, Option<Task<()>>)>,
+    stragglers: Vec<(Actor<Controller>, Option<ClientHandle<()>>)>,
     /// The tasks of stragglers that have been released.
-    released: Vec<Task<()>>,
+    released: Vec<ClientHandle<()>>,
 }
 
 fn run(lab: &Lab, level: Level) {
@@ -86,10 +87,11 @@ fn run(lab: &Lab, level: Level) {
         let groups = [FIRST_GROUP].into_iter().chain(store.join_new(1 + lab.below(2) as usize)).collect();
         let first_busy = lab.below(SHARD_COUNT as u64) as usize;
         let busy = Vec::from_iter((0..2 + lab.below(2) as usize).map(|more| (first_busy + 5 * more) % SHARD_COUNT));
-        let copies = |chance| Copies { chance, delay: Duration::from_millis(50)..COPY_DELAY_MAX };
-        let drawn = (copies(pick(&[0.0, 0.5])), copies(pick(&[0.0, 0.1])), pick(&[0.0, 0.1, 0.3]));
+        let delay = Duration::from_millis(50)..COPY_DELAY_MAX;
         let mut faults = store.faults();
-        (faults.step_copies, faults.write_copies, faults.lost_write_replies) = drawn;
+        faults.copy_steps(pick(&[0.0, 0.5]), delay.clone());
+        faults.copy_writes(pick(&[0.0, 0.1]), delay);
+        faults.lose_write_replies(pick(&[0.0, 0.1, 0.3]));
         drop(faults);
 
         let workload = Workload::on(store, 3 + lab.below(2) as usize, &busy, Duration::ZERO..Duration::from_millis(40));
@@ -143,14 +145,14 @@ impl Adversary<'_> {
         if self.store.wait_for_trap(&trap, &change) {
             self.disturb_groups(&trap, current, next);
         }
-        self.store.reconnect(self.store.controller.node);
+        self.store.reconnect(self.store.controller.node());
         self.store.finish(change);
     }
 
     /// A controller is held up for good or for long, and its successors take over.
     fn interrupt_change(&mut self, current: &ShardConfig, next: &ShardConfig) {
         let (first, proposal, begun) = (self.store.add_controller(), next.clone(), labsim::elapsed());
-        let (name, trap) = (first.node.name(), self.set_trap(&first));
+        let (name, trap) = (first.node().name(), self.set_trap(&first));
         let change = first.start(move |controller| {
             // The claim of a crashed controller may have arrived only now.
             controller.recover();
@@ -175,7 +177,7 @@ impl Adversary<'_> {
     fn interrupt(
         &mut self,
         actor: Actor<Controller>,
-        task: Task<()>,
+        task: ClientHandle<()>,
         trap: &Trap,
         current: &ShardConfig,
         next: &ShardConfig,
@@ -192,7 +194,7 @@ impl Adversary<'_> {
         }
         let crashes = self.level == Level::Crashes || self.store.chance(0.2);
         if crashes {
-            actor.node.crash();
+            actor.node().crash();
         }
         self.stragglers.push((actor, (!crashes).then_some(task)));
         true
@@ -204,7 +206,7 @@ impl Adversary<'_> {
             let (rival, next) = (self.store.add_controller(), self.draw_change(current));
             let point = *self.any_of(&[Point::Before(Act::Claim), Point::After(Act::Claim)]);
             if self.store.chance(0.7) {
-                self.store.set_trap(rival.node, &Trap::losing(point));
+                self.store.set_trap(rival.node(), &Trap::losing(point));
             }
             (rival, next)
         };
@@ -221,7 +223,7 @@ impl Adversary<'_> {
         };
         let (loses, holds) = *self.any_of(&[(false, true), (false, true), (true, true), (true, false)]);
         let trap = Trap { skipped, loses, holds, ..Trap::holding(point) };
-        self.store.set_trap(controller.node, &trap);
+        self.store.set_trap(controller.node(), &trap);
         trap
     }
 
@@ -263,7 +265,7 @@ impl Adversary<'_> {
 
     fn release_straggler(&mut self) {
         let (actor, task) = self.stragglers.remove(self.store.below(self.stragglers.len() as u64) as usize);
-        self.store.reconnect(actor.node);
+        self.store.reconnect(actor.node());
         self.released.extend(task);
         if self.level == Level::Crashes {
             self.pause(100, 200); // Only one controller is at work at a time, so its request has to arrive first.

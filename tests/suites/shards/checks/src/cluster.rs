@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, Weak};
 
-use grading::check::{Code, Finding};
 use grading::harness::{Lab, RaftGroup, Setup};
-use grading::testbed::{Group, Testbed};
 use labrpc::{CallPhase, Network, ObservedMessage};
 use labsim::decision::Kind;
 use labsim::links::{self, Link};
@@ -14,10 +12,14 @@ use labsim::node::{Node, NodeId};
 use labsim::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use shard_config::GroupId;
+use testbed::check::{Code, Finding};
+use testbed::{Group, Testbed};
 
 use crate::faults::Faults;
 use crate::student::{Echo, PROGRAMS, Programs, Reply, Step};
+use crate::watch::OpenCall;
 use crate::watch::{Purpose, Route, Watcher};
+use testbed::History;
 
 /// The number of servers in each group.
 pub(crate) const SERVERS: usize = 3;
@@ -45,6 +47,8 @@ struct Shared {
     methods: Mutex<BTreeSet<&'static str>>,
     watcher: Mutex<Watcher>,
     faults: Mutex<Faults>,
+    /// The calls of clerks and controllers, each under the number of its node.
+    calls: Mutex<History<OpenCall, ()>>,
     /// Each step that a controller has sent, with its group.
     sent_steps: Mutex<BTreeMap<(Step, GroupId), Echo>>,
     /// The network, for as long as the test runs. Its observer must not own it.
@@ -70,6 +74,7 @@ impl Cluster {
             methods: Mutex::default(),
             watcher: Mutex::new(Watcher::new()),
             faults: Mutex::default(),
+            calls: Mutex::default(),
             sent_steps: Mutex::default(),
             network: lab.network().clone(),
         });
@@ -84,7 +89,7 @@ impl Cluster {
         let id = self.groups.lock().len() as GroupId + 1;
         let (programs, max_raft_state, shared) = (self.programs, self.max_raft_state, Arc::downgrade(&self.shared));
         let setup = Setup::reliable(SERVERS).key_value(max_raft_state);
-        let group = self.raft_group_with(&format!("g{id}"), &setup, move |_, start| {
+        let group = RaftGroup::with_constructor(self, &format!("g{id}"), &setup, move |_, start| {
             let server = programs.server(id, start, max_raft_state);
             if let Some(shared) = shared.upgrade().filter(|shared| shared.methods.lock().is_empty()) {
                 let names = Vec::from_iter(server.service().names());
@@ -140,7 +145,7 @@ impl Cluster {
 
     /// Repairs the links of a controller, and removes its trap. The requests that were held back are delivered.
     pub(crate) fn reconnect(&self, controller: Node) {
-        self.faults().traps.remove(&controller.id());
+        self.faults().remove_trap(controller);
         self.shared.change_links_from(controller, |link| *link = Link::PERFECT);
     }
 
@@ -159,6 +164,10 @@ impl Cluster {
             }
         }
         self.run_for(ECHO_TIME);
+    }
+
+    pub(crate) fn calls(&self) -> MutexGuard<'_, History<OpenCall, ()>> {
+        self.shared.calls.lock()
     }
 
     pub(crate) fn faults(&self) -> MutexGuard<'_, Faults> {
@@ -183,7 +192,7 @@ impl Shared {
         let mut watcher = self.watcher.lock();
         let (output, findings) = (body(&mut watcher), watcher.take_findings());
         drop(watcher); // A finding may end the run.
-        findings.into_iter().for_each(grading::watch::report);
+        findings.into_iter().for_each(testbed::report);
         output
     }
 
@@ -228,8 +237,12 @@ impl Shared {
             self.sent_steps.lock().entry((*step, group)).or_insert(echo);
         }
         let fate = self.faults.lock().fate(message, &purpose);
-        fate.diversion.into_iter().for_each(|diversion| self.network.divert(message.call, message.moment, diversion));
-        fate.held.into_iter().for_each(|controller| self.change_links_from(controller, |link| link.held = true));
+        if let Some(diversion) = fate.diversion {
+            self.network.divert(message.call, message.moment, diversion);
+        }
+        if let Some(controller) = fate.held {
+            self.change_links_from(controller, |link| link.held = true);
+        }
     }
 
     /// Ends the run if a request names a method that the groups lack. Its caller would otherwise repeat it for ever.
@@ -240,7 +253,7 @@ impl Shared {
             let text =
                 format!("{caller} calls the method `{method}`, and the service of a group's server has only `{known}`");
             drop(methods);
-            grading::watch::report(Finding::quoting(Code::UnknownMethod, text));
+            testbed::report(Finding::quoting(Code::UnknownMethod, text));
         }
     }
 

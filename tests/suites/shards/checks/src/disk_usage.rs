@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use grading::check::{Code, Finding};
 use grading::harness::RaftGroup;
 use shard_config::{GroupId, shard_of};
+use testbed::check::{Code, Finding};
 
 use crate::cluster::SERVERS;
 use crate::driver::Driver;

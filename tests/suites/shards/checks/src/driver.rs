@@ -5,14 +5,15 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use grading::check::{Code, Finding};
 use grading::harness::{Client, Lab};
 use labsim::time::Duration;
 use shard_config::{FIRST_GROUP, GroupId, SHARD_COUNT, ShardConfig, shard_of};
+use testbed::check::{Code, Finding};
 
-use crate::actors::{Actor, Controller, Task};
+use crate::actors::Controller;
 use crate::cluster::Cluster;
 use crate::watch::Watcher;
+use testbed::{Actor, ClientHandle};
 
 /// The number of keys that [`Driver::fill`] writes. They are in all shards.
 pub(crate) const KEYS: usize = 60;
@@ -87,7 +88,7 @@ impl Driver {
     }
 
     /// Lets a new controller begin the change to `next`. No other controller may be at work.
-    pub(crate) fn begin_change(&self, next: ShardConfig) -> Task<()> {
+    pub(crate) fn begin_change(&self, next: ShardConfig) -> ClientHandle<()> {
         self.controller.start(move |controller| {
             controller.renew();
             controller.change_alone(&next);
@@ -146,7 +147,7 @@ impl Driver {
     }
 
     /// Lets the driver's client begin to append a new value to each of these keys.
-    pub(crate) fn begin_appends(&mut self, keys: impl IntoIterator<Item = String>) -> Task<()> {
+    pub(crate) fn begin_appends(&mut self, keys: impl IntoIterator<Item = String>) -> ClientHandle<()> {
         let appends = Vec::from_iter(keys.into_iter().map(|key| (key, self.new_value())));
         appends.iter().for_each(|(key, value)| self.values.entry(key.clone()).or_default().push_str(value));
         self.client.start(move |client| appends.iter().for_each(|(key, value)| client.append(key, value)))
@@ -163,7 +164,7 @@ impl Driver {
     }
 
     /// Lets `client` begin to check the keys for which `is_wanted` is true.
-    pub(crate) fn begin_check(&self, client: &Actor<Client>, is_wanted: impl Fn(&str) -> bool) -> Task<()> {
+    pub(crate) fn begin_check(&self, client: &Actor<Client>, is_wanted: impl Fn(&str) -> bool) -> ClientHandle<()> {
         let (mut values, cluster) = (self.values.clone(), self.cluster.clone());
         values.retain(|key, _| is_wanted(key));
         client.start(move |client| {
@@ -189,7 +190,7 @@ impl Driver {
         self.run_for(Duration::from_secs(1));
         if let Some((_, read)) = waiting.iter().find(|(_, read)| read.is_done()) {
             let text =
-                format!("{} has read a shard of g{group} while all servers of that group are down", read.node.name());
+                format!("{} has read a shard of g{group} while all servers of that group are down", read.node().name());
             self.end(Finding::quoting(Code::ForeignShardServed, text));
         }
         self.bring_up(group);

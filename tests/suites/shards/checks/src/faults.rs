@@ -4,17 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-use labrpc::{CallPhase, Diversion, ObservedMessage};
-use labsim::decision::{self, Kind, Name};
+use labrpc::{Diversion, ObservedMessage};
 use labsim::node::{Node, NodeId};
-use labsim::rand::Stream;
 use labsim::time::Duration;
+use testbed::{Fault, FaultRule, Leg, MessageId};
 
 use crate::student::StepKind;
 use crate::watch::Purpose;
-
-/// The base of the ids under which the shrinker knows each node's copied and lost messages. Those of links are lower.
-const OWNERS: u64 = 1 << 63;
 
 /// Something that a controller does in a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -61,21 +57,21 @@ impl Trap {
     }
 }
 
-/// The probability with which a request arrives a second time, and the delay of that copy.
-#[derive(Clone, Default)]
-pub(crate) struct Copies {
-    pub(crate) chance: f64,
-    pub(crate) delay: Range<Duration>,
+/// The messages that can meet a random fault. The store of configurations gets no copies, as part 1A promises of its
+/// first replies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Traffic {
+    StepRequests,
+    WriteRequests,
+    /// The `Ok` for a clerk's write.
+    WriteReplies,
 }
 
-/// The faults that are in force. The store of configurations gets no copies, as part 1A promises of its first replies.
+/// The faults that are in force.
 #[derive(Default)]
 pub(crate) struct Faults {
-    pub(crate) traps: BTreeMap<NodeId, Trap>,
-    pub(crate) step_copies: Copies,
-    pub(crate) write_copies: Copies,
-    /// The probability that the `Ok` for a clerk's write is lost.
-    pub(crate) lost_write_replies: f64,
+    traps: BTreeMap<NodeId, (Trap, FaultRule<Point>)>,
+    random: Vec<FaultRule<Traffic>>,
     /// For each node, the number of its messages that could have been copied or lost.
     counts: BTreeMap<NodeId, u64>,
 }
@@ -89,20 +85,47 @@ pub(crate) struct Fate {
 }
 
 impl Faults {
-    /// Decides the fate of a request that leaves, or of an `Ok` that leaves.
-    pub(crate) fn fate(&mut self, message: &ObservedMessage<'_>, purpose: &Purpose) -> Fate {
-        let is_request = message.moment == CallPhase::RequestLeaves;
-        if let Some(trap) = self.sprung_trap(message.caller.id(), purpose, is_request) {
-            let (diversion, held) = (trap.loses.then_some(Diversion::Lose), trap.holds.then_some(message.caller));
-            if diversion.is_some() || !is_request {
-                return Fate { diversion, held };
-            }
-            return Fate { held, diversion: self.random_fault(message, purpose) };
-        }
-        Fate { diversion: self.random_fault(message, purpose), held: None }
+    pub(crate) fn set_trap(&mut self, controller: Node, trap: &Trap) {
+        let rule = FaultRule::on(trap.point).skip(trap.skipped).once();
+        let rule = if trap.loses { rule.then(Fault::Lose) } else { rule };
+        self.traps.insert(controller.id(), (trap.clone(), rule));
     }
 
-    fn sprung_trap(&mut self, controller: NodeId, purpose: &Purpose, is_request: bool) -> Option<Trap> {
+    pub(crate) fn remove_trap(&mut self, controller: Node) {
+        self.traps.remove(&controller.id());
+    }
+
+    /// Lets the request of each step arrive a second time with this probability, after `delay`.
+    pub(crate) fn copy_steps(&mut self, chance: f64, delay: Range<Duration>) {
+        self.set_rule(FaultRule::on(Traffic::StepRequests).chance(chance).then(Fault::Duplicate(delay)));
+    }
+
+    /// Lets the request of each write arrive a second time with this probability, after `delay`.
+    pub(crate) fn copy_writes(&mut self, chance: f64, delay: Range<Duration>) {
+        self.set_rule(FaultRule::on(Traffic::WriteRequests).chance(chance).then(Fault::Duplicate(delay)));
+    }
+
+    /// Loses the `Ok` for each write with this probability.
+    pub(crate) fn lose_write_replies(&mut self, chance: f64) {
+        self.set_rule(FaultRule::on(Traffic::WriteReplies).chance(chance).then(Fault::Lose));
+    }
+
+    fn set_rule(&mut self, rule: FaultRule<Traffic>) {
+        self.random.retain(|other| other.selector() != rule.selector());
+        self.random.push(rule);
+    }
+
+    /// Decides the fate of a request that leaves, or of an `Ok` that leaves.
+    pub(crate) fn fate(&mut self, message: &ObservedMessage<'_>, purpose: &Purpose) -> Fate {
+        let is_request = Leg::leaving(message) == Some(Leg::Request);
+        let mut fate = self.spring_trap(message, purpose, is_request).unwrap_or_default();
+        if fate.diversion.is_none() {
+            fate.diversion = self.random_fault(message, purpose, is_request);
+        }
+        fate
+    }
+
+    fn spring_trap(&mut self, message: &ObservedMessage<'_>, purpose: &Purpose, is_request: bool) -> Option<Fate> {
         let act = match purpose {
             Purpose::Lookup => Act::Lookup,
             Purpose::Claim(_) => Act::Claim,
@@ -111,39 +134,38 @@ impl Faults {
             Purpose::Read(_) | Purpose::Write(_) | Purpose::Other => return None,
         };
         let point = if is_request { Point::Before(act) } else { Point::After(act) };
-        let trap = self.traps.get_mut(&controller).filter(|trap| trap.point == point)?;
-        if trap.skipped > 0 {
-            trap.skipped -= 1;
+        let controller = message.caller;
+        let (_, rule) = self.traps.get_mut(&controller.id()).filter(|(_, rule)| *rule.selector() == point)?;
+        let diversion = rule.apply(message, || next_id(&mut self.counts, controller));
+        if !rule.has_hit() {
             return None;
         }
+        let (trap, _) = self.traps.remove(&controller.id())?;
         trap.sprung.get_or_init(|| purpose.clone());
-        self.traps.remove(&controller)
+        Some(Fate { diversion, held: trap.holds.then_some(controller) })
     }
 
-    fn random_fault(&mut self, message: &ObservedMessage<'_>, purpose: &Purpose) -> Option<Diversion> {
-        let (chance, delay) = match (purpose, message.moment) {
-            (Purpose::Step(_), CallPhase::RequestLeaves) => (self.step_copies.chance, Some(&self.step_copies.delay)),
-            (Purpose::Write(_), CallPhase::RequestLeaves) => (self.write_copies.chance, Some(&self.write_copies.delay)),
-            (Purpose::Write(_), _) => (self.lost_write_replies, None),
+    fn random_fault(
+        &mut self,
+        message: &ObservedMessage<'_>,
+        purpose: &Purpose,
+        is_request: bool,
+    ) -> Option<Diversion> {
+        let traffic = match purpose {
+            Purpose::Step(_) if is_request => Traffic::StepRequests,
+            Purpose::Write(_) if is_request => Traffic::WriteRequests,
+            Purpose::Write(_) => Traffic::WriteReplies,
             _ => return None,
         };
-        if chance == 0.0 {
-            return None;
-        }
-        let (owner, nth) = (u64::from(message.caller.id().0), self.counts.entry(message.caller.id()).or_default());
-        *nth += 1;
-        let mut draws = Stream::new(labsim::seed().unwrap_or_default(), "message fault", owner, *nth);
-        if !draws.chance(chance) {
-            return None;
-        }
-        let (caller, method) = (message.caller.name(), message.method);
-        let Some(delay) = delay.map(|delay| draws.between(delay.clone())) else {
-            let text = || format!("the reply to a {method} of {caller} is lost");
-            return decision::keeps(Name(Kind::Loss, OWNERS + owner, *nth), text).then_some(Diversion::Lose);
-        };
-        let text = || format!("a {method} of {caller} arrives again after {} ms", delay.as_millis());
-        decision::keeps(Name(Kind::Duplicate, OWNERS + owner, *nth), text).then_some(Diversion::Duplicate(delay))
+        let rule = self.random.iter_mut().find(|rule| *rule.selector() == traffic)?;
+        rule.apply(message, || next_id(&mut self.counts, message.caller))
     }
+}
+
+fn next_id(counts: &mut BTreeMap<NodeId, u64>, caller: Node) -> MessageId {
+    let nth = counts.entry(caller.id()).or_default();
+    *nth += 1;
+    MessageId::new("message fault", caller.id().0.into(), *nth)
 }
 
 impl std::fmt::Display for Point {

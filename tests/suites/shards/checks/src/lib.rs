@@ -18,8 +18,7 @@
 //! | `steps.rs` | the steps of the handouts |
 //! | `page/` | the chart of the shards and the lab's words on the HTML page of a run |
 //!
-//! Boundary: knows `grading`, and a student's programs by the interface in [`student`]. Nothing in `grading` knows this
-//! crate: `tests/src/sharded_store.rs` registers it.
+//! Boundary: knows `grading`, and a student's programs by the interface in [`student`].
 
 mod actors;
 mod adversary;
@@ -35,7 +34,7 @@ pub mod student;
 mod watch;
 mod workload;
 
-use grading::suites::{LinkedLab, Part, RunLimits, Setup};
+use grading::suites::{Part, RunLimits, Setup};
 
 const PART_4A: Part = Part { name: "4a", title: "moving shards" };
 const PART_4B: Part = Part { name: "4b", title: "a controller fails" };
@@ -54,8 +53,10 @@ const PAGE_SCRIPT: &str = concat!(
     include_str!("page/hooks.js"),
 );
 
-/// The tests and the steps of parts 4A, 4B and 4C.
-pub const LAB: LinkedLab =
-    LinkedLab::new(&[part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS], steps::STEPS)
-        .with_limits(RunLimits::SERVICE)
-        .with_page_script(PAGE_SCRIPT);
+grading::register_lab! {
+    tests: [part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS],
+    steps: [steps::STEPS],
+    rules: include_str!("../../docs/rules.md"),
+    limits: RunLimits::SERVICE,
+    page_script: PAGE_SCRIPT,
+}

@@ -267,7 +267,7 @@ fn miss_change(store: &mut Driver) {
 /// lost, so that writes are retried across restarts (Concurrent3).
 fn concurrent_3(store: &mut Driver) {
     let others = [store.add_group(), store.add_group()];
-    store.faults().lost_write_replies = 0.3;
+    store.faults().lose_write_replies(0.3);
     let workload = Workload::on_all_shards(store, 10);
     let up_to_900_ms = || store.run_for(Duration::from_millis(store.below(900)));
     let end = labsim::elapsed() + 12 * SECOND;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use grading::check::{Code, Finding};
 use grading::suites::{LabTest, test};
 use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::time::Duration;
 use parking_lot::Mutex;
 use shard_config::{FIRST_GROUP, GroupId};
+use testbed::check::{Code, Finding};
 
 use crate::driver::{Driver, LOOP_PAUSE, play, toggled};
 use crate::{PART_4B, RELIABLE};
@@ -77,14 +77,14 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
     store.run_for(Duration::from_millis(1000 + store.below(400)));
     store.take_down(FIRST_GROUP);
     store.run_for(Duration::from_secs(1));
-    store.cut_off(first.node);
+    store.cut_off(first.node());
     is_over.store(true, Ordering::Relaxed);
     store.run_for(Duration::from_millis(if predecessor == Predecessor::Returns { 1000 } else { 200 }));
     store.bring_up(FIRST_GROUP);
 
     // A change that has not reached any group may be forgotten.
     let proposal = last_proposal.lock().clone();
-    let has_begun = |since| store.with_watcher(|watcher| watcher.has_called_a_group(&first.node.name(), since));
+    let has_begun = |since| store.with_watcher(|watcher| watcher.has_called_a_group(&first.node().name(), since));
     let interrupted = proposal.clone().filter(|(_, since)| has_begun(*since));
     store.finish(store.add_controller().start(move |controller| match interrupted {
         Some((next, _)) => controller.recover_to(&next),
@@ -100,9 +100,9 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
     store.take_down(group);
 
     match predecessor {
-        Predecessor::StaysAway => first.node.crash(),
+        Predecessor::StaysAway => first.node().crash(),
         Predecessor::Returns => {
-            store.reconnect(first.node);
+            store.reconnect(first.node());
             store.finish(changes);
         }
     }

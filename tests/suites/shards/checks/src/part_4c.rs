@@ -83,14 +83,14 @@ fn partition_controller_join(store: &mut Driver) {
     let proposal = joined.clone();
     let join = first.start(move |controller: &mut Controller| controller.change_to(&proposal));
     store.run_for(SECOND);
-    store.cut_off(first.node);
+    store.cut_off(first.node());
     store.run_for(SECOND);
 
     store.bring_up(group);
     store.finish(store.add_controller().start(move |controller| controller.recover_to(&joined)));
     store.append_all();
 
-    store.reconnect(first.node);
+    store.reconnect(first.node());
     store.finish(join);
     store.run_for(SECOND);
     store.check();

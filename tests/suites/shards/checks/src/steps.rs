@@ -4,13 +4,14 @@ use grading::suites::{HandoutStep, step};
 use labsim::time::Duration;
 use shard_config::{FIRST_GROUP, GroupId, ShardConfig, ShardId};
 
-use crate::actors::{Actor, Controller, Task};
+use crate::actors::Controller;
 use crate::cluster::Cluster;
 use crate::driver::{Driver, key_of_each_shard, play};
 use crate::faults::{Act, Point, Trap};
 use crate::part_4a::{init_query, static_one_group};
 use crate::student::StepKind::{Delete, Freeze, Install};
 use crate::{PART_4A, PART_4B, PART_4C, RELIABLE};
+use testbed::{Actor, ClientHandle};
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_4A, 1, "step_query_4a", RELIABLE, init_query)
@@ -202,9 +203,9 @@ fn moving_key() -> String {
 }
 
 /// Lets a new controller begin the change to `next`, and waits until it has met the trap.
-fn begin_until(store: &Driver, next: &ShardConfig, trap: &Trap) -> (Actor<Controller>, Task<Duration>) {
+fn begin_until(store: &Driver, next: &ShardConfig, trap: &Trap) -> (Actor<Controller>, ClientHandle<Duration>) {
     let (actor, next) = (store.add_controller(), next.clone());
-    store.set_trap(actor.node, trap);
+    store.set_trap(actor.node(), trap);
     let change = actor.start(move |controller| controller.change_to(&next));
     let has_sprung = store.wait_for_trap(trap, &change);
     store
@@ -227,10 +228,10 @@ fn one_group(store: &mut Driver) {
 
 fn once(store: &mut Driver) {
     store.put_all(key_of_each_shard(), 0);
-    store.faults().lost_write_replies = 1.0;
+    store.faults().lose_write_replies(1.0);
     let append = store.begin_appends([moving_key()]);
     store.run_for(SECOND / 2);
-    store.faults().lost_write_replies = 0.0;
+    store.faults().lose_write_replies(0.0);
     store.finish(append);
     store.check();
 }
@@ -261,7 +262,7 @@ fn while_frozen(store: &mut Driver, restarts: bool) {
     let append = store.begin_appends([moving_key()]);
     store.run_for(SECOND);
 
-    store.reconnect(actor.node);
+    store.reconnect(actor.node());
     store.finish(change);
     store.finish(read);
     store.finish(append);
@@ -289,11 +290,11 @@ fn restart(store: &mut Driver) {
 
 fn session_moves(store: &mut Driver) {
     let (_, next) = prepare_move(store);
-    store.faults().lost_write_replies = 1.0;
+    store.faults().lose_write_replies(1.0);
     let append = store.begin_appends([moving_key()]);
     store.run_for(SECOND / 2);
     store.change_to(next);
-    store.faults().lost_write_replies = 0.0;
+    store.faults().lose_write_replies(0.0);
     store.finish(append);
     store.check();
 }
@@ -322,7 +323,7 @@ fn crash_after(store: &mut Driver, kind: crate::student::StepKind) {
     let (group, next) = prepare_move(store);
     let next = next.assign(SHARD + 1, group);
     let (actor, _) = begin_until(store, &next, &Trap { loses: true, ..Trap::holding(Point::After(Act::Step(kind))) });
-    actor.node.crash();
+    actor.node().crash();
     recover_to(store, next);
     store.check();
 }
@@ -333,9 +334,9 @@ fn rivals(store: &mut Driver, is_doubtful: bool) {
     let (loser, lost) =
         begin_until(store, &next, &Trap { loses: is_doubtful, ..Trap::holding(Point::Before(Act::Claim)) });
     let (winner, won) = begin_until(store, &other, &Trap::holding(Point::After(Act::Claim)));
-    store.reconnect(loser.node);
+    store.reconnect(loser.node());
     store.run_for(3 * SECOND);
-    store.reconnect(winner.node);
+    store.reconnect(winner.node());
     store.finish(lost);
     store.finish(won);
     store.change_to(with_shard_at(&store.query(), SHARD + 2, group));
@@ -355,7 +356,7 @@ fn wrong_number(store: &mut Driver) {
 
 fn doubtful_win(store: &mut Driver) {
     let (_, next) = prepare_move(store);
-    store.set_trap(store.controller.node, &Trap::losing(Point::After(Act::Claim)));
+    store.set_trap(store.controller.node(), &Trap::losing(Point::After(Act::Claim)));
     store.change_to(next);
     store.check();
 }
@@ -369,7 +370,7 @@ fn returns(store: &mut Driver, kind: crate::student::StepKind) {
     if kind == Freeze {
         store.take_down(group);
     }
-    store.reconnect(actor.node);
+    store.reconnect(actor.node());
     store.finish(change);
     store.query();
     store.check();

@@ -1,6 +1,6 @@
 //! The interface through which the tests reach a student's sharded store, and read its messages.
 //!
-//! `tests/src/sharded_store.rs` implements it.
+//! `tests/suites/shards/adapter/src/lib.rs` implements it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use grading::student::{Clerk, Server, Start};
 use labrpc::{ClientEnd, Message, Service};
 pub use shard_config::{ConfigNumber, GroupId, ShardConfig, ShardId};
 
-/// The registered programs. The crate `tests` adds them at link time.
+/// The registered programs. The adapter adds them at link time.
 #[linkme::distributed_slice]
 pub static PROGRAMS: [&'static dyn Programs];
 

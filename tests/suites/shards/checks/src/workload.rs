@@ -8,8 +8,8 @@ use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::time::Duration;
 use shard_config::{SHARD_COUNT, ShardId, shard_of};
 
-use crate::actors::Task;
 use crate::driver::Driver;
+use testbed::ClientHandle;
 
 /// The usual pause between two calls of a client. It keeps a history of many seconds short.
 pub(crate) const PAUSE: Range<Duration> = Duration::ZERO..Duration::from_millis(100);
@@ -18,7 +18,7 @@ pub(crate) const PAUSE: Range<Duration> = Duration::ZERO..Duration::from_millis(
 pub(crate) struct Workload {
     keys: Vec<String>,
     is_over: Arc<AtomicBool>,
-    clients: Vec<Task<()>>,
+    clients: Vec<ClientHandle<()>>,
 }
 
 impl Workload {

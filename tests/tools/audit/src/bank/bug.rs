@@ -1,4 +1,4 @@
-//! Parses the files in `tests/bugs`, each of which describes a bug to plant in the solution.
+//! Parses the files in the labs' folders `bugs`, each of which describes a bug to plant in the solution.
 //!
 //! ```text
 //! # 02: an entry of an older term is committed by counting replicas
@@ -17,10 +17,11 @@
 
 use std::path::Path;
 
-use super::FOLDER;
+use course_config::layout::BUGS;
+
 use super::edit::Edit;
 use super::header_parser;
-use ::tests::check::IDS;
+use ::tests::check::RuleId;
 
 /// A known bug that can be planted in the solution, with its description and its source edits.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,7 +51,7 @@ impl Bug {
         let number = name.split('-').next().unwrap_or_default();
         let (title, [part, breaks, leads_to, named_by]) = header_parser::parse(text, number, KEYS)?;
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
-        let is_unknown = |id: &&String| !IDS.contains(&id.as_str());
+        let is_unknown = |id: &&String| RuleId::find(id).is_none();
         if let Some(id) = named_by.iter().find(is_unknown) {
             return Err(format!("`{id}` is no id of a rule or a promise"));
         }
@@ -58,24 +59,27 @@ impl Bug {
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
-    /// Returns whether the command-line argument `word` selects this bug: by its number, its name or a piece of its
-    /// name.
+    /// Returns whether the command-line argument `word` selects this bug: by its number, a piece of its name, or its
+    /// part.
     pub fn matches(&self, word: &str) -> bool {
         let number = self.name.split('-').next().unwrap_or_default();
         let is_number = |word: &str| word.parse::<u32>().is_ok_and(|word| number.parse() == Ok(word));
-        if word.chars().all(|letter| letter.is_ascii_digit()) { is_number(word) } else { self.name.contains(word) }
+        if word.chars().all(|letter| letter.is_ascii_digit()) {
+            return is_number(word);
+        }
+        self.name.contains(word) || self.part == word
     }
 }
 
-/// Reads all bug files in the workspace's `tests/bugs`, in the order of their numbers.
+/// Reads the bug files of all labs, in the order of their names.
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
-    let bugs = header_parser::read_all(workspace, FOLDER, "bug", Bug::parse);
+    let bugs = header_parser::read_all(workspace, BUGS, "bug", Bug::parse);
     bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
 }
 
 /// Reads the mistakes that are modelled on real projects. They are beside the bank, and no scenario aims at them.
 pub fn load_hard(workspace: &Path) -> Result<Vec<Bug>, String> {
-    header_parser::read_all(workspace, &format!("{FOLDER}/hard"), "bug", Bug::parse)
+    header_parser::read_all(workspace, &format!("{BUGS}/hard"), "bug", Bug::parse)
 }
 
 #[cfg(test)]
@@ -102,7 +106,9 @@ with     two
         assert_eq!(bug.leads_to, "A follower that is thought to have what it has lost.");
         assert_eq!(bug.named_by, ["StaleReply", "Figure3.StateMachineSafety"]);
         assert_eq!(bug.edits.len(), 1);
-        for (word, is_meant) in [("7", true), ("07", true), ("stale", true), ("70", false), ("fresh", false)] {
+        for (word, is_meant) in
+            [("7", true), ("07", true), ("stale", true), ("70", false), ("fresh", false), ("2b", true)]
+        {
             assert_eq!(bug.matches(word), is_meant, "{word}");
         }
     }

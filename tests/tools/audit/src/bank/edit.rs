@@ -51,7 +51,7 @@ impl Edit {
             match keyword {
                 _ if keyword != "with" && replace.is_some() => return Err(at("`with` is due: it says by what")),
                 "in" if rest.is_empty() => return Err(at("`in` without a file")),
-                "in" => file = Some(text),
+                "in" => file = Some(course_config::present_path(&text)),
                 "replace" if text.trim().is_empty() => return Err(at("`replace` without what")),
                 "replace" => replace = Some(text),
                 _ => {

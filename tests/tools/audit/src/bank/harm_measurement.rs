@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
-use grading::check::{Code, Harm};
+use grading::check::{CodeDefinition, Harm};
 use grading::suites::{LabTest, Registry};
 use runner::run::{HarmSearch, HarmSearcher, Pool, Setting, TestCase};
 use serde::Serialize;
@@ -13,7 +13,7 @@ use serde::Serialize;
 pub struct ShownHarm {
     bug: String,
     /// The code of the first violation that the tests of the bug's part find.
-    violation: Option<Code>,
+    violation: Option<CodeDefinition>,
     /// The harm that the search has found.
     pub harm: Option<Harm>,
     /// The test of the harmful run.
@@ -40,7 +40,7 @@ impl ShownHarm {
         let search = searcher.finish(true)?;
         Ok(Self {
             bug: bug.to_owned(),
-            violation: search.violation.as_ref().map(|violation| violation.code),
+            violation: search.violation.as_ref().map(|violation| violation.definition()),
             harm: search.harm(),
             test: search.harmful.as_ref().map(|report| name_of(report.run.job.case)),
             runs: search.all_runs(),
@@ -57,7 +57,8 @@ fn name_of(case: TestCase) -> String {
 impl fmt::Display for ShownHarm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { bug, runs, panics, cpu_s, .. } = self;
-        let (violation, test) = (self.violation.map_or("none", Code::name), self.test.as_deref().unwrap_or(""));
+        let (violation, test) =
+            (self.violation.map_or("none", CodeDefinition::name), self.test.as_deref().unwrap_or(""));
         let harm = self.harm.map_or("NOT FOUND", Harm::clause);
         write!(f, "| {bug} | {violation} | {harm} | {test} | {runs} | {panics} | {cpu_s:.1} |")
     }

@@ -1,4 +1,4 @@
-//! Reads the files in `tests/bugs` and `tests/habits` (planted bugs and harmless quirks), and parses their headers.
+//! Reads the files in the labs' folders `bugs` and `habits`, and parses their headers.
 //!
 //! ```text
 //! # LABEL: a title in one line
@@ -32,22 +32,28 @@ pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) ->
     Ok((title.to_owned(), values))
 }
 
-/// Reads the files with this extension in a folder of the workspace, in the order of their names. `parse` gets a file's
-/// name without the extension, and its text.
+/// Reads the files with this extension in the folder `folder` of each lab, in the order of their names. `parse` gets a
+/// file's name without the extension, and its text.
 pub(crate) fn read_all<T>(
     workspace: &Path,
     folder: &str,
     extension: &str,
     parse: impl Fn(&str, &str) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {
-    let entries = fs::read_dir(workspace.join(folder)).map_err(|error| format!("{folder}: {error}"))?;
-    let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    // Earlier releases had these folders directly in `tests`, where an instructor's own files may still lie.
+    let parents = course_config::layout::lab_folders(workspace).into_iter().chain(["tests".to_owned()]);
+    let mut paths = Vec::new();
+    for folder in parents.map(|parent| workspace.join(parent).join(folder)).filter(|folder| folder.is_dir()) {
+        let entries = fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        paths.extend(entries.filter_map(|entry| Some(entry.ok()?.path())));
+    }
     paths.retain(|path| path.extension().is_some_and(|own| own == extension));
-    paths.sort_unstable();
+    paths.sort_unstable_by(|one, other| one.file_name().cmp(&other.file_name()));
     let read = |path: &std::path::PathBuf| {
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let shown = path.strip_prefix(workspace).unwrap_or(path).display();
         let text = fs::read_to_string(path).map_err(|error| error.to_string());
-        text.and_then(|text| parse(&name, &text)).map_err(|error| format!("{folder}/{name}.{extension}: {error}"))
+        text.and_then(|text| parse(&name, &text)).map_err(|error| format!("{shown}: {error}"))
     };
     paths.iter().map(read).collect()
 }

@@ -12,7 +12,7 @@ use std::process::Command;
 use serde::{Deserialize, Serialize};
 
 use super::detection_trial::setting;
-use ::tests::check::{Class, Code};
+use ::tests::check::{Class, CodeDefinition};
 use ::tests::run::{Job, Jobs, supervise_runs};
 use ::tests::suites::{self, LabTest, Weights};
 use ::tests::watch::Strictness;
@@ -28,7 +28,7 @@ pub struct Harm {
     /// planted bug. `None` if there were no findings.
     class: Option<Class>,
     /// The codes of the most severe findings (failures or warnings) from grading the solution with the planted bug.
-    codes: BTreeSet<Code>,
+    codes: BTreeSet<CodeDefinition>,
     points: f64,
     of: u64,
     /// True if the part is limited, for harm or for a rule that needs no harm.
@@ -48,12 +48,12 @@ pub struct Harm {
 #[serde(untagged)]
 enum Line {
     Summary { parts: Vec<PartLine> },
-    Run { code: Option<Code>, warnings: Vec<WarningLine> },
+    Run { code: Option<CodeDefinition>, warnings: Vec<WarningLine> },
 }
 
 #[derive(Deserialize)]
 struct WarningLine {
-    code: Code,
+    code: CodeDefinition,
 }
 
 #[derive(Deserialize)]
@@ -72,7 +72,7 @@ fn grade(
     tests: &[&'static LabTest],
     first_seed: u64,
     workers: usize,
-) -> Result<(PartLine, BTreeSet<Code>), String> {
+) -> Result<(PartLine, BTreeSet<CodeDefinition>), String> {
     let mut command = Command::new(program);
     command.current_dir(root).env_remove("LAB_STRICT").arg("run").args(tests.iter().map(|test| test.name));
     command.args(["--json", &format!("--seeds={first_seed}.."), &format!("--jobs={workers}")]);
@@ -121,7 +121,7 @@ impl Harm {
                     harm.adversary_runs += 1;
                     let violation = run.finding.as_ref().filter(|finding| finding.class() == Class::Safety);
                     harm.refuted_by =
-                        violation.map(|finding| format!("{} in {}", finding.code, run.result.arguments()));
+                        violation.map(|finding| format!("{} in {}", finding.definition(), run.result.arguments()));
                     if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
                 },
             )?;

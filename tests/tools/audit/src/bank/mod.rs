@@ -2,7 +2,7 @@
 //!
 //! Suites that are always green prove nothing. So each bug of the bank is put into a copy of the
 //! solution, and the copy goes through the same graded run as a student's Raft. The solution itself
-//! reads as if the bank did not exist: a bug is a file in `tests/bugs`, an edit with its story.
+//! reads as if the bank did not exist: a bug is a file in its lab's folder `bugs`, an edit with its story.
 //!
 //! The solution's own assertions are also removed from a copy (`tests/suites/raft/bugs/assertions.edit`): a
 //! student's Raft has none, and the bank measures the suites alone.
@@ -28,7 +28,5 @@ pub use self::result_table::{HEADING, Row, block_line};
 pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits};
 pub use self::shrink_measurement::Shrunk;
 
-/// The folder with the bug files, relative to the workspace root.
-pub const FOLDER: &str = "tests/bugs";
 /// The path of the edit file that removes the solution's own assertions before a bug is tested.
 pub const ASSERTIONS: &str = "tests/suites/raft/bugs/assertions.edit";

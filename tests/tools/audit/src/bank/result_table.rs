@@ -9,7 +9,7 @@ use super::bug::Bug;
 use super::detection_trial::Block;
 use super::lost_points::Harm;
 use super::shrink_measurement::Shrunk;
-use ::tests::check::{Class, Code, Rule};
+use ::tests::check::{Class, RuleId};
 
 /// The percentage of trials in which the tests must detect a planted bug for it to count as found. A trial runs the
 /// tests with as many seeds as grading uses.
@@ -77,7 +77,7 @@ impl Row<'_> {
     fn mostly(&self) -> String {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for detection in self.blocks.iter().filter_map(|block| block.detection.as_ref()) {
-            let name = detection.finding.rule.map_or(detection.finding.kind.name(), Rule::id);
+            let name = detection.finding.rule_id().map_or(detection.finding.kind.name(), RuleId::as_str);
             *counts.entry(format!("{name} in {}", detection.test)).or_default() += 1;
         }
         let most = counts.into_iter().max_by(|(one, a), (two, b)| a.cmp(b).then(two.cmp(one)));
@@ -86,8 +86,8 @@ impl Row<'_> {
 }
 
 fn is_named(bug: &Bug, block: &Block) -> bool {
-    let rule = block.detection.as_ref().and_then(|detection| detection.finding.rule);
-    rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule.id()))
+    let rule = block.detection.as_ref().and_then(|detection| detection.finding.rule_id());
+    rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule.as_str()))
 }
 
 #[derive(Serialize)]
@@ -105,7 +105,7 @@ struct BlockLine<'a> {
     seed: Option<String>,
     kind: Option<&'a str>,
     message: Option<String>,
-    code: Option<Code>,
+    code: Option<&'static str>,
     class: Option<Class>,
     #[serde(skip_serializing_if = "Option::is_none")]
     harm: Option<&'a Harm>,
@@ -123,14 +123,14 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
         seeds_to_find: detection.map(|detection| detection.seeds),
         cpu_us: u64::try_from(block.cpu.as_micros()).unwrap_or(u64::MAX),
         rule_wanted: &bug.named_by,
-        rule_named: detection.and_then(|detection| detection.finding.rule).map(Rule::id),
+        rule_named: detection.and_then(|detection| detection.finding.rule_id()).map(RuleId::as_str),
         named: is_named(bug, block),
         first_seed: block.first_seed.to_string(),
         test: detection.map(|detection| detection.test),
         seed: detection.map(|detection| detection.seed.to_string()),
         kind: detection.map(|detection| detection.finding.kind.name()),
         message: detection.map(|detection| detection.finding.message()),
-        code: detection.map(|detection| detection.finding.code),
+        code: detection.map(|detection| detection.finding.definition().name()),
         class: detection.map(|detection| detection.finding.class()),
         harm: block.harm.as_ref(),
         shrunk: block.shrunk.as_ref(),

@@ -14,8 +14,6 @@ use super::bug::Bug;
 use super::edit::Edit;
 use starter::{Files, collect, write_over};
 
-/// The files and folders of the workspace that the scratch copy gets, which are only those that the build needs.
-const COPIED: [&str; 7] = ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"];
 /// The name of the binary that is built in the scratch copy.
 const PROGRAM: &str = Program::LAB.binary;
 /// How many lines of a compiler error are shown.
@@ -91,10 +89,15 @@ impl ScratchCopy {
     /// Updates the scratch copy to the workspace's files with `change` applied. Files that are already up to date are
     /// not rewritten, so that cargo rebuilds only what changed.
     fn copy_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<(), String> {
-        let mut wanted = collect(&self.workspace, COPIED)?;
+        // These are the files of starters. Cargo finds the workspace's own `.cargo` above the copy.
+        let mut copied = course_config::Course::read(&self.workspace)?.starter.copied;
+        copied.retain(|name| name != ".cargo");
+        let files_in =
+            |root: &Path| collect(root, copied.iter().map(String::as_str).filter(|name| root.join(name).exists()));
+        let mut wanted = files_in(&self.workspace)?;
         change(&mut wanted)?;
         let root = self.root();
-        let there = collect(&root, COPIED.into_iter().filter(|name| root.join(name).exists()))?;
+        let there = files_in(&root)?;
         for path in there.keys().filter(|path| !wanted.contains_key(*path)) {
             fs::remove_file(root.join(path)).map_err(|error| format!("{}: {error}", path.display()))?;
         }
@@ -149,11 +152,11 @@ fn program_in(messages: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Creates a temporary workspace with one small file for each entry of `COPIED`.
+    /// Creates a temporary workspace with a few small files.
     fn workspace(name: &str) -> PathBuf {
         let root = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);
-        for name in COPIED {
+        for name in ["Cargo.toml", "labsim", "raft"] {
             let path = if name.starts_with("Cargo") { root.join(name) } else { root.join(name).join("src/lib.rs") };
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, format!("this is {name}")).unwrap();

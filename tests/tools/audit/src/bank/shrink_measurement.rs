@@ -12,7 +12,7 @@ use ::tests::report::micros;
 use ::tests::run::{Job, Limits, Pool, Run, Setting};
 use ::tests::watch::Strictness;
 
-/// How many times a minimized failing run is replayed to check that it fails again, each time in a new process.
+/// How many times a shrunk failing run is replayed to check that it fails again, each time in a new process.
 const REPLAYS: usize = 100;
 
 /// Measurements of a failed run before and after shrinking. Each pair holds the original value and the shrunk one.

@@ -192,7 +192,7 @@ impl fmt::Display for Report {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::habits::PROGRAMS;
+    use crate::habits::programs;
     use ::tests::check::Code;
 
     fn habits() -> Vec<Habit> {
@@ -212,7 +212,7 @@ mod tests {
     #[test]
     fn a_mistake_is_graded_with_the_compatible_habits() {
         let habits = habits();
-        let cases = Case::all(PROGRAMS[0], &habits);
+        let cases = Case::all(programs()[0], &habits);
         let on: Vec<_> = cases.iter().map(|case| format!("{}: {}", case.name, case.habits.join(" "))).collect();
         assert_eq!(on, ["raft-plain: ", "late: late", "odd: odd", "raft-together: late", "twice: late twice"]);
     }
@@ -220,21 +220,21 @@ mod tests {
     #[test]
     fn a_habit_may_rarely_fail_a_swarm_test_as_its_file_says() {
         let habits = habits();
-        let mut late = Case::all(PROGRAMS[0], &habits).swap_remove(1);
-        late.restrict_to_swarm(PROGRAMS[0]);
+        let mut late = Case::all(programs()[0], &habits).swap_remove(1);
+        late.restrict_to_swarm(programs()[0]);
         let objections = |points, code| {
             let reports = [(Report { code, function: None }, "x".to_owned())].into();
             late.objections(&Grade { points, of: 20.0, reports, ..Grade::default() }).len()
         };
-        assert_eq!(objections(18.5, Code::NoLeader), 0);
-        assert_eq!(objections(17.5, Code::NoLeader), 1, "the failure is not rare");
-        assert_eq!(objections(19.5, Code::Deadlock), 1, "the file does not name this failure");
+        assert_eq!(objections(18.5, Code::NoLeader.into()), 0);
+        assert_eq!(objections(17.5, Code::NoLeader.into()), 1, "the failure is not rare");
+        assert_eq!(objections(19.5, Code::Deadlock.into()), 1, "the file does not name this failure");
     }
 
     #[test]
     fn a_grade_is_held_against_the_claim() {
         let habits = habits();
-        let [plain, late, _, together, twice] = &Case::all(PROGRAMS[0], &habits)[..] else { panic!("five cases") };
+        let [plain, late, _, together, twice] = &Case::all(programs()[0], &habits)[..] else { panic!("five cases") };
         let warning = (Code::FirstHeartbeatLate, "ask");
         for (case, points, reports, objection) in [
             (plain, 20.0, vec![], ""),
@@ -250,8 +250,9 @@ mod tests {
             (twice, 0.0, vec![warning, (Code::SecondVote, "any")], ""),
             (twice, 0.0, vec![warning], "no run has reported second-vote"),
         ] {
-            let report =
-                |(code, function): (Code, &str)| (Report { code, function: Some(function.into()) }, "x".into());
+            let report = |(code, function): (Code, &str)| {
+                (Report { code: code.into(), function: Some(function.into()) }, "x".into())
+            };
             let reports = reports.into_iter().map(report).collect();
             let output = case.objections(&Grade { points, of: 20.0, reports, ..Grade::default() });
             assert_eq!(output.len(), usize::from(!objection.is_empty()), "{}: {output:?}", case.name);

@@ -12,7 +12,7 @@ use std::process::Command;
 
 use serde::Deserialize;
 
-use ::tests::check::Code;
+use ::tests::check::CodeDefinition;
 use ::tests::suites::Weights;
 
 use super::sample_programs::VARIABLE;
@@ -48,7 +48,7 @@ pub struct Grade {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Report {
     /// The code that identifies the kind of warning or failure.
-    pub code: Code,
+    pub code: CodeDefinition,
     /// The name of the function that contains the reported source line, if there is one.
     pub function: Option<String>,
 }
@@ -79,7 +79,7 @@ struct PartLine {
 /// A warning or failure in the JSON output of `lab run`. For a run that passed, `code` is `None`.
 #[derive(Deserialize)]
 struct Finding {
-    code: Option<Code>,
+    code: Option<CodeDefinition>,
     place: Option<String>,
 }
 

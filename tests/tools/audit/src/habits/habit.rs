@@ -1,4 +1,4 @@
-//! Parses the files in `tests/habits`. Each describes a harmless student quirk, a bug that such quirks must not hide,
+//! Parses the files in the labs' folders `habits`. Each describes a harmless student quirk, a bug that such quirks must not hide,
 //! or a slip in the view of a correct Raft.
 //!
 //! ```text
@@ -24,9 +24,11 @@
 
 use std::path::Path;
 
-use ::tests::check::{Class, Code};
+use ::tests::check::{Class, CodeDefinition};
 
-use super::{FOLDER, PROGRAMS, Program};
+use course_config::layout::HABITS;
+
+use super::{Program, programs};
 use crate::bank::{Edit, header_parser};
 
 /// What an edit does to its program. The extension of its file says so.
@@ -45,7 +47,7 @@ pub enum Effect {
 pub struct Habit {
     /// The name of this habit or mistake, which is its file's name without the extension.
     pub name: String,
-    /// The sample student program (a Raft, a key-value service or a sharded store) whose source code this habit or mistake edits.
+    /// The sample student program whose source code this habit or mistake edits.
     pub program: Program,
     /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or mistake switched on.
     pub parts: Vec<String>,
@@ -66,7 +68,7 @@ pub struct Habit {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
     /// The code that identifies the kind of the expected warning or failure.
-    pub code: Code,
+    pub code: CodeDefinition,
     /// The function that must contain the reported source line, or `None` if any will do.
     pub function: Option<String>,
     /// Whether grading must report this warning or failure. Otherwise it is merely allowed.
@@ -80,7 +82,7 @@ impl Habit {
         let (_, [parts, _, findings, together]) =
             header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
         let mut edits = Edit::parse(text, 1)?;
-        let program = PROGRAMS.into_iter().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
+        let program = programs().iter().copied().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
         let program = program.ok_or_else(|| format!("{} is not of a program that has habits", edits[0].file))?;
         if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
             return Err("no edit asks for `HABIT`, so it could not be switched off".to_owned());
@@ -117,16 +119,16 @@ impl Expectation {
         let optional = text.strip_prefix("maybe ");
         let rest = optional.unwrap_or(text);
         let (code, function) = rest.split_once(" in ").map_or((rest, None), |(code, function)| (code, Some(function)));
-        let code = Code::from_name(code).ok_or_else(|| format!("`{code}` is no code of a finding"))?;
+        let code = CodeDefinition::find(code).ok_or_else(|| format!("`{code}` is no code of a finding"))?;
         Ok(Self { code, function: function.map(str::to_owned), is_required: optional.is_none() })
     }
 }
 
-/// Reads all habits, then all deliberate mistakes, and then all slips from `tests/habits`. They are returned in the order
+/// Reads all habits, then all deliberate mistakes, and then all slips of all labs. They are returned in the order
 /// in which their source edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, effect| {
-        header_parser::read_all(workspace, FOLDER, extension, |name, text| Habit::parse(name, text, effect))
+        header_parser::read_all(workspace, HABITS, extension, |name, text| Habit::parse(name, text, effect))
     };
     let mut habits = read("habit", Effect::Quirk)?;
     habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
@@ -135,6 +137,8 @@ pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
 
 #[cfg(test)]
 mod tests {
+    use ::tests::check::Code;
+
     use super::*;
 
     const TEXT: &str = "\
@@ -153,9 +157,10 @@ with     if HABIT { later } else { now }
     #[test]
     fn a_habit_is_read_with_its_switch() {
         let habit = Habit::parse("late", TEXT, Effect::Quirk).unwrap();
-        assert_eq!((habit.program, habit.parts.join(" "), habit.is_compatible), (PROGRAMS[0], "2a 2b".into(), true));
-        let required = Expectation { code: Code::FirstHeartbeatLate, function: Some("ask".into()), is_required: true };
-        let optional = Expectation { code: Code::HeartbeatLate, function: None, is_required: false };
+        assert_eq!((habit.program, habit.parts.join(" "), habit.is_compatible), (programs()[0], "2a 2b".into(), true));
+        let required =
+            Expectation { code: Code::FirstHeartbeatLate.into(), function: Some("ask".into()), is_required: true };
+        let optional = Expectation { code: Code::HeartbeatLate.into(), function: None, is_required: false };
         assert_eq!(habit.findings, [required, optional]);
         assert_eq!(habit.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
     }

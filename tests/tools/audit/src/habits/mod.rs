@@ -3,7 +3,7 @@
 //! The bug bank shows that mistakes are found. The habits show the opposite: a program that does no harm keeps nearly
 //! all of its points, each warning leads to the right function, and warnings do not hide a real mistake.
 //!
-//! A habit is a file in `tests/habits`, an edit of a program that was written from the handouts. A build for each
+//! A habit is a file in its lab's folder `habits`, an edit of a program that was written from the handouts. A build for each
 //! habit would take too long. So all edits of one program are made at once, each behind a switch, and an environment
 //! variable names the switches that are on.
 //!
@@ -17,7 +17,4 @@ mod sample_programs;
 pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Effect, Expectation, Habit, load};
-pub use self::sample_programs::{PROGRAMS, Program};
-
-/// The folder with the `.habit` and `.mistake` files, relative to the workspace root.
-pub const FOLDER: &str = "tests/habits";
+pub use self::sample_programs::{Program, programs};

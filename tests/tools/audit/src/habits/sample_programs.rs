@@ -1,6 +1,9 @@
 //! Defines the student-like programs that are graded with harmless quirks (habits) edited into them.
 
 use std::path::Path;
+use std::sync::LazyLock;
+
+use course_config::OtherSolution;
 
 use super::Habit;
 use crate::bank::make_edits;
@@ -19,27 +22,20 @@ pub struct Program {
     pub parts: &'static [&'static str],
 }
 
-/// The student-like programs: a Raft, and a key-value service and a sharded store that run on the solution's Raft.
-pub const PROGRAMS: [Program; 3] = [
-    Program {
-        name: "raft",
-        folder: "tests/suites/raft/solutions/handout",
-        replaces: "raft/src",
-        parts: &["2a", "2b", "2c", "2d"],
-    },
-    Program {
-        name: "service",
-        folder: "tests/suites/kv/solutions/handout",
-        replaces: "kvraft/src",
-        parts: &["3a", "3b"],
-    },
-    Program {
-        name: "shards",
-        folder: "tests/suites/shards/solutions/handout",
-        replaces: "kvraft/shards/src",
-        parts: &["4a", "4b", "4c"],
-    },
-];
+/// Returns the student-like programs that the manifests of the labs list, in the order of the course.
+pub fn programs() -> &'static [Program] {
+    static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
+        let solutions = grading::suites::course().labs.iter().flat_map(|lab| &lab.solutions);
+        let program = |OtherSolution { name, folder, replaces, parts, .. }: &'static OtherSolution| Program {
+            name,
+            folder,
+            replaces,
+            parts: Vec::from_iter(parts.iter().map(String::as_str)).leak(),
+        };
+        solutions.map(program).collect()
+    });
+    &PROGRAMS
+}
 
 /// The name of the environment variable that tells the graded program which habits to switch on. Its value is a
 /// comma-separated list of their names.

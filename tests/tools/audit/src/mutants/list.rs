@@ -87,7 +87,9 @@ impl MutantList {
         let path = workspace.join(FILE);
         let text = fs::read_to_string(&path).map_err(|error| format!("{FILE}: {error}"))?;
         let lines: Vec<&str> = text.lines().collect();
-        if lines.first() != Some(&FIRST_LINE) {
+        // A list of an earlier release names the folder in which the Raft lay then.
+        let present = |line: &&str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
+        if lines.first().map(present).as_deref() != Some(FIRST_LINE) {
             return Err(format!("{FILE} has to begin with the line: {FIRST_LINE}"));
         }
         let starts: Vec<usize> = (0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)).collect();

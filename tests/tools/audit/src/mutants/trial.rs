@@ -11,17 +11,20 @@ use starter::Files;
 
 use super::list::{Mutant, Verdict};
 use crate::bank::{ScratchCopy, make_edits};
-use crate::habits::{PROGRAMS, Program};
+use crate::habits::Program;
 
 /// The Raft that is mutated.
-const RAFT: Program = PROGRAMS[0];
+const RAFT: Program = Program {
+    name: "raft",
+    folder: "tests/suites/raft/solutions/handout",
+    replaces: "raft/src",
+    parts: &["2a", "2b", "2c", "2d"],
+};
 /// The wall time after which a run counts as hanging. The longest run of the unchanged Raft takes about two seconds.
 const WALL_LIMIT: Duration = Duration::from_secs(20);
-/// The settings that shorten the build of the three crates that are built again for each mutant.
+/// The settings that shorten the build of two crates that are built again for each mutant.
 const QUICK_BUILD: &[&str] = &[
     "profile.dev.package.raft.debug=false",
-    "profile.dev.package.kvraft.debug=false",
-    "profile.dev.package.kvraft.opt-level=0",
     "profile.dev.package.tests.debug=false",
     "profile.dev.package.tests.strip='debuginfo'",
 ];
@@ -86,11 +89,18 @@ impl Grader {
     }
 }
 
-/// Puts `mutant` in place of the solution's Raft in `files`. The service is built again for each mutant and never runs,
-/// so its skeleton takes the place of its solution.
+/// Puts `mutant` in place of the solution's Raft in `files`. The crates on top of Raft are built again for each
+/// mutant and never run, so their skeletons take the place of their solutions.
 fn stand_in(mutant: &Mutant, files: &mut Files) -> Result<(), String> {
     make_edits(files, &mutant.edits)?;
-    for (folder, replaced) in [(RAFT.folder, RAFT.replaces), ("kvraft/skeleton/src", "kvraft/src")] {
+    let mut replacements = std::collections::BTreeSet::from([(RAFT.folder.to_owned(), RAFT.replaces.to_owned())]);
+    for part in &grading::suites::course().parts {
+        let sources = format!("{}/src", part.package);
+        if sources != RAFT.replaces && part.needs.iter().any(|needed| RAFT.parts.contains(&needed.as_str())) {
+            replacements.insert((format!("{}/skeleton/src", part.package), sources));
+        }
+    }
+    for (folder, replaced) in &replacements {
         files.retain(|path, _| !path.starts_with(replaced));
         let moved = |(path, bytes): (&PathBuf, &Vec<u8>)| {
             Some((Path::new(replaced).join(path.strip_prefix(folder).ok()?), bytes.clone()))

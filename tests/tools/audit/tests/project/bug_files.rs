@@ -1,4 +1,4 @@
-//! Tests that the edits of every bug in `tests/bugs` apply to the solution, and leave its unit tests alone.
+//! Tests that the edits of every bug apply to the solution, and leave its unit tests alone.
 //!
 //! `cargo lab bugs` measures which tests find each bug.
 

@@ -1,11 +1,11 @@
-//! Tests that the edits in `tests/habits`, which add student quirks to sample programs, all apply one after the other.
+//! Tests that the edits of all habits, which add student quirks to sample programs, all apply one after the other.
 //!
 //! What a habit costs is measured by `cargo lab habits`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course::habits::{Effect, PROGRAMS, load};
+use course::habits::{Effect, load, programs};
 use starter::Files;
 
 use super::root;
@@ -13,7 +13,7 @@ use super::root;
 #[test]
 fn all_habits_of_a_program_find_their_places() {
     let habits = load(root()).unwrap();
-    for program in PROGRAMS {
+    for program in programs().iter().copied() {
         let own = habits.iter().filter(|habit| habit.program == program);
         let edited = own.clone().flat_map(|habit| &habit.edits).map(|edit| PathBuf::from(&edit.file));
         let paths = edited.chain([Path::new(program.folder).join("lib.rs")]);

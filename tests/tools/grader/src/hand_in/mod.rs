@@ -39,7 +39,7 @@ pub(crate) use self::identity::{Account, Identity, Submitter};
 pub(crate) use self::student_uploads::HandIn;
 
 /// Finds the hand-ins in `paths`, and returns them in the order of their keys. `crates` has the folders of the crates that
-/// students write, such as `raft` and `kvraft/single`.
+/// students write, such as `raft`.
 pub(crate) fn find(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandIn>, String> {
     roster::without_doubles(replacements::apply(class::hand_ins(paths, crates)?))
 }

@@ -10,7 +10,7 @@ use std::convert::Infallible;
 use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
-use grading::check::{Code, Signature};
+use grading::check::{CodeDefinition, Signature};
 use grading::suites::{self, LabTest, Registry};
 use parking_lot::Mutex;
 
@@ -48,7 +48,9 @@ pub fn cargo_test(name: &str) {
             suites::check_course().unwrap_or_else(|error| panic!("{error}"));
             panic!("{name} cannot run, since this workspace has no part {part}; remove its #[test]")
         }
-        (None, None) => panic!("{name} is not in the registry of tests/suites/raft/harness/src/suites"),
+        (None, None) => panic!(
+            "{name} is no test of this workspace; `cargo lab list` shows them, and `cargo lab generate` writes their list anew"
+        ),
     }
 }
 
@@ -191,12 +193,12 @@ fn investigate(run: Run) -> Report {
 /// Returns the name of another test in this process that has already failed in the same way, so that this run's report
 /// can be short. Otherwise it records this run's test as the first with that failure.
 fn reported_by(run: &Run) -> Option<String> {
-    type Mistake = (Code, Option<String>);
+    type Mistake = (CodeDefinition, Option<String>);
     static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());
     let (finding, own) = (run.finding()?, run.job.case.to_string());
     // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
     let place = finding.place.clone().filter(|_| finding.rule.is_none());
-    let first = FIRST.lock().entry((finding.code, place)).or_insert(own.clone()).clone();
+    let first = FIRST.lock().entry((finding.definition(), place)).or_insert(own.clone()).clone();
     (first != own).then_some(first)
 }
 

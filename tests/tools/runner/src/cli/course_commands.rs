@@ -33,6 +33,7 @@ const AUDIT: Tool = Tool {
     program: Program::AUDIT,
     verbs: &[
         COURSE_VERBS[0],
+        ("generate", "Write the files that follow from the manifests of the labs"),
         ("habits", "Put harmless habits into programs like those of students, and see what they cost"),
         ("mutants", "Make small mechanical changes to a correct Raft, and see which of them the tests find"),
         COURSE_VERBS[1],

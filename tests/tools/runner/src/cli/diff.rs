@@ -140,7 +140,7 @@ impl Side {
         let title = if run.excused_wait().is_some() {
             format!("{name}{remark} has no verdict")
         } else if let (None, Some(warning)) = (run.finding(), run.warnings.first()) {
-            format!("{name}{remark} passes with warnings; --strict={} ends it at the first", warning.code)
+            format!("{name}{remark} passes with warnings; --strict={} ends it at the first", warning.definition())
         } else {
             title(&(name + remark), run.violation().as_ref())
         };

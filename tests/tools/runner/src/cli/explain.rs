@@ -7,7 +7,7 @@ use clap::Args;
 use super::print;
 use super::test_selector::suggestion;
 use crate::report::step_explanation;
-use grading::check::{Class, Code, Rule, sections};
+use grading::check::{Class, CodeDefinition, RuleId, sections};
 use grading::suites::handout_steps;
 
 /// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late, or give the hints of a step
@@ -32,19 +32,24 @@ fn list() -> String {
     sections().map(|(rule, text)| format!("{rule:<28} {}\n", first(text))).collect()
 }
 
+/// Returns the codes of this workspace's labs. A built-in code of another lab has no explanation here.
+fn codes() -> impl Iterator<Item = CodeDefinition> {
+    CodeDefinition::all().filter(|code| !code.reason().is_empty())
+}
+
 fn explained(words: &[String]) -> Result<String, String> {
     let mut found: Vec<String> = Vec::new();
     for word in words {
         let lower = word.to_lowercase();
         let is_meant = |name: &str| !lower.is_empty() && name.to_lowercase().contains(&lower);
-        let rules = Vec::from_iter(Rule::ALL.iter().copied().filter(|rule| is_meant(rule.id())).map(rule_text));
-        let codes = Vec::from_iter(Code::ALL.iter().copied().filter(|code| is_meant(code.name())).map(code_text));
+        let rules = Vec::from_iter(RuleId::all().filter(|rule| is_meant(rule.as_str())).map(rule_text));
+        let alike = Vec::from_iter(codes().filter(|code| is_meant(code.name())).map(code_text));
         let steps = Vec::from_iter(handout_steps().filter(|step| is_meant(step.test.name)).map(step_explanation));
         // `deadlock` is a code, and `Deadlock` a rule.
-        match Code::from_name(word) {
+        match codes().find(|code| code.name() == word) {
             Some(code) => found.push(code_text(code)),
             None if !rules.is_empty() => found.extend(rules),
-            None if !codes.is_empty() => found.extend(codes),
+            None if !alike.is_empty() => found.extend(alike),
             None if !steps.is_empty() => found.extend(steps),
             None => return Err(unknown(word)),
         }
@@ -54,12 +59,12 @@ fn explained(words: &[String]) -> Result<String, String> {
 }
 
 /// Formats a rule's documentation, followed by the error and warning codes that belong to the rule.
-fn rule_text(rule: Rule) -> String {
-    let text = sections().find(|(id, _)| *id == rule.id()).map_or("", |(_, text)| text);
-    let codes = Code::ALL.iter().filter(|code| code.rule() == Some(rule));
-    let codes: String = codes.map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
+fn rule_text(rule: RuleId) -> String {
+    let text = rule.text();
+    let own = Vec::from_iter(codes().filter(|code| code.rule() == Some(rule)));
+    let codes: String = own.iter().map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
     let heading = if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" };
-    let is_safety = Code::ALL.iter().any(|code| code.rule() == Some(rule) && code.class() == Class::Safety);
+    let is_safety = rule.rule().is_of_raft() && own.iter().any(|code| code.class() == Class::Safety);
     let harm = if is_safety {
         "\nTo see what a violation leads to, add --harm to the run that breaks the rule.\n"
     } else {
@@ -69,13 +74,13 @@ fn rule_text(rule: Rule) -> String {
 }
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
-fn code_text(code: Code) -> String {
+fn code_text(code: CodeDefinition) -> String {
     let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 
 fn unknown(word: &str) -> String {
-    let names = Rule::ALL.iter().map(|rule| rule.id()).chain(Code::ALL.iter().map(|code| code.name()));
+    let names = RuleId::all().map(RuleId::as_str).chain(codes().map(CodeDefinition::name));
     let names = names.chain(handout_steps().map(|step| step.test.name));
     let hint = suggestion(&word.to_lowercase(), names.map(|name| (name.to_lowercase(), name)));
     format!("no rule or code is called `{word}`; {hint}`cargo lab explain` lists the rules")
@@ -84,24 +89,23 @@ fn unknown(word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::check::{IDS, says};
+    use grading::check::Code;
+    use grading::testbed::compat::says;
 
     fn explain(word: &str) -> Result<String, String> {
         explained(&[word.to_owned()])
     }
 
-    /// The document from which `lab explain` prints has a section for every rule, in the order of the source. Each
-    /// section begins with the sentence that failure reports quote for that rule.
+    /// The document from which `lab explain` prints has a section for each rule, which
+    /// begins with the sentence that failure reports quote for that rule.
     #[test]
-    fn the_page_has_each_rule() {
-        let rules: Vec<&str> = sections().map(|(rule, _)| rule).collect();
-        assert_eq!(rules, IDS);
+    fn a_section_says_more_than_a_report() {
         for (rule, text) in sections() {
             let text = text.replace('\n', " ");
-            let said = says(rule);
-            let begins = text.to_lowercase().starts_with(&format!("{}.", said.to_lowercase()));
-            assert!(said.is_empty() || begins, "{rule}: a report says \"{said}\"");
-            assert!(text.len() > said.len() + 40, "{rule}: the page says no more than a report");
+            let output = says(rule);
+            let begins = text.to_lowercase().starts_with(&format!("{}.", output.to_lowercase()));
+            assert!(output.is_empty() || begins, "{rule}: a report says \"{output}\"");
+            assert!(text.len() > output.len() + 40, "{rule}: the page says no more than a report");
         }
     }
 
@@ -110,7 +114,7 @@ mod tests {
         let whole = explain("leaders.4").expect("there is one");
         assert!(whole.starts_with("Leaders.4\n\nA leader commits") && !whole.contains("Leaders.3\n"), "{whole}");
         assert_eq!(explain("Candidates").expect("there are four").matches("\nCandidates.").count(), 3);
-        assert!(list().lines().all(|line| line.len() > 40) && list().lines().count() == IDS.len());
+        assert!(list().lines().all(|line| line.len() > 40) && list().lines().count() == RuleId::all().count());
     }
 
     #[test]

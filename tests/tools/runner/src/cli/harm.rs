@@ -34,7 +34,8 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     let (mut pool, bar) = (worker::pool(&options.setting), progress_bar(100));
     let on_progress = |search: &HarmSearch| {
         bar.set_position((search.steps / (options.steps / 100).max(1)).min(100));
-        let goal = search.violation.as_ref().map_or("a violation".to_owned(), |it| format!("the harm of {}", it.code));
+        let goal =
+            search.violation.as_ref().map_or("a violation".to_owned(), |it| format!("the harm of {}", it.definition()));
         bar.set_message(format!("looking for {goal}; {} runs", search.all_runs()));
     };
     let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);

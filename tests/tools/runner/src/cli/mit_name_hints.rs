@@ -1,9 +1,9 @@
-//! Translates the name of a lab part in MIT's current course, such as `3c`, to its name in Raftlab.
+//! Translates the name of a lab part in MIT's current course, to its name in Raftlab.
 //!
-//! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. The
-//! table of all years is in `raft/docs/interface.md`.
+//! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. Each lab lists its other names
+//! in its manifest. The table of all years is in `raft/docs/interface.md`.
 
-use course_config::Course;
+use course_config::{Alias, Course};
 
 /// Explains the name of a part that this workspace lacks. The name may be that of a part that is added on request, that
 /// of a part of MIT's course, or both. `parts` are the lab parts of this workspace.
@@ -25,18 +25,9 @@ fn how_to_add(name: &str, parts: &[&str], course: &Course) -> Option<String> {
 
 /// Says what MIT's lab part `name` is called in Raftlab, if it is known.
 fn renamed(name: &str, parts: &[&str], course: &Course) -> Option<String> {
-    let (is, here) = match name {
-        "3c" => ("persistence, in the course since 2024", "2c"),
-        "3d" => ("log compaction, in the course since 2024", "2d"),
-        "4a" => ("the key-value service without snapshots, in the course since 2024", "3a"),
-        // The course of 2024 had two parts; that of later years has three, and the second is still without snapshots.
-        "4b" => ("the key-value service, in the course since 2024", "3a"),
-        "4c" => ("the key-value service with snapshots, in the course since 2025", "3b"),
-        "5a" => ("the sharded key-value service, in the course since 2024", "4a"),
-        "5b" => ("the second part of the sharded key-value service, in the course since 2024", "4b"),
-        "5c" => ("the third part of the sharded key-value service, in the course since 2025", "4c"),
-        _ => return None,
-    };
+    let Alias { is, part: here, .. } =
+        course.labs.iter().flat_map(|lab| &lab.aliases).find(|alias| alias.name == name)?;
+    let here = here.as_str();
     Some(if parts.contains(&here) {
         format!("{name} is {is}; here that is part {here}: cargo lab run {here}")
     } else if let Some(advice) = how_to_add(here, parts, course) {
@@ -51,8 +42,8 @@ mod tests {
     use super::*;
 
     fn hint_with(name: &str, parts: &[&str]) -> String {
-        let course = Course::parse(Some(include_bytes!("../../../../course.toml"))).expect("the course is valid");
-        hint(name, parts, &course).unwrap_or_default()
+        let course = grading::suites::course();
+        hint(name, parts, course).unwrap_or_default()
     }
 
     #[test]
@@ -67,9 +58,9 @@ mod tests {
 
     #[test]
     fn a_name_with_two_meanings_gets_both() {
-        let said = hint_with("4a", &["2a", "3a"]);
-        let (ours, theirs) = said.split_once("\nAt MIT, 4a is the key-value service").expect(&said);
-        assert!(ours.starts_with("Part 4a, moving shards,") && ours.ends_with("--update --add 4a,4b,4c"), "{said}");
-        assert!(theirs.ends_with("cargo lab run 3a"), "{said}");
+        let output = hint_with("4a", &["2a", "3a"]);
+        let (ours, theirs) = output.split_once("\nAt MIT, 4a is the key-value service").expect(&output);
+        assert!(ours.starts_with("Part 4a, moving shards,") && ours.ends_with("--update --add 4a,4b,4c"), "{output}");
+        assert!(theirs.ends_with("cargo lab run 3a"), "{output}");
     }
 }

@@ -29,7 +29,7 @@ fn scope_of(job: Job) -> Scope {
 /// Returns the entry of `list`, which is that of the run's part, that covers the failure of `run`.
 pub(super) fn covering<'a>(list: &'a [PassedOver], run: &Run) -> Option<&'a PassedOver> {
     let finding = run.finding().filter(|finding| Harm::is_needed_for(finding))?;
-    list.iter().find(|entry| entry.code == finding.code.name() && entry.scope == scope_of(run.job))
+    list.iter().find(|entry| entry.code == finding.definition().name() && entry.scope == scope_of(run.job))
 }
 
 /// Returns the name of the run, if the student may ask to pass over its failure.
@@ -58,7 +58,7 @@ pub(super) fn examine(
     let budget = if scope == Scope::Steps { budget / STEP_BUDGET_DIVISOR } else { budget };
     let on_progress = |search: &HarmSearch| on_progress((search.steps / (budget / 100).max(1)).min(100));
     let search = HarmSearcher::new(pool, registry, budget, &on_progress).search_part(red.job, None)?;
-    let code = finding.code.name().to_owned();
+    let code = finding.definition().name().to_owned();
     Ok(match search.harm {
         Some(harm) => Answer::Refused(format!(
             "`{code}` is not passed over, since a search has found harm: {}. `cargo lab run {} --harm` shows it.",

@@ -231,7 +231,7 @@ impl Tests<'_> {
 
 /// Keeps one warning of each code, and prefers a warning that has a place.
 fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
-    match kept.iter_mut().find(|known| known.code == warning.code) {
+    match kept.iter_mut().find(|known| known.definition() == warning.definition()) {
         Some(known) if known.place.is_none() && warning.place.is_some() => *known = warning.clone(),
         Some(_) => {}
         None => kept.push(warning.clone()),
@@ -241,7 +241,7 @@ fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
 /// Says what was seen and where, and why that matters. The whole sentence is needed, since its end often names the fix.
 fn warning_line(warning: &Finding) -> String {
     let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
-    format!("warning[{}]{place}: {}. {}", warning.code, warning.sentence(), warning.code.reason())
+    format!("warning[{}]{place}: {}. {}", warning.definition(), warning.sentence(), warning.definition().reason())
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {

@@ -8,10 +8,10 @@ use crate::report::ShardLabel;
 
 /// The shards that were found in the files of `lab report`.
 #[derive(Default)]
-pub(super) struct ShardList(BTreeMap<(u32, u32), BTreeMap<Shard, Vec<Sighting>>>);
+pub(super) struct ShardList(BTreeMap<(u32, u32), BTreeMap<Shard, Vec<Occurrence>>>);
 
 /// One file that has runs of a shard.
-struct Sighting {
+struct Occurrence {
     file: String,
     is_complete: bool,
 }
@@ -20,8 +20,8 @@ impl ShardList {
     /// Notes that `file` has `runs` runs of a shard.
     pub(super) fn add(&mut self, file: &str, label: ShardLabel, runs: u64) {
         let of_sweep = self.0.entry((label.sweep, label.shard.count)).or_default();
-        let sighting = Sighting { file: file.to_owned(), is_complete: runs >= label.planned };
-        of_sweep.entry(label.shard).or_default().push(sighting);
+        let occurrence = Occurrence { file: file.to_owned(), is_complete: runs >= label.planned };
+        of_sweep.entry(label.shard).or_default().push(occurrence);
     }
 
     /// Prints a warning for each shard that is there twice.
@@ -32,7 +32,7 @@ impl ShardList {
     pub(super) fn check(&self) -> Result<(), String> {
         let mut faults = Vec::new();
         for found in self.0.values() {
-            let files = |shard| Vec::from_iter(found[shard].iter().map(|sighting| &*sighting.file)).join(" and ");
+            let files = |shard| Vec::from_iter(found[shard].iter().map(|occurrence| &*occurrence.file)).join(" and ");
             let all = found.keys().take(1).flat_map(|shard| shard.siblings());
             let missing = Vec::from_iter(all.filter(|shard| !found.contains_key(shard)).map(String::from));
             match &missing[..] {
@@ -40,11 +40,11 @@ impl ShardList {
                 [shard] => faults.push(format!("shard {shard} is missing")),
                 shards => faults.push(format!("the shards {} are missing", shards.join(", "))),
             }
-            for (shard, sightings) in found {
-                if sightings.len() > 1 {
+            for (shard, occurrences) in found {
+                if occurrences.len() > 1 {
                     eprintln!("warning: shard {shard} is doubled, in {}; each run counts once", files(shard));
                 }
-                if !sightings.iter().any(|sighting| sighting.is_complete) {
+                if !occurrences.iter().any(|occurrence| occurrence.is_complete) {
                     faults.push(format!("shard {shard} is not finished, in {}", files(shard)));
                 }
             }

@@ -68,7 +68,7 @@ impl Shrink {
         if let (None, Some(warning)) = (search.original.finding(), search.original.warnings.first()) {
             return Err(format!(
                 "this run has only warnings; to shrink it for the first of them, add --strict={}",
-                warning.code
+                warning.definition()
             ));
         }
         if search.original.failure().is_none() {
@@ -188,7 +188,7 @@ fn line(ShrinkResult { report, trials, cpu, is_minimal, .. }: &ShrinkResult, nam
         "scenario": report.scenario.as_ref().map(|scenario| &scenario.path),
         "kind": run.kind().map(|kind| kind.name()),
         "rule": run.violation().and_then(|violation| violation.rule),
-        "code": run.finding().map(|finding| finding.code),
+        "code": run.finding().map(|finding| finding.definition().name()),
         "class": run.finding().map(|finding| finding.class()),
         "before": size(&original.decisions, original.elapsed),
         "after": size(&run.decisions, run.stats.elapsed),

@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use grading::check::{Class, Code, Finding, Kind};
+use grading::check::{Class, Code, CodeDefinition, Finding, Kind};
 use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
 
@@ -175,7 +175,8 @@ impl Mistakes {
     /// the original runs.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.0[*self.ranked().first()?];
-        let strictness = if worst.is_warning { Strictness::Only(Code::from_name(&worst.name)?) } else { strictness };
+        let strictness =
+            if worst.is_warning { Strictness::only(CodeDefinition::find(&worst.name)?) } else { strictness };
         Some(Job {
             case: TestCase::find(registry, &worst.occurrences[0].test)?,
             seed: worst.occurrences[0].seed?,
@@ -206,10 +207,14 @@ impl Mistakes {
         let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
         let others = reports.iter().chain(&closing).map(|report| report.lines().count() + 1);
         let other_lines = card.lines().count() + others.sum::<usize>() + 1;
-        reports.push(match found.filter(|(_, finding)| !worst.is_warning || finding.code.name() == worst.name) {
-            Some((report, finding)) => screen(report, finding, worst.is_warning, worst.elsewhere(), other_lines, style),
-            None => worst.short(SourceLines::Marked, style),
-        });
+        reports.push(
+            match found.filter(|(_, finding)| !worst.is_warning || finding.definition().name() == worst.name) {
+                Some((report, finding)) => {
+                    screen(report, finding, worst.is_warning, worst.elsewhere(), other_lines, style)
+                }
+                None => worst.short(SourceLines::Marked, style),
+            },
+        );
         reports.iter().chain(&closing).flat_map(|report| ["\n", report]).collect()
     }
 }
@@ -262,7 +267,7 @@ impl Mistake {
         let mut reports = Vec::from_iter(warnings.iter().rev().map(|warning| warning.short(source_lines, style)));
         if !repeats.is_empty() {
             let with_reason = |warning: &&Self| {
-                let reason = Code::from_name(&warning.name).map_or("", Code::reason);
+                let reason = CodeDefinition::find(&warning.name).map_or("", CodeDefinition::reason);
                 wrapped(reason, COLUMNS - 2, 0).iter().fold(warning.line(), |text, line| format!("{text}  {line}\n"))
             };
             reports.push(repeats.iter().rev().map(with_reason).collect());
@@ -298,7 +303,7 @@ impl Mistake {
         let first = &self.occurrences[0];
         let mut notes = Vec::new();
         if self.class == Class::Warning {
-            notes.push(Note::of("why", Code::from_name(&self.name).map(Code::reason), 0));
+            notes.push(Note::of("why", CodeDefinition::find(&self.name).map(CodeDefinition::reason), 0));
         }
         notes.extend(self.elsewhere());
         notes.push(Note::verbatim("report", [format!("cargo lab run {}{}", first.arguments, first.flags)]));
@@ -346,7 +351,7 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
 pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");
-    let (code, place) = (finding.code.name(), finding.place.as_deref());
+    let (code, place) = (finding.definition().name(), finding.place.as_deref());
     let notes = vec![Note::verbatim("report", [command(report)])];
     Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
         .render(style)

@@ -1,6 +1,6 @@
 //! Formats the result of a search for harm: the first broken rule and the harm that follows, or what was tried in vain.
 
-use grading::check::{Class, Finding, Harm, Rule};
+use grading::check::{Class, Finding, Harm, RuleId};
 use serde_json::{Value, json};
 
 use super::diagnostic::{COLUMNS, Style, wrapped};
@@ -34,7 +34,7 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
             seconds(first.at)
         )
     };
-    if first.rule != violation.rule
+    if first.rule_id() != violation.rule_id()
         && let Some(job) = search.violating
     {
         let rule = rule_of(violation);
@@ -97,7 +97,7 @@ fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> Strin
 pub(crate) fn harm_line(search: &HarmSearch) -> String {
     let fields = |finding: &Finding| {
         let mut fields = json!(FindingFields::of(finding));
-        (fields["rule"], fields["at_us"]) = (json!(finding.rule), json!(micros(finding.at)));
+        (fields["rule"], fields["at_us"]) = (json!(finding.rule_id()), json!(micros(finding.at)));
         fields
     };
     let harmful = search.harmful.as_ref();
@@ -119,7 +119,7 @@ pub(crate) fn harm_line(search: &HarmSearch) -> String {
 }
 
 fn rule_of(finding: &Finding) -> &'static str {
-    finding.rule.map_or(finding.code.name(), Rule::id)
+    finding.rule_id().map_or(finding.definition().name(), RuleId::as_str)
 }
 
 fn all_runs(search: &HarmSearch) -> String {

@@ -34,7 +34,7 @@ fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
     let warnings =
         run.warnings.iter().filter(|warning| Some(warning.class()) == worst && may_cause(run, warning) == are_causes);
     for warning in warnings.clone().take(1).chain(warnings.rev()) {
-        if causes.len() < WARNINGS_SHOWN && causes.iter().all(|known| known.code != warning.code) {
+        if causes.len() < WARNINGS_SHOWN && causes.iter().all(|known| known.definition() != warning.definition()) {
             causes.push(warning);
         }
     }
@@ -42,7 +42,7 @@ fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
     let line = |warning: &&Finding| {
         let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
         let level = if warning.class() == Class::Warning { "warning" } else { "error" };
-        format!("{level}[{}] at {}: {}{place}", warning.code, seconds(warning.at), warning.headline())
+        format!("{level}[{}] at {}: {}{place}", warning.definition(), seconds(warning.at), warning.headline())
     };
     causes.iter().map(line).collect()
 }

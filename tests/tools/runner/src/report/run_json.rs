@@ -155,7 +155,7 @@ pub(crate) struct WarningLine {
 impl FindingFields {
     pub(crate) fn of(finding: &Finding) -> Self {
         let Finding { node, peer, term, index, actual, expected, figure, thread, place, .. } = finding.clone();
-        let (code, class) = (Some(finding.code.name().to_owned()), Some(finding.class()));
+        let (code, class) = (Some(finding.definition().name().to_owned()), Some(finding.class()));
         Self {
             code,
             class,
@@ -177,7 +177,7 @@ impl FindingFields {
 
 impl WarningLine {
     pub(crate) fn of(warning: &Finding) -> Self {
-        let rule = warning.rule.map(|rule| rule.id().to_owned());
+        let rule = warning.rule_id().map(|rule| rule.to_string());
         Self { finding: FindingFields::of(warning), rule, message: warning.sentence(), at_us: micros(warning.at) }
     }
 }
@@ -235,7 +235,7 @@ impl From<&Run> for RunSummary {
             seed: run.job.seed,
             verdict,
             kind: run.kind(),
-            rule: run.finding().and_then(|finding| Some(finding.rule?.id().to_owned())),
+            rule: run.finding().and_then(|finding| Some(finding.rule_id()?.to_string())),
             message,
             virtual_us: micros(run.stats.elapsed),
             wall_us: micros(run.stats.wall),

@@ -46,7 +46,7 @@ pub(crate) fn guided_report(report: &Report) -> String {
             Note::of("note", cause.message().lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
             Note::of("help", ["mend this warning first: it may cause the error below"], 0),
         ];
-        let (code, title, place) = (cause.code.name(), &cause.headline(), cause.place.as_deref());
+        let (code, title, place) = (cause.definition().name(), &cause.headline(), cause.place.as_deref());
         let source_lines = SourceLines::Marked;
         Diagnostic { is_warning: true, code, title, place, label: None, source_lines, notes }.render(Style::default())
             + "\n"
@@ -86,7 +86,8 @@ fn render(
     let story = report.story.as_ref().unwrap_or(&no_story);
     // A long message of labsim or of a panic has more room below the source lines.
     let (sentence, headline) = (finding.sentence(), finding.headline());
-    let is_moved = finding.quoted.is_some() && sentence != headline && !suits_as_title(finding.code.name(), &sentence);
+    let is_moved =
+        finding.quoted.is_some() && sentence != headline && !suits_as_title(finding.definition().name(), &sentence);
     let facts = is_moved
         .then_some(&*sentence)
         .into_iter()
@@ -97,7 +98,7 @@ fn render(
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(FACT_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
-        Note::of("why", (finding.class() != Class::Failure).then(|| finding.code.reason()), 0),
+        Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
         Note::of("evidence", run_facts::evidence(finding), 0),
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
         Note::of("note", run_facts::symptom(report), 0),
@@ -131,7 +132,7 @@ fn render(
 
     let mut diagnostic = Diagnostic {
         is_warning,
-        code: finding.code.name(),
+        code: finding.definition().name(),
         title: if is_moved { &headline } else { &sentence },
         place: finding.place.as_deref(),
         label: run_facts::label(&report.run, finding),
@@ -193,8 +194,8 @@ fn last_notes(run: &Run) -> Vec<String> {
 
 /// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
 fn rule_of(finding: &Finding) -> Option<String> {
-    let rule = finding.rule?;
-    let place = rule.place().map_or(String::new(), |place| format!(" ({place})"));
+    let rule = finding.rule_id()?;
+    let place = rule.rule().place().map_or(String::new(), |place| format!(" ({place})"));
     Some(format!("{rule}{place}: {}", rule.summary()))
 }
 

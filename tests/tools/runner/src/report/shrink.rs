@@ -101,9 +101,9 @@ pub(crate) fn file_verdict(report: &Report) -> String {
         );
     }
     if let Some(warning) =
-        report.run.warnings.iter().find(|warning| warning.rule.is_some_and(|rule| is_own(&rule.id())))
+        report.run.warnings.iter().find(|warning| warning.rule_id().is_some_and(|rule| is_own(&rule.as_str())))
     {
-        let (file, code) = (report.arguments(), warning.code);
+        let (file, code) = (report.arguments(), warning.definition());
         return format!(
             "note: {file} is not fixed: it still has a warning of the rule that it was saved for\n  its report: cargo lab run {file} --strict={code}\n"
         );

@@ -3,7 +3,7 @@
 //! A run that breaks a safety rule of Raft ends there, and is reported there. For its points it is made again, and goes
 //! on until harm or until the end of its test. Both runs take the same steps up to the violation.
 
-use grading::check::{Class, Code, Harm};
+use grading::check::{Class, CodeDefinition, Harm};
 use grading::watch::Strictness;
 use serde::{Deserialize, Serialize};
 
@@ -44,15 +44,14 @@ impl Continuation {
         let breaks_other_rule = findings.any(|finding| {
             finding.class() == Class::Safety && !Harm::is_needed_for(finding) && Harm::of(finding).is_none()
         });
-        let is_fatal = |code: Code| match red.job.strictness {
-            Strictness::Only(fatal) => code == fatal,
+        let is_fatal = |code: CodeDefinition| match red.job.strictness {
             Strictness::Strict => code.class() == Class::Warning,
-            _ => false,
+            other => other.fatal_code() == Some(code),
         };
-        let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.code));
+        let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
         Self {
             passed: end.is_none() && !continued.is_unknown() && !breaks_other_rule && !has_fatal_warning,
-            code: end.map(|end| end.code.name().to_owned()),
+            code: end.map(|end| end.definition().name().to_owned()),
             harm,
             limits_part: harm.is_some() || breaks_other_rule,
             was_stopped: continued.had_to_be_stopped(),
@@ -62,6 +61,8 @@ impl Continuation {
 
 #[cfg(test)]
 mod tests {
+    use grading::check::Code;
+
     use grading::check::Finding;
 
     use super::*;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use grading::check::{Kind, Rule};
+use grading::check::{Kind, Rule, RuleId};
 
 use super::job::Job;
 use super::pool::Pool;
@@ -62,7 +62,7 @@ pub(super) fn fails_disk_check(run: &Run) -> bool {
 
 /// Returns the rule that the original run, `first`, broke, and when, as the later symptom of the bug that its rerun,
 /// `cause`, has found. Returns `None` if both broke the same rule.
-pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(Rule, Duration)> {
-    let rule = |run: &Run| run.finding()?.rule;
+pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(RuleId, Duration)> {
+    let rule = |run: &Run| run.finding()?.rule_id();
     rule(first).filter(|own| Some(*own) != rule(cause)).map(|own| (own, first.stats.elapsed))
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Finding, Kind, ResourceUsage, Rule, Signature, Violation};
+use grading::check::{Finding, Kind, ResourceUsage, RuleId, Signature, Violation};
 use grading::watch::Goal;
 use labsim::ThreadStack;
 use labsim::decision::Taken;
@@ -306,7 +306,7 @@ pub struct Report<J = Job> {
     pub repairs: Vec<(Duration, String)>,
     /// If a check of the disk found unsaved state and ended the run early: the rule that the run breaks later without
     /// that check, and when.
-    pub symptom: Option<(Rule, Duration)>,
+    pub symptom: Option<(RuleId, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub isolated_ending: Option<String>,
     /// The scenario file that fails in the same way, if the run is of a swarm test.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grading::check::{Kind, Rule};
+use grading::check::{Kind, RuleId};
 use labsim::decision::Kept;
 use labsim::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
@@ -116,7 +116,7 @@ impl<'a> Search<'a> {
     /// Converts the result of one shrinking attempt for labsim's search: whether it failed in the same way as the
     /// original run, and what it cost.
     fn judge(&self, run: &Run) -> TrialResult {
-        let rule = self.original.finding().and_then(|finding| finding.rule).map(Rule::id);
+        let rule = self.original.finding().and_then(|finding| finding.rule_id()).map(RuleId::as_str);
         let verdict = match &run.outcome {
             _ if !run.has_ended_cleanly() => Verdict::Lost,
             Outcome::Failed(_) if self.fails_alike(run) => Verdict::Same,

@@ -1,6 +1,6 @@
 //! Parses and formats the setting that makes warnings fail a run: `--strict`, `--strict=CODE` or `LAB_STRICT`.
 
-use grading::check::{Class, Code};
+use grading::check::{Class, CodeDefinition};
 use grading::watch::Strictness;
 
 /// The text by which a recorded run says that it goes on until harm.
@@ -8,10 +8,10 @@ const UNTIL_HARM: &str = "harm";
 
 /// Parses a strictness: `1` makes all warnings fail a run, `0` none, and the code of a warning only that one.
 pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
-    match (text, Code::from_name(text)) {
+    match (text, CodeDefinition::find(text)) {
         ("1" | "true", _) => Ok(Strictness::Strict),
         ("" | "0" | "false", _) => Ok(Strictness::Lenient),
-        (_, Some(code)) if code.class() == Class::Warning => Ok(Strictness::Only(code)),
+        (_, Some(code)) if code.class() == Class::Warning => Ok(Strictness::only(code)),
         (_, Some(code)) => Err(format!("`{code}` is no warning: it ends a run in any case")),
         (_, None) => Err(format!("`{text}` is neither 1, 0 nor the code of a warning, such as `heartbeat-late`")),
     }
@@ -27,9 +27,8 @@ pub(crate) fn parse_recorded(text: &str) -> Result<Strictness, String> {
 pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
     match strictness {
         Strictness::Lenient => None,
-        Strictness::Only(code) => Some(code.name()),
         Strictness::UntilHarm => Some(UNTIL_HARM),
-        _ => Some("1"),
+        other => Some(other.fatal_code().map_or("1", CodeDefinition::name)),
     }
 }
 
@@ -37,9 +36,8 @@ pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
 pub(crate) fn flag(strictness: Strictness) -> String {
     match strictness {
         Strictness::Lenient => String::new(),
-        Strictness::Only(code) => format!(" --strict={code}"),
         Strictness::UntilHarm => " --harm".to_owned(),
-        _ => " --strict".to_owned(),
+        other => other.fatal_code().map_or(" --strict".to_owned(), |code| format!(" --strict={code}")),
     }
 }
 
@@ -55,6 +53,8 @@ pub(crate) fn from_environment() -> Result<Strictness, String> {
 
 #[cfg(test)]
 mod tests {
+    use grading::check::Code;
+
     use super::*;
 
     #[test]

@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use super::typed::{TypedEvent, from_micros, is, moment, numbers};
 use super::{VERSION, complete};
-use grading::check::{Finding, IDS, Kind, Violation};
+use grading::check::{Finding, Kind, RuleId, Violation};
 
 /// A recorded run from a file.
 #[derive(Debug)]
@@ -172,7 +172,7 @@ impl Recorded {
             waited_since: since("waited_since_us"),
             sent_since: since("sent_since_us"),
             is_omission: violation.is_some_and(|event| is(event, "is_omission")),
-            rule: text("rule").and_then(|rule| IDS.into_iter().find(|known| *known == rule)),
+            rule: text("rule").and_then(|rule| RuleId::find(rule).map(RuleId::as_str)),
             moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
             ..Violation::unnamed(kind, text("message").unwrap_or_default())
         })

@@ -201,10 +201,10 @@ fn a_snapshot_is_named_only_if_the_reader_had_its_state_from_it_3b() {
 
 #[test]
 fn a_call_is_said_to_be_executed_twice_only_if_a_client_saw_that_3a() {
-    for (code, is_said) in [(Code::ExecutedTwice, true), (Code::NotLinearizable, false)] {
+    for (code, is_shown) in [(Code::ExecutedTwice, true), (Code::NotLinearizable, false)] {
         let story = doubled(false, |_| (), |_| ()).story(code);
-        let said = [story.headline.contains("twice"), story.facts.len() == 2, story.hint.is_some()];
-        assert_eq!(said, [is_said; 3], "{story:?}");
+        let described = [story.headline.contains("twice"), story.facts.len() == 2, story.hint.is_some()];
+        assert_eq!(described, [is_shown; 3], "{story:?}");
     }
 }
 

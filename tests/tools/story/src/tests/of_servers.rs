@@ -210,10 +210,7 @@ fn an_accepted_gap_has_the_entry_that_the_receiver_had() {
     let mut written = cluster();
     let fields = numbers([("term", 2), ("prev", 1), ("prev_term", 2)]);
     written.message("deliver", (0, 2), ("AppendEntries", "request", 1), 0, &fields);
-    let found = finding(Code::GapAccepted, 2)
-        .due_entry(EntryId { index: 1, term: 2 })
-        .peer(ServerId(0))
-        .subject("it has another");
+    let found = finding(Code::GapAccepted, 2).index(1).expected(2).peer(ServerId(0)).subject("it has another");
     let story = end(written, 2, 0, &found);
     let steps = ["S2 adds entry 1 of term 1 to its log", WON, "S0 sends S2 a heartbeat, after entry 1 of term 2"];
     assert_eq!(lead_up(&story), steps);

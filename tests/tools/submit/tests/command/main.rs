@@ -112,18 +112,18 @@ impl Workspace {
 
 #[track_caller]
 fn assert_says(output: Output, code: i32, phrases: &[&str]) -> String {
-    let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
-    assert_eq!(output.status.code(), Some(code), "{said}");
-    phrases.iter().for_each(|phrase| assert!(said.contains(phrase), "`{phrase}` is not in:\n{said}"));
-    said
+    let printed = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{printed}");
+    phrases.iter().for_each(|phrase| assert!(printed.contains(phrase), "`{phrase}` is not in:\n{printed}"));
+    printed
 }
 
 #[test]
 fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
     let workspace = Workspace::new();
-    let said = workspace.submit("--time 0", 0, &["has 2 files", "raft/src: lib.rs\n", "upload"]);
-    assert!(!said.contains("sandbox"), "{said}");
-    assert!(!said.contains("warning: tests/") && !workspace.path("calls.txt").exists(), "{said}");
+    let printed = workspace.submit("--time 0", 0, &["has 2 files", "raft/src: lib.rs\n", "upload"]);
+    assert!(!printed.contains("sandbox"), "{printed}");
+    assert!(!printed.contains("warning: tests/") && !workspace.path("calls.txt").exists(), "{printed}");
     let expected = [("raft/src/a b/é.rs", "// Mine."), ("raft/src/lib.rs", LIBRARY)];
     assert_eq!(workspace.hand_in(), expected.map(|(name, text)| (name.to_owned(), text.to_owned())));
     assert!(!workspace.submit("--time 0", 0, &[]).contains("Compiling"));
@@ -199,7 +199,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
         "of 30 points\n  cargo lab run slow_2b",
         "as it is",
     ];
-    let said = workspace.submit("--time 1", 10, &phrases);
+    let printed = workspace.submit("--time 1", 10, &phrases);
     assert_eq!(workspace.hand_in().len(), 2);
     let [one, slow, rare, other] = ["one_2a", "slow_2b", "adversary_2b", "other_2c"].map(|test| workspace.seeds(test));
     assert!(one.len() > 3 && slow == one && rare.len() > 13 && other.is_empty(), "{one:?} {slow:?} {rare:?}");
@@ -214,7 +214,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
         format!("the card of {} runs", 2 * one.len() + rare.len()),
         format!("\n  cargo lab run adversary_2b --seed {violation}\n"),
     ] {
-        assert!(said.contains(&phrase), "`{phrase}` is not in:\n{said}");
+        assert!(printed.contains(&phrase), "`{phrase}` is not in:\n{printed}");
     }
 
     fs::remove_file(workspace.path("calls.txt")).unwrap();

@@ -1,4 +1,4 @@
-//! Defines `Director`, which injects link cuts, delays and crashes for the adversary's fault scripts, and repairs them
+//! Defines `Director`, which injects link cuts, delays and crashes for the adversary's scenarios, and repairs them
 //! later.
 //!
 //! The *director* runs on the test's own thread. It plays the scenarios, and while it waits it
@@ -46,7 +46,7 @@ const CALLS_MAX: u64 = 80_000;
 /// for the final recovery check, even with long election timeouts.
 pub(super) const LAST_SCENARIO: Duration = Duration::from_secs(55);
 
-/// The interface through which the adversary's fault scripts inject faults, offer commands and wait. It runs on the
+/// The interface through which the adversary's scenarios inject faults, offer commands and wait. It runs on the
 /// test's own thread.
 #[doc(hidden)]
 pub struct Director<'a> {
@@ -68,7 +68,7 @@ impl<'a> Director<'a> {
     pub fn new(lab: &'a Lab) -> Self {
         let injector = Injector::new(lab);
         let observer = Arc::clone(&injector);
-        lab.on_event(move |happening| observer.observe(happening));
+        lab.on_event(move |server_event| observer.observe(server_event));
         Self::with(lab, injector)
     }
 
@@ -308,9 +308,9 @@ impl<'a> Director<'a> {
         command(self.commands)
     }
 
-    pub fn inject(&self, server: usize, deed: FaultAction) {
-        if self.lab.keeps_fault(|| deed.of(&self.lab.name_of(server))) {
-            self.injector.inject(self.lab, server, deed);
+    pub fn inject(&self, server: usize, action: FaultAction) {
+        if self.lab.keeps_fault(|| action.of(&self.lab.name_of(server))) {
+            self.injector.inject(self.lab, server, action);
         }
     }
 

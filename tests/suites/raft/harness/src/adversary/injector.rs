@@ -87,7 +87,7 @@ impl Injector {
     }
 
     pub(super) fn observe(&self, event: &ServerEvent<'_>) {
-        let (deeds, for_script) = {
+        let (actions, for_script) = {
             let mut state = self.state.lock();
             if let ServerEvent::Message(wire) = event
                 && wire.leaves
@@ -102,15 +102,15 @@ impl Injector {
         for (moment, server) in for_script.into_iter().flatten().flatten() {
             self.observe_moment(moment, server, event);
         }
-        if deeds.is_empty() {
+        if actions.is_empty() {
             return;
         }
         if let Some(lab) = self.lab.get() {
-            for (server, deed) in deeds {
-                if deed == FaultAction::ReleaseAll
-                    || lab.keeps(Kind::Fault, SIDE_LANE, || deed.of(&lab.name_of(server)))
+            for (server, action) in actions {
+                if action == FaultAction::ReleaseAll
+                    || lab.keeps(Kind::Fault, SIDE_LANE, || action.of(&lab.name_of(server)))
                 {
-                    self.inject(&lab, server, deed);
+                    self.inject(&lab, server, action);
                 }
             }
         }
@@ -118,8 +118,8 @@ impl Injector {
 
     /// Injects the fault `deed` (such as a crash or an isolation) on `server`, and schedules its later repair. If this
     /// crashes the server that the calling thread belongs to, the call does not return.
-    pub(super) fn inject(&self, lab: &Lab, server: usize, deed: FaultAction) {
-        let (after_ms, repair) = match deed {
+    pub(super) fn inject(&self, lab: &Lab, server: usize, action: FaultAction) {
+        let (after_ms, repair) = match action {
             FaultAction::Crash(ms) => (ms, Later::Restart),
             FaultAction::CrashLater(after_ms, ms) => (after_ms, Later::Crash(ms)),
             FaultAction::Isolate(ms) | FaultAction::Minority(ms) | FaultAction::Mute(ms) | FaultAction::Deaf(ms) => {
@@ -129,7 +129,7 @@ impl Injector {
             FaultAction::ReleaseAll => return lab.release_all(),
         };
         self.schedule(Duration::from_millis(after_ms), server, repair);
-        match deed {
+        match action {
             FaultAction::Crash(_) => lab.stop(server),
             FaultAction::Isolate(_) => self.isolate(lab, server),
             FaultAction::Minority(_) => self.keep(lab, server, (lab.count() / 2).saturating_sub(1)),

@@ -141,8 +141,8 @@ pub struct Trigger {
 
 impl fmt::Display for Trigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { at, deed, p, times } = self;
-        write!(f, "{} {deed} (p {p}, {times}x)", at.name())
+        let Self { at, deed: action, p, times } = self;
+        write!(f, "{} {action} (p {p}, {times}x)", at.name())
     }
 }
 
@@ -161,12 +161,12 @@ impl Trigger {
             moments.extend([M::SnapshotLeaves, M::SnapshotTold, M::SnapshotSaved]);
         }
         let at = rng.one_of(&moments);
-        let deed = Self::draw_deed(rng, at);
-        let deed = if allowed.crashes { deed } else { without_crash(deed) };
-        Self { at, deed, p: rng.one_of(&[0.05, 0.2, 0.5]), times: rng.count(1, 4) as u32 }
+        let action = Self::draw_action(rng, at);
+        let action = if allowed.crashes { action } else { without_crash(action) };
+        Self { at, deed: action, p: rng.one_of(&[0.05, 0.2, 0.5]), times: rng.count(1, 4) as u32 }
     }
 
-    fn draw_deed(rng: &mut Rng, at: Moment) -> FaultAction {
+    fn draw_action(rng: &mut Rng, at: Moment) -> FaultAction {
         use Moment as M;
         let short = FaultAction::Crash(rng.from(1, 50));
         let long = FaultAction::Crash(rng.from(300, 1200));
@@ -213,10 +213,10 @@ impl Trigger {
 }
 
 /// Replaces a crash with an isolation of the same length, for lab parts in which servers persist nothing yet.
-pub(super) fn without_crash(deed: FaultAction) -> FaultAction {
-    match deed {
+pub(super) fn without_crash(action: FaultAction) -> FaultAction {
+    match action {
         FaultAction::Crash(ms) | FaultAction::CrashLater(_, ms) => FaultAction::Isolate(ms),
-        _ => deed,
+        _ => action,
     }
 }
 
@@ -247,25 +247,25 @@ impl Armed {
 
     /// Returns the faults of the triggers that fire at this event, each with the server that it hits.
     pub(super) fn due(&mut self, moments: [Option<(Moment, usize)>; 3]) -> Vec<(usize, FaultAction)> {
-        let mut deeds = Vec::new();
+        let mut actions = Vec::new();
         for (moment, server) in moments.into_iter().flatten() {
             let waits = self.triggers.iter_mut().filter(|(trigger, _)| trigger.at == moment && trigger.times > 0);
             for (trigger, rng) in waits {
                 if rng.chance(trigger.p) {
                     trigger.times -= 1;
-                    deeds.push((server, trigger.deed));
+                    actions.push((server, trigger.deed));
                 }
             }
         }
-        deeds
+        actions
     }
 
     /// Returns the trigger conditions (`Moment`s) that a server event meets, each with the server that caused it. One
     /// event can meet up to three, as when a leader's first message also has a new term.
-    pub(super) fn read(&mut self, happening: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
+    pub(super) fn read(&mut self, server_event: &ServerEvent<'_>) -> [Option<(Moment, usize)>; 3] {
         use Moment as M;
         let one = |moment, server| [Some((moment, server)), None, None];
-        match happening {
+        match server_event {
             ServerEvent::Message(event) => self.read_message(event),
             ServerEvent::Takes { server } => one(M::Takes, *server),
             ServerEvent::Applies { server, is_first: true } => one(M::Commits, *server),
@@ -291,7 +291,7 @@ impl Armed {
             self.led[from] = term;
             moments[1] = Some((M::Leads, from));
         }
-        moments[2] = match (&event.said, event.leaves) {
+        moments[2] = match (&event.payload, event.leaves) {
             (RaftMessage::RequestVote(_), true) => {
                 let (asked_in, count) = &mut self.asked[from];
                 (*asked_in, *count) = if *asked_in == term { (term, *count + 1) } else { (term, 1) };
@@ -322,8 +322,8 @@ mod tests {
     };
     use std::time::Duration;
 
-    fn wire(from: u32, to: u32, leaves: bool, said: RaftMessage<'_>) -> MessageEvent<'_> {
-        MessageEvent { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, said, own: &() }
+    fn wire(from: u32, to: u32, leaves: bool, payload: RaftMessage<'_>) -> MessageEvent<'_> {
+        MessageEvent { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, payload, own: &() }
     }
 
     /// Feeds a message to `armed`, and returns the trigger moments that it recognises, each with its server.

@@ -12,9 +12,9 @@ use labsim::time::Duration;
 use labsim::watch::waiting_thread_infos;
 
 use super::RaftGroup;
+use crate::check::at;
 use crate::check::{Code, Finding, Rule};
-use crate::testbed::server_id;
-use crate::watch::at;
+use crate::harness::server_id;
 
 /// How long a request is remembered. That is as long as a test waits for an answer.
 const MEMORY: Duration = Duration::from_secs(20);
@@ -61,7 +61,7 @@ impl RaftGroup {
             return None;
         }
         let finding = Finding::quoting(Code::ClerkStuck, message).since(since).evidence([called_at]).by_omission();
-        let finding = Finding { waited_since: Some(since), ..finding };
+        let finding = finding.waited_since(since);
         let last_sent_at = tries.last().map_or(called_at, |last| last.sent_at);
         let mut finding = match labsim::elapsed() < last_sent_at.max(since) + LAPSE {
             true => self.leader_left_out(finding, clerk, &tries, since)?,

@@ -1,26 +1,21 @@
-//! Lets the shrinker, which minimises a failing run, leave out key-value clients and single calls.
+//! Lets shrinking leave out key-value clients and single calls.
 
 use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
 
 use super::Client;
-use crate::testbed::LANES;
-
-/// The base of the ids under which the shrinker knows each client's calls, so that it can leave them out of a failing
-/// run. Client `n` has the id `CLIENT_OWNERS + n`, which is above the ids that the rounds of a test use.
-const CLIENT_OWNERS: u64 = 0xc00_0000;
+use testbed::decision_ids::LANES;
 
 impl Client {
-    /// Returns true unless this client was removed while a failing run was being minimised.
+    /// Returns true unless this client was removed while a failing run was being shrunk.
     pub fn takes_part(&self) -> bool {
-        decision::keeps(Name(Kind::Size, 1, self.number()), || format!("client C{} takes part", self.number()))
+        testbed::takes_part(self.number())
     }
 
     /// Returns whether this client should make its call number `count`. It is false only if shrinking has left that
     /// call out of a failing run. `method` and `key` serve to describe the call.
     pub fn keeps_call(&self, count: u64, method: &str, key: &str) -> bool {
-        let name = Name(Kind::Operation, CLIENT_OWNERS + self.number(), count);
-        decision::keeps(name, || self.describe_call(method, key))
+        testbed::keeps_call(self.number(), count, || format!("calls {method} on key {key}"))
     }
 
     fn describe_call(&self, method: &str, key: &str) -> String {
@@ -30,7 +25,8 @@ impl Client {
 
 /// Keeps a key-value client's calls at their original times while a failing run is shrunk. The client calls as fast as
 /// it can, so leaving out a call would move all later ones, and they would miss the faults that they met before.
-pub(crate) struct Timetable {
+#[doc(hidden)]
+pub struct Timetable {
     owner: u64,
     begun: Duration,
     count: u64,
@@ -45,18 +41,21 @@ impl Timetable {
     const PACE_MS: u64 = 5;
 
     /// Creates the call schedule of a client for a test round that begins now.
-    pub(crate) fn new(round: u32, client: u64) -> Self {
+    #[doc(hidden)]
+    pub fn new(round: u32, client: u64) -> Self {
         Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0 }
     }
 
-    /// Returns true unless this client was removed while a failing run was being minimised.
-    pub(crate) fn is_kept(&self, client: &Client) -> bool {
+    /// Returns true unless this client was removed while a failing run was being shrunk.
+    #[doc(hidden)]
+    pub fn is_kept(&self, client: &Client) -> bool {
         decision::keeps(Name(Kind::Size, self.owner, 0), || format!("client C{} takes part", client.number()))
     }
 
     /// Sleeps until the scheduled start time of the client's next call, and returns whether to make that call. The
     /// result is `Some(false)` if shrinking has left it out of a failing run, and `None` if no calls remain.
-    pub(crate) fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
+    #[doc(hidden)]
+    pub fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;
         // Only the late starts of threads slow a client down. Without them it would fill the memory with its log.

@@ -4,7 +4,7 @@
 //! their results are recorded. That is the history, which must be one that a single store, handling
 //! one call at a time, could have produced (Linearizable).
 //!
-//! The clients' tasks are in `suites`.
+//! The clients' tasks are in the crates of the labs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use parking_lot::Mutex;
 
 use super::RaftGroup;
 use super::clerk_diagnosis::Tries;
+use crate::check::at;
 use crate::check::{Code, Finding};
 use crate::events;
 use crate::student::{Clerk, student};
-use crate::testbed::{CHECK_INTERVAL, ClientHandle, Host, TIME_LIMIT};
 use crate::topology::Topology;
-use crate::watch::at;
 use linear::{self, Breach, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
+use testbed::{CHECK_INTERVAL, ClientHandle, History, Host, TIME_LIMIT};
 
 /// The most search steps that the linearizability checker may take for a run: ten times what the longest histories
 /// need.
@@ -40,14 +40,12 @@ const CALLS_TIMED: usize = 20;
 /// The history of the calls that clients have made to one group of servers.
 #[derive(Default)]
 pub(super) struct Clients {
-    /// The clients' calls, in the order in which they began. A call that has not returned has the outcome `Unknown`.
-    history: Mutex<Vec<Operation>>,
+    /// The clients' calls, each with its outcome or with the error for which its clerk has given it up.
+    history: Mutex<History<Call, Result<Outcome, String>>>,
     /// The names of the RPC methods that clients have called.
     methods: Arc<Mutex<BTreeSet<&'static str>>>,
     /// The recent requests of each clerk to the group's servers.
     pub(super) tries: Arc<Mutex<Tries>>,
-    /// The errors with which calls have ended, by the places of these calls in `history`.
-    errors: Mutex<BTreeMap<usize, String>>,
 }
 
 impl Clients {
@@ -68,10 +66,28 @@ impl Clients {
     pub(super) fn mean_of_several(&self) -> Option<Duration> {
         let history = self.history.lock();
         let is_several = history.iter().any(|call| call.client != history[0].client);
-        let took = history.iter().filter(|call| call.returned_at > 0).map(|call| call.returned_at - call.called_at);
-        let (count, sum) = took.fold((0, 0), |(count, sum): (u64, u64), took| (count + 1, sum + took));
-        is_several.then(|| Duration::from_nanos(sum / count.max(1)))
+        let took = history.iter().filter_map(duration_of);
+        let (count, sum) = took.fold((0, Duration::ZERO), |(count, sum): (u32, _), took| (count + 1, sum + took));
+        is_several.then(|| sum / count.max(1))
     }
+
+    /// Returns the history as the checker takes it. A call without an answer has the outcome `Unknown`.
+    fn operations(&self) -> Vec<Operation> {
+        let operation = |recorded: &RecordedCall| {
+            let answer = recorded.returned.as_ref().and_then(|end| Some((end.reply.clone().ok()?, nanos(end.at))));
+            let (outcome, returned_at) = answer.unwrap_or((Outcome::Unknown, 0));
+            let called_at = nanos(recorded.called_at);
+            Operation { client: recorded.client, call: recorded.call.clone(), called_at, outcome, returned_at }
+        };
+        self.history.lock().iter().map(operation).collect()
+    }
+}
+
+type RecordedCall = testbed::Operation<Call, Result<Outcome, String>>;
+
+/// Returns how long a call has taken, if it has an answer.
+fn duration_of(call: &RecordedCall) -> Option<Duration> {
+    call.returned.as_ref().filter(|end| end.reply.is_ok()).map(|end| end.at.saturating_sub(call.called_at))
 }
 
 /// A client of the key-value service in a test. It wraps a clerk, and records each call and its result.
@@ -121,28 +137,24 @@ impl RaftGroup {
     /// the test to check.
     pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
-        loop {
-            if let Some(result) = self.poll_client(&client) {
-                return result;
-            }
+        let number = self.client_number(client.node()).expect("the task runs on a client") as u64;
+        self.wait_for(client, || {
             if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
-                let calls = self.last_calls(client.number);
+                let calls = self.last_calls(number);
                 let since = labsim::elapsed().saturating_sub(ANSWER_TIME);
-                let message =
-                    format!("the run ends at {} s, and client {} {calls}", TIME_LIMIT.as_secs(), client.number);
-                self.blame_clerk(client.number, begun, &message);
+                let message = format!("the run ends at {} s, and client {} {calls}", TIME_LIMIT.as_secs(), number);
+                self.blame_clerk(number, begun, &message);
                 self.fail_waiting("NoProgress", since, &self.connected(), &message)
             }
-            let Some((called_at, call)) = self.open_call(client.number) else { continue };
+            let Some((called_at, call)) = self.open_call(number) else { return };
             let since = called_at.max(begun);
             if labsim::elapsed() < since + ANSWER_TIME {
-                continue;
+                return;
             }
-            let message =
-                format!("client {} has had no answer to {call} for {} s", client.number, ANSWER_TIME.as_secs());
-            self.blame_clerk(client.number, begun, &message);
+            let message = format!("client {} has had no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
+            self.blame_clerk(number, begun, &message);
             self.end(self.waited_in_vain(false, since, &self.connected(), &message, Some(called_at)))
-        }
+        })
     }
 
     /// Ends the run if the clerk of a client is the reason why its open call has had no answer since the time `begun`.
@@ -157,8 +169,7 @@ impl RaftGroup {
     /// Returns the start time and the description of a client's pending call, if it has one.
     fn open_call(&self, client: u64) -> Option<(Duration, String)> {
         let history = self.shared.clients.history.lock();
-        let last = history.iter().rev().find(|call| call.client == client)?;
-        (last.returned_at == 0).then(|| (Duration::from_nanos(last.called_at), last.call.to_string()))
+        history.open_call(client).map(|open| (open.called_at, open.call.to_string()))
     }
 
     /// Returns true if a client has called the RPC method with this name.
@@ -178,7 +189,7 @@ impl RaftGroup {
                 methods.lock().insert(message.method);
             }
             if let Some(server) = group.server(message.server.id()) {
-                tries.lock().note(message, server.0 as usize);
+                tries.lock().note(message, server as usize);
             }
         });
     }
@@ -186,10 +197,9 @@ impl RaftGroup {
     /// Describes, for a failure message, how many calls a client has made and how long the latest ones took.
     fn last_calls(&self, client: u64) -> String {
         let history = self.shared.clients.history.lock();
-        let is_done = |call: &&Operation| call.client == client && call.returned_at > 0;
-        let done: Vec<&Operation> = history.iter().filter(is_done).collect();
+        let done = Vec::from_iter(history.iter().filter(|call| call.client == client).filter_map(duration_of));
         let lately = &done[done.len().saturating_sub(CALLS_TIMED)..];
-        let took: u64 = lately.iter().map(|call| call.returned_at - call.called_at).sum();
+        let took = nanos(lately.iter().sum());
         match lately.len() as u64 {
             0 => "has had no answer".to_owned(),
             count => format!(
@@ -202,7 +212,7 @@ impl RaftGroup {
 
     /// Returns the number of client calls that have completed.
     pub fn calls_returned(&self) -> usize {
-        self.shared.clients.history.lock().iter().filter(|call| call.outcome != Outcome::Unknown).count()
+        self.shared.clients.history.lock().iter().filter_map(duration_of).count()
     }
 
     /// Checks that the clients' calls so far are linearizable, and ends the run if they are not.
@@ -216,7 +226,7 @@ impl RaftGroup {
     /// the impossible answer comes first.
     #[doc(hidden)]
     pub fn history_violation(&self) -> Option<(Finding, Vec<Operation>)> {
-        let history = self.shared.clients.history.lock().clone();
+        let history = self.shared.clients.operations();
         let limits = Limits { steps: Some(JUDGE_STEPS), threads: 1, ..Limits::default() };
         match linear::check(Model::KeyValue, &history, &limits).verdict {
             Verdict::Linearizable => {
@@ -243,7 +253,7 @@ impl RaftGroup {
     /// the get whose answer lacks it, if there is one, and the write, in this order.
     fn with_disputed_write(&self, mut finding: Finding, history: &[Operation], breach: &Breach) -> Finding {
         let Some(disputed) = linear::disputed_write(history, breach) else { return finding };
-        let error = self.shared.clients.errors.lock().get(&disputed.write).cloned();
+        let error = self.shared.clients.history.lock()[disputed.write].reply().and_then(|reply| reply.clone().err());
         // A get that is only behind is better explained by its server alone.
         if error.is_none() && breach.kind == BreachKind::Stale {
             return finding;
@@ -318,48 +328,37 @@ impl Client {
         outcome: impl Fn(&T) -> Outcome,
     ) -> T {
         let event = events::invokes(self.number, || call.to_string());
-        let called_at = now();
-        let operation = Operation { client: self.number, call, called_at, outcome: Outcome::Unknown, returned_at: 0 };
-        let place = {
-            let mut history = self.lab.shared.clients.history.lock();
-            record::amend(event, || {
-                let mut fields = vec![("call", (history.len() as u64).into())];
-                // The description of a call shows only the ends of a long text.
-                if let Some(text) = operation.call.long_text() {
-                    fields.push(("text", text.to_owned().into()));
-                }
-                fields
-            });
-            history.push(operation);
-            history.len() - 1
-        };
+        let index = self.lab.shared.clients.history.lock().begin(self.number, call);
+        record::amend(event, || {
+            let mut fields = vec![("call", (index as u64).into())];
+            // The description of a call shows only the ends of a long text.
+            if let Some(text) = self.lab.shared.clients.history.lock()[index].call.long_text() {
+                fields.push(("text", text.to_owned().into()));
+            }
+            fields
+        });
 
         let answer = ask(&mut *self.clerk);
-        events::results_in(event, || answer.as_ref().map(&outcome).map_err(String::clone));
+        let reply = answer.as_ref().map(outcome).map_err(String::clone);
+        events::results_in(event, || reply.clone());
         let mut history = self.lab.shared.clients.history.lock();
-        let operation = &mut history[place];
+        history.end(index, reply);
         match answer {
-            Ok(answer) => {
-                (operation.outcome, operation.returned_at) = (outcome(&answer), now());
-                answer
-            }
-            Err(error) if self.lab.shared.sessions_max.is_some() => {
-                self.lab.shared.clients.errors.lock().insert(place, error);
-                T::default()
-            }
+            Ok(answer) => answer,
+            Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
             Err(error) => {
                 let message = format!(
                     "{} of client {} ends in an error: {error}; a clerk without a time limit tries until it is answered",
-                    operation.call, self.number
+                    history[index].call, self.number
                 );
+                let moment = history[index].called_at;
                 drop(history);
-                let moment = Duration::from_nanos(called_at);
                 self.lab.end(Finding::quoting(Code::ClerkGivesUp, message).evidence([moment]))
             }
         }
     }
 }
 
-fn now() -> u64 {
-    u64::try_from(labsim::elapsed().as_nanos()).expect("a run is short")
+fn nanos(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).expect("a run is short")
 }

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 
 use super::{RaftGroup, Service};
 use crate::check::{Code, Finding};
-use crate::testbed::server_id;
+use crate::harness::server_id;
 use crate::watch::Goal;
 
 /// The factor by which the log may exceed the requested size (`max_raft_state`) between two snapshots.
@@ -31,7 +31,7 @@ impl RaftGroup {
                 && message.method == "InstallSnapshot"
                 && let Some(server) = group.server(message.server.id())
             {
-                receivers.lock().insert(server.0 as usize);
+                receivers.lock().insert(server as usize);
                 coverage.lock().see(Goal::SnapshotInstalled);
             }
         });
@@ -39,13 +39,15 @@ impl RaftGroup {
 
     /// Returns true if a running server has compacted its log: the log on disk is smaller than `value_bytes`, the total
     /// size of the values written.
-    pub(crate) fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
+    #[doc(hidden)]
+    pub fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
         self.is_up(server) && self.state_bytes(server) < value_bytes
     }
 
     /// Ends the run unless the server has received a snapshot from a leader and has one on its disk. Call it once the
     /// other servers have dropped entries that this server lacked.
-    pub(crate) fn check_snapshot_installed(&self, server: usize) {
+    #[doc(hidden)]
+    pub fn check_snapshot_installed(&self, server: usize) {
         let has_received = self.shared.snapshot_receivers.lock().contains(&server);
         if !has_received || self.snapshot_bytes(server) == 0 {
             let seen =

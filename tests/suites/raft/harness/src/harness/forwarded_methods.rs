@@ -11,7 +11,7 @@ use labsim::time::Duration;
 
 use super::RaftGroup;
 use crate::check::Violation;
-use crate::testbed::{Group, Testbed};
+use testbed::{Group, Testbed};
 
 macro_rules! delegate {
     ($owner:ident: $(fn $name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {

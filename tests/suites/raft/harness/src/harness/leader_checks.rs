@@ -6,7 +6,7 @@ use raft_interface::Term;
 use super::RaftGroup;
 use crate::check::{Code, Finding, Rule};
 use crate::events;
-use crate::testbed::server_id;
+use crate::harness::server_id;
 
 /// The number of times that [`RaftGroup::check_one_leader`] polls before it gives up.
 const LEADER_POLLS: u32 = 10;

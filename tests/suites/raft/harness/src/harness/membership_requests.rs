@@ -6,7 +6,7 @@ use raft_interface::{Index, Term};
 
 use super::RaftGroup;
 use crate::events;
-use crate::testbed::server_id;
+use crate::harness::server_id;
 use crate::watch::servers_of;
 
 /// The time that [`RaftGroup::change_members`] waits for its change to be committed.
@@ -75,12 +75,14 @@ impl RaftGroup {
     }
 
     /// Returns the term that a server has published, if its configuration has no other member.
-    pub(crate) fn term_if_alone(&self, server: usize) -> Option<Term> {
+    #[doc(hidden)]
+    pub fn term_if_alone(&self, server: usize) -> Option<Term> {
         self.shared.watchers.lock().term_if_alone(server_id(server))
     }
 
     /// Delays each message by a few milliseconds, so that a test can act between the steps of a membership change.
-    pub(crate) fn slow_links(&self) {
+    #[doc(hidden)]
+    pub fn slow_links(&self) {
         let delay = Duration::from_millis(3)..Duration::from_millis(6);
         for (from, to) in (0..self.count()).flat_map(|from| (0..self.count()).map(move |to| (from, to))) {
             if from != to {

@@ -14,13 +14,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft_interface::{Bytes, Index, Settings, StartError, Term};
+use raft_interface::{Bytes, Index, ServerId, Settings, StartError, Term};
 
 use crate::events;
 use crate::student::{self, Start};
-use crate::testbed::{Group, Host, THREAD_START_US, Testbed, server_id};
 use crate::topology::GroupLayout;
 use crate::watch::{self, Applies, Coverage, Watchers};
+use testbed::{Group, Host, THREAD_START_US, Testbed};
 
 use self::clients::Clients;
 use self::observer::Observer;
@@ -37,6 +37,7 @@ mod leader_checks;
 mod membership_requests;
 mod observer;
 mod retained_commands;
+mod run_artifacts;
 mod server_lifecycle;
 mod setup;
 mod soft_limits;
@@ -44,15 +45,17 @@ mod time_faults;
 mod timeout_report;
 
 pub use self::agreement::Retry;
-pub(crate) use self::client_shrinking::Timetable;
+#[doc(hidden)]
+pub use self::client_shrinking::Timetable;
 pub use self::clients::Client;
 pub use self::deadline_extensions::for_declared_timeouts;
 pub(crate) use self::deadline_extensions::{BatchAllowance, for_election_timeout};
 pub use self::observer::{Events, Reports, ServerEvent, WeakLab};
+pub use self::run_artifacts::RunArtifacts;
 pub(crate) use self::setup::ProgramSettings;
 pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;
-pub use crate::testbed::{ClientHandle, RunArtifacts, TIME_LIMIT, Watching};
+pub use testbed::{ClientHandle, TIME_LIMIT, Watching};
 
 /// A generous allowance for one election (`RaftElectionTimeout` in the Go course).
 pub const ELECTION_TIME: Duration = Duration::from_millis(1000);
@@ -118,38 +121,34 @@ impl Deref for RaftGroup {
     }
 }
 
-impl Testbed {
-    /// Adds a Raft group with its own rule checks, and starts its servers, which are named `name/S0`, `name/S1` and so
-    /// on. The network's reliability and the level of checking stay as in the test's own setup.
-    ///
-    /// # Panics
-    ///
-    /// If there are no servers, or if the name is taken or has other characters than letters, digits, `-` and `_`.
-    pub fn raft_group(&self, name: &str, setup: &Setup) -> RaftGroup {
-        let setup = setup.kept_in_group(self.next_group() + 1);
-        RaftGroup::build(self, Some(name), setup.servers, &setup, None).started()
-    }
+impl testbed::compat::GroupSetup for Setup {
+    type Group = RaftGroup;
 
+    fn start_group(&self, testbed: &Testbed, name: &str) -> RaftGroup {
+        let setup = self.kept_in_group(testbed.next_group() + 1);
+        RaftGroup::build(testbed, Some(name), setup.servers, &setup, None).started()
+    }
+}
+
+impl RaftGroup {
     /// Adds a Raft group that runs a custom service, such as one shard of a store. `constructor` builds each server.
     /// The group is otherwise treated like one set up with [`Setup::key_value`].
     ///
     /// # Panics
     ///
-    /// If `setup` does not have that service, and for the reasons of [`raft_group`](Self::raft_group).
+    /// If `setup` does not have that service, and for the reasons of [`raft_group`](Testbed::raft_group).
     #[doc(hidden)]
-    pub fn raft_group_with(
-        &self,
+    pub fn with_constructor(
+        testbed: &Testbed,
         name: &str,
         setup: &Setup,
         constructor: impl Fn(&Host, Start) -> Arc<dyn student::Server> + Send + Sync + 'static,
     ) -> RaftGroup {
         assert!(matches!(setup.service, Service::KeyValue { .. }), "group `{name}` needs `Setup::key_value`");
-        let setup = setup.kept_in_group(self.next_group() + 1);
-        RaftGroup::build(self, Some(name), setup.servers, &setup, Some(Arc::new(constructor))).started()
+        let setup = setup.kept_in_group(testbed.next_group() + 1);
+        Self::build(testbed, Some(name), setup.servers, &setup, Some(Arc::new(constructor))).started()
     }
-}
 
-impl RaftGroup {
     /// Creates a testbed with the servers of `setup`, and starts and connects them. Must be called inside a simulation.
     pub fn new(setup: &Setup, artifacts: RunArtifacts) -> Self {
         Self::with_first_members(setup.servers, setup, artifacts)
@@ -164,7 +163,7 @@ impl RaftGroup {
     /// Creates a testbed with the servers of `setup`, and starts none of them.
     pub(crate) fn unstarted(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         let _ = artifacts.servers.set(setup.servers);
-        let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts);
+        let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts.log());
         Self::build(&testbed, None, first_members, setup, None)
     }
 
@@ -195,7 +194,7 @@ impl RaftGroup {
             labsim::environment::get().unwrap_or(drawn);
         let settings = Settings { batch_entries };
         // Coverage is counted by terms and servers, which each group has for itself.
-        let coverage = if name.is_none() { Arc::clone(&testbed.artifacts().sights) } else { Arc::default() };
+        let coverage = if name.is_none() { Arc::clone(&RunArtifacts::of(testbed).sights) } else { Arc::default() };
         let (group, shared) = testbed.add_group(name, setup.servers, true, start_delay, |layout: &GroupLayout| {
             let slack = labsim::is_simulated().then_some(start_delay);
             let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&coverage));
@@ -233,6 +232,10 @@ impl RaftGroup {
             lab.note_snapshots();
         }
         lab
+    }
+
+    pub(crate) fn artifacts(&self) -> &RunArtifacts {
+        RunArtifacts::of(self)
     }
 
     fn install_watchers(&self) {
@@ -317,7 +320,7 @@ impl RaftGroup {
         self.shared.service
     }
 
-    /// Returns the number of the one fault script that the test is restricted to, or `None` if it runs all of them.
+    /// Returns the number of the one scenario that the test is restricted to, or `None` if it runs all of them.
     pub fn only(&self) -> Option<u64> {
         self.shared.only
     }
@@ -344,4 +347,8 @@ pub fn command(number: u64) -> Bytes {
 
 fn decimal(number: u64) -> Vec<u8> {
     number.to_string().into_bytes()
+}
+
+pub(crate) fn server_id(server: usize) -> ServerId {
+    ServerId(u32::try_from(server).expect("a few servers"))
 }

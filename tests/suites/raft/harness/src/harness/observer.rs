@@ -9,8 +9,8 @@ use labsim::disk::Change;
 use raft_interface::ServerId;
 
 use super::{Lab, Shared};
-use crate::testbed::{GroupState, WeakTestbed};
 use crate::watch::MessageEvent;
+use testbed::WeakGroup;
 
 /// An event of a server that is visible from outside. In each variant, `server` is the server's number.
 #[derive(Clone, Copy, Debug)]
@@ -78,22 +78,21 @@ impl Observer {
 /// A weak reference to a `Lab` (the Raft group under test), for callbacks and other data that the group itself owns.
 #[derive(Clone)]
 pub struct WeakLab {
-    testbed: WeakTestbed,
-    group: Weak<GroupState>,
+    group: WeakGroup,
     shared: Weak<Shared>,
 }
 
 impl WeakLab {
     /// Upgrades the weak reference to the lab. Returns `None` once the run is over.
     pub fn get(&self) -> Option<Lab> {
-        Some(Lab { group: self.testbed.get()?.group_of(self.group.upgrade()?), shared: self.shared.upgrade()? })
+        Some(Lab { group: self.group.get()?, shared: self.shared.upgrade()? })
     }
 }
 
 impl Lab {
     /// A reference to this lab that does not keep it alive.
     pub fn downgrade(&self) -> WeakLab {
-        WeakLab { testbed: self.weak(), group: Arc::downgrade(self.state()), shared: Arc::downgrade(&self.shared) }
+        WeakLab { group: self.group.weak_group(), shared: Arc::downgrade(&self.shared) }
     }
 
     /// Calls `callback` for each server event from now on, after the rule checks. The callback must not block or own a

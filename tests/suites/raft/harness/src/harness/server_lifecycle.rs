@@ -12,9 +12,10 @@ use super::observer::ServerEvent;
 use super::{RaftGroup, Service, Shared};
 use crate::check::{Code, Finding};
 use crate::events;
+use crate::harness::server_id;
 use crate::student::{Server, Start, Unstarted, student};
-use crate::testbed::{Group, Program, server_id};
 use crate::watch::{self, Goal, threads};
+use testbed::{Group, Program};
 
 /// The time that the RPCs of a killed server are given to end.
 const LAST_CALL: Duration = Duration::from_secs(8);
@@ -57,8 +58,9 @@ impl RaftGroup {
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
                 let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
                 let advice = "`Raft::kill` has to end every wait of the server's threads".to_owned();
-                let finding = Finding { notes: vec![thread.to_string(), advice], ..finding };
-                self.report(Finding { thread: Some(thread.name), ..finding }.by_omission());
+                let mut finding = finding.notes(vec![thread.to_string(), advice]).by_omission();
+                finding.thread = Some(thread.name);
+                self.report(finding);
             }
         }
     }

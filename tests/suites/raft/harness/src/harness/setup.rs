@@ -3,11 +3,7 @@
 use labsim::decision::{self, Kind, Name};
 use raft_interface::Index;
 
-use crate::testbed::Watching;
-
-/// The multiplier that turns a group's number into the id under which the shrinker removes that group's servers from a
-/// failing run. It is large so that these ids do not collide with those of clients.
-const GROUP_OWNERS: u64 = 0x1000_0000;
+use testbed::{Watching, decision_ids};
 
 /// The description of the cluster that a test runs on, or of one Raft group in it.
 #[derive(Clone, Copy, Debug)]
@@ -26,14 +22,24 @@ pub struct Setup {
     pub volatile: bool,
     /// How thoroughly the rules are checked during the run.
     pub watching: Watching,
-    /// The number of the one fault script that a fault-injecting test is restricted to. `None` runs them all.
+    /// The number of the one scenario that a fault-injecting test is restricted to. `None` runs them all.
     pub only: Option<u64>,
-    /// The fewest servers that may remain when a failing run is minimised. Only a [flexible](Self::flexible) test sets
+    /// The fewest servers that may remain when a failing run is shrunk. Only a [flexible](Self::flexible) test sets
     /// it.
     pub fewest_servers: Option<usize>,
 }
 
 impl Setup {
+    /// The setup of a test that adds its own servers to a reliable network, and whose checks hold without any of its faults.
+    pub const TESTBED: Self = Self::empty().flexible(0);
+
+    /// The setup [`TESTBED`](Self::TESTBED) on the course's unreliable network, which loses and delays some messages.
+    pub const UNRELIABLE_TESTBED: Self = Self::unreliable(0).flexible(0);
+
+    /// The setup [`TESTBED`](Self::TESTBED) for a test that draws its faults from the seed. Grading gives such a test as
+    /// many seeds as an adversary.
+    pub const ADVERSARY_TESTBED: Self = Self { drawn: Some(|_| Self::TESTBED), ..Self::TESTBED };
+
     /// A setup with this number of servers and a network that loses nothing.
     pub const fn reliable(servers: usize) -> Self {
         let service = Service::Recorder { snapshot_every: None };
@@ -81,7 +87,7 @@ impl Setup {
         Self { fewest_servers: Some(fewest_servers), ..self }
     }
 
-    /// Returns this setup without the servers that were removed to minimise a failing run. They are removed in pairs.
+    /// Returns this setup without the servers that were removed to shrink a failing run. They are removed in pairs.
     pub(crate) fn kept(&self) -> Self {
         self.kept_in_group(0)
     }
@@ -93,7 +99,7 @@ impl Setup {
         let mut servers = fewest;
         while servers < self.servers {
             let more = self.servers.min(servers + 2);
-            if !decision::keeps(Name(Kind::Size, group * GROUP_OWNERS, more as u64), || {
+            if !decision::keeps(Name(Kind::Size, group * decision_ids::GROUPS, more as u64), || {
                 format!("there are {more} servers, not {servers}")
             }) {
                 break;

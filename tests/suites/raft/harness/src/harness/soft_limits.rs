@@ -10,7 +10,8 @@
 use std::ops::Range;
 
 use super::{RaftGroup, Service};
-use crate::check::{Code, Finding, ResourceUsage, measurement_labels};
+use crate::check::{Code, Finding, ResourceUsage};
+use crate::measurement_labels;
 use crate::student::student;
 
 /// The soft limit on the number of leaders in a run whose only faults are lost messages. One leader is expected, but

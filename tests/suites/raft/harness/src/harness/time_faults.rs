@@ -7,7 +7,7 @@ use labsim::time::Duration;
 
 use super::RaftGroup;
 use crate::events;
-use crate::testbed::server_id;
+use crate::harness::server_id;
 
 impl RaftGroup {
     /// Freezes all threads of a server until it is resumed or crashes. Meanwhile the test treats it as a server that is
@@ -26,14 +26,16 @@ impl RaftGroup {
     }
 
     /// Makes a server's clock run faster by `rate_ppm` parts per million, or slower if the number is negative.
-    pub(crate) fn drift(&self, server: usize, rate_ppm: i32) {
+    #[doc(hidden)]
+    pub fn drift(&self, server: usize, rate_ppm: i32) {
         self.shared.watchers.lock().distrust_clock(server_id(server));
         events::drifts(self.node(server).id().0 as usize, rate_ppm);
         self.node(server).set_clock_rate(rate_ppm);
     }
 
     /// Makes the test's own service on a server put off its next message until `duration` has passed.
-    pub(crate) fn stall(&self, server: usize, duration: Duration) {
+    #[doc(hidden)]
+    pub fn stall(&self, server: usize, duration: Duration) {
         let until = labsim::elapsed() + duration;
         *self.shared.stalled_until[server].lock() = until;
         if !self.shared.paused[server].load(Ordering::Relaxed) {

@@ -10,7 +10,7 @@ use raft_interface::{Index, ServerId};
 
 use super::{RaftGroup, Service};
 use crate::check::{Code, Finding, Kind, Rule};
-use crate::testbed::server_id;
+use crate::harness::server_id;
 use crate::watch::{self, Diagnosis};
 
 /// A thread counts as blocked if it has waited this long.
@@ -43,18 +43,15 @@ impl RaftGroup {
         // A test that waits for a leader needs nothing else.
         let rule = if for_leader { Rule::NoLeader } else { diagnosis.rule.unwrap_or(Rule::NoProgress) };
         let code = if rule == Rule::NoLeader { Code::NoLeader } else { Code::NoProgress };
-        let mut finding = Finding {
-            kind: if rule == Rule::Stuck { Kind::Stuck } else { Kind::Liveness },
-            node: diagnosis.server.map(|server| server.0),
-            peer: diagnosis.peer.map(|peer| peer.0),
-            term: diagnosis.term,
-            index: diagnosis.index,
-            actual: diagnosis.interval.and_then(|interval| interval.as_millis().try_into().ok()),
-            moments: diagnosis.moments.iter().copied().chain(called_at).collect(),
-            servers: self.describe().lines().map(str::to_owned).collect(),
-            waited_since: Some(since),
-            ..Finding::quoting(code, message).rule(rule).since(since).by_omission()
-        };
+        let finding = Finding::quoting(code, message).rule(rule).since(since).waited_since(since);
+        let mut finding = finding.evidence(diagnosis.moments.iter().copied().chain(called_at));
+        finding.kind = if rule == Rule::Stuck { Kind::Stuck } else { Kind::Liveness };
+        finding.node = diagnosis.server.map(u32::from);
+        finding.peer = diagnosis.peer.map(u32::from);
+        finding.term = diagnosis.term;
+        finding.index = diagnosis.index;
+        finding.actual = diagnosis.interval.and_then(|interval| interval.as_millis().try_into().ok());
+        finding.servers = self.describe().lines().map(str::to_owned).collect();
 
         let blocked = self.blocked_threads(&among, &diagnosis, called_at.is_some());
         let mut lines: Vec<String> = blocked.iter().map(|(_, thread)| thread.to_string()).collect();

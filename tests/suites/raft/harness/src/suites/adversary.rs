@@ -1,11 +1,13 @@
 //! Lists the adversary tests, one for each lab part, which inject random sequences of faults.
 
-use super::part_3b::MAX_RAFT_STATE;
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
 use crate::adversary::{
     Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe, run,
 };
 use crate::watch::Goal;
+
+/// The size in bytes at which the key-value service takes a snapshot, in the tests that ask for snapshots.
+pub const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
 /// The adversary tests, which inject random sequences of faults. Each lab part has one.
 pub(super) const TESTS: &[LabTest] = &[

@@ -4,21 +4,23 @@ use std::sync::Arc;
 
 use scenario_file::Script;
 
-use super::steps::compiled_steps;
-use super::{LabTest, PART_2E, Setup, part_2e};
+use super::handout_step::compiled_steps;
+use super::{LabTest, PART_2E, Setup};
 use crate::adversary::script;
 use crate::harness::{Lab, RunArtifacts};
+
+/// The servers that are members when a test of part 2E begins.
+pub const FIRST_MEMBERS: [usize; 3] = [0, 1, 2];
 
 impl LabTest {
     /// Runs this test in the current simulation. `setup` is the test's setup for the simulation's seed. `file` is the
     /// scenario file that the test was [made for](super::Registry::test_of_script), if any.
     #[doc(hidden)]
     pub fn play(&self, setup: &Setup, artifacts: RunArtifacts, file: Option<&Script>) {
-        let (added, own) = match file.cloned().map(Arc::new) {
-            Some(file) if file.test.is_some() => (Some(file), None),
-            own => (None, own),
-        };
-        own.into_iter().for_each(labsim::environment::set);
+        let mut added = file.cloned().map(Arc::new);
+        if let Some(own) = added.take_if(|file| file.test.is_none()) {
+            labsim::environment::set(own);
+        }
         let lab = self.lab(setup, artifacts);
         // A scenario file names only the servers of a test's setup, so a page must not offer one for other servers.
         if lab.count() > 0 {
@@ -34,10 +36,9 @@ impl LabTest {
     /// Starts the cluster for this test. `setup` is the test's setup for the seed of the current simulation.
     pub fn lab(&self, setup: &Setup, artifacts: RunArtifacts) -> Lab {
         let setup = &setup.kept();
-        self.generated_script(labsim::seed().unwrap_or_default())
-            .map(Arc::new)
-            .into_iter()
-            .for_each(labsim::environment::set);
+        if let Some(script) = self.generated_script(labsim::seed().unwrap_or_default()) {
+            labsim::environment::set(Arc::new(script));
+        }
         if let Some(own) = labsim::environment::get::<Arc<Script>>() {
             return script::launch(&own, setup, artifacts);
         }
@@ -54,6 +55,6 @@ impl LabTest {
             limits.piece_bytes = 200;
             labsim::environment::set(limits);
         }
-        Lab::with_first_members(part_2e::FIRST.len().min(setup.servers), setup, artifacts)
+        Lab::with_first_members(FIRST_MEMBERS.len().min(setup.servers), setup, artifacts)
     }
 }

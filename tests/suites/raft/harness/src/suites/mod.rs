@@ -1,37 +1,35 @@
 //! Lists all lab tests, each with its lab part, its points and the function that runs it.
 //!
 //! `cargo test` and `cargo lab` read this one list. A test's full name is its name in the course,
-//! followed by `_` and its part. Points and seeds come from `tests/course.toml`.
+//! followed by `_` and its part. Points come from the labs' manifests, and `tests/course.toml` may change them.
 //!
-//! Boundary: lists the tests. The body of a test is in the file of its part, and the crate `runner` runs it.
+//! Boundary: lists the tests. The body of a test is in the crate of its lab, and the crate `runner` runs it. Only the
+//! adversaries and the swarm tests of the labs on Raft are here, since scenario files and public recipes refer to them.
 
 mod adversary;
-mod bonus_detection;
 mod cluster_startup;
-mod key_value_workload;
-mod part_1a;
-mod part_1b;
-mod part_2a;
-mod part_2b;
-mod part_2c;
-mod part_2d;
-mod part_2e;
-mod part_3a;
-mod part_3b;
+mod handout_step;
+mod linked_lab;
 mod parts_and_points;
+mod passage;
 mod run_limits;
 mod scoring;
 mod single_scenario;
-mod steps;
 mod swarm;
 
 pub use course_config::{Weights, workspace_around};
 
+#[doc(hidden)]
+pub use self::adversary::MAX_RAFT_STATE;
+#[doc(hidden)]
+pub use self::cluster_startup::FIRST_MEMBERS;
+pub use self::handout_step::{HandoutStep, handout_steps, step};
+pub use self::linked_lab::{LINKED_LABS, LinkedLab, page_scripts};
 use self::parts_and_points::workspace;
-pub use self::parts_and_points::{check_course, points_digest};
+pub use self::parts_and_points::{check_course, course, points_digest};
+pub use self::passage::Passage;
 pub use self::run_limits::RunLimits;
 pub use self::scoring::{Scoring, demands_thrift};
-pub use self::steps::{HandoutStep, Passage, handout_steps, step};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
@@ -46,6 +44,11 @@ pub struct Part {
 }
 
 impl Part {
+    /// Returns the part with this name, for the tests of a lab. The registry takes its title from the lab's manifest.
+    pub const fn named(name: &'static str) -> Self {
+        Self { name, title: "" }
+    }
+
     /// Returns true if the course lets students skip this part. Its points then stand apart from the course's total.
     pub fn is_optional(&self) -> bool {
         // A user's own part may have the same name.
@@ -80,44 +83,6 @@ pub const PART_3A: Part = Part { name: "3a", title: "key-value service" };
 /// Lab part 3B, which adds snapshots to the key-value service.
 pub const PART_3B: Part = Part { name: "3b", title: "key-value service with snapshots" };
 
-/// The labs whose tests are a crate of their own. Such a lab registers itself at link time, so a workspace without the
-/// lab compiles none of it.
-#[linkme::distributed_slice]
-pub static LINKED_LABS: [LinkedLab];
-
-/// The tests and the steps of a lab in [`LINKED_LABS`].
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct LinkedLab {
-    tests: &'static [&'static [LabTest]],
-    steps: &'static [HandoutStep],
-    limits: RunLimits,
-    page_script: Option<&'static str>,
-}
-
-impl LinkedLab {
-    /// Creates a lab from its lists of tests, and the steps of all its parts.
-    pub const fn new(tests: &'static [&'static [LabTest]], steps: &'static [HandoutStep]) -> Self {
-        Self { tests, steps, limits: RunLimits::USUAL, page_script: None }
-    }
-
-    /// Sets the limits of the lab's runs, in place of [`RunLimits::USUAL`].
-    pub const fn with_limits(self, limits: RunLimits) -> Self {
-        Self { limits, ..self }
-    }
-
-    /// Sets the JavaScript with which the lab adds its chart and its words to the HTML page of a run.
-    /// `tests/tools/page/src/scripts/lab_hooks.js` says how to write it.
-    pub const fn with_page_script(self, script: &'static str) -> Self {
-        Self { page_script: Some(script), ..self }
-    }
-}
-
-/// Returns the scripts that the labs add to the HTML page of a run.
-pub fn page_scripts() -> impl Iterator<Item = &'static str> {
-    LINKED_LABS.iter().filter_map(|lab| lab.page_script)
-}
-
 /// One graded test.
 #[derive(Clone, Copy, Debug)]
 pub struct LabTest {
@@ -138,14 +103,12 @@ pub struct LabTest {
 }
 
 /// Creates a test for a lab part's list of tests. Its points are filled in later from the course configuration.
-#[doc(hidden)]
 pub const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) -> LabTest {
     LabTest { name, part, title: "", points: 0, setup, must_see: &[], body }
 }
 
 impl LabTest {
     /// Sets the test's title, which says in one line what it shows.
-    #[doc(hidden)]
     pub const fn shows(self, title: &'static str) -> Self {
         Self { title, ..self }
     }
@@ -172,7 +135,8 @@ impl LabTest {
     /// The test then runs only when it is named, and not with its own part.
     #[doc(hidden)]
     pub fn unbegun_other_part(&self) -> Option<&'static str> {
-        (self.name == swarm::SERVICE_2E && !parts_and_points::has_service()).then_some(PART_3A.name)
+        let needed = workspace().course.part(self.part.name)?.test_needs.get(self.name)?;
+        (!parts_and_points::is_written(needed)).then_some(needed)
     }
 
     /// Returns the number of seeds with which this test is run for grading.
@@ -191,20 +155,7 @@ pub fn all() -> impl Iterator<Item = &'static LabTest> {
 
 /// Returns the tests of all lab parts, before the course configuration has assigned their points.
 fn compiled_tests() -> impl Iterator<Item = &'static LabTest> {
-    let lists = [
-        part_1a::TESTS,
-        part_1b::TESTS,
-        part_2a::TESTS,
-        part_2b::TESTS,
-        part_2c::TESTS,
-        part_2d::TESTS,
-        part_2e::TESTS,
-        part_3a::TESTS,
-        part_3b::TESTS,
-        adversary::TESTS,
-        swarm::TESTS,
-    ];
-    lists.into_iter().chain(LINKED_LABS.iter().flat_map(|lab| lab.tests).copied()).flatten()
+    LINKED_LABS.iter().flat_map(LinkedLab::tests).chain(adversary::TESTS).chain(swarm::TESTS)
 }
 
 /// The test or the step with this full name.
@@ -215,7 +166,7 @@ pub fn find(name: &str) -> Option<&'static LabTest> {
 /// Returns the name of the part that has this test or step, whether or not the workspace has that part.
 #[doc(hidden)]
 pub fn part_of_compiled(name: &str) -> Option<&'static str> {
-    let mut all = compiled_tests().chain(steps::compiled_steps().map(|step| &step.test));
+    let mut all = compiled_tests().chain(handout_step::compiled_steps().map(|step| &step.test));
     all.find(|test| test.name == name).map(|test| test.part.name)
 }
 
@@ -239,24 +190,10 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// Returns the test or the step with this full name. The name may also select a single fault script of a
+    /// Returns the test or the step with this full name. The name may also select a single scenario of a
     /// fault-injecting test.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
         let is_named = |test: &&LabTest| test.name == name;
         self.all().find(is_named).or_else(|| self.with_steps().find(is_named)).or_else(|| self.find_only(name))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_unique_and_end_in_their_part() {
-        let mut names: Vec<_> = all().map(|test| test.name).collect();
-        assert!(all().all(|test| test.name.ends_with(&format!("_{}", test.part.name))));
-        names.sort_unstable();
-        names.dedup();
-        assert_eq!(names.len(), all().count());
     }
 }

@@ -7,10 +7,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use course_config::{COURSE_FILE, Course, Metadata, Weights, workspace_around};
+use course_config::layout::LAB_FILE;
+use course_config::{COURSE_FILE, Course, Metadata, Weights, progress, workspace_around};
+use testbed::check::RuleBook;
 
-use super::steps::compiled_steps;
-use super::{HandoutStep, LabTest, Part, bonus_detection, compiled_tests};
+use super::handout_step::compiled_steps;
+use super::{HandoutStep, LabTest, LinkedLab, Part, compiled_tests};
 
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
@@ -41,13 +43,18 @@ pub(super) fn workspace() -> &'static Workspace {
     &WORKSPACE
 }
 
-/// Validates the workspace's `tests/course.toml`, and the lab parts that its `Cargo.toml` selects.
+/// Validates the workspace's `tests/course.toml`, its labs, and the lab parts that its `Cargo.toml` selects.
 ///
 /// # Errors
 ///
-/// If either file has a mistake. The text names the file, the mistake and the next step.
+/// If one of these has a mistake. The text names the file, the mistake and the next step.
 pub fn check_course() -> Result<(), String> {
-    workspace().mistake.clone().map_or(Ok(()), Err)
+    workspace().mistake.clone().map_or_else(RuleBook::check_all, Err)
+}
+
+/// Returns the course of this workspace. If that has a mistake, which [`check_course`] reports, it may be the default course.
+pub fn course() -> &'static Course {
+    &workspace().course
 }
 
 /// Returns a hash of all tests' points and the scoring weights. Score cards with different hashes are not comparable.
@@ -96,23 +103,28 @@ pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
 /// since a student may turn away from it at any time.
 fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
     let sources = |part: &course_config::Part| root.join(&part.package).join("src");
-    if part.bonus && !bonus_detection::uses(&sources(part), &part.begun_with) {
+    if part.bonus && !progress::uses(&sources(part), &part.begun_with) {
         return Some(format!("it is a bonus that you have not begun ({})", part.page));
     }
     let mut needed = part.needs.iter().filter_map(|name| course.part(name)).chain([part]);
-    let has_stub = |part: &course_config::Part| bonus_detection::has_stub(&sources(part), &part.name.to_uppercase());
+    let has_stub = |part: &course_config::Part| progress::has_stub(&sources(part), &part.name.to_uppercase());
     (part.optional && needed.any(has_stub))
         .then(|| format!("it is optional, and you have not written it ({})", part.page))
 }
 
-/// Returns true if the workspace has part 3A, and its key-value service has none of the skeleton's stubs left.
-pub(super) fn has_service() -> bool {
-    static HAS_SERVICE: LazyLock<bool> = LazyLock::new(|| {
+/// Returns true if the workspace has the part with this name, and none of the skeleton's stubs is left for it.
+pub(super) fn is_written(name: &str) -> bool {
+    static WRITTEN: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let Workspace { course, parts, root, .. } = workspace();
-        let part = course.part(super::PART_3A.name).filter(|own| parts.iter().any(|part| part.name == own.name));
-        part.is_some_and(|part| !bonus_detection::has_stub(&root.join(&part.package).join("src"), "3A"))
+        let is_needed = |name: &str| course.parts.iter().flat_map(|part| part.test_needs.values()).any(|it| it == name);
+        let is_written = |part: &&course_config::Part| {
+            is_needed(&part.name)
+                && !progress::has_stub(&root.join(&part.package).join("src"), &part.name.to_uppercase())
+        };
+        let chosen = parts.iter().filter_map(|part| course.part(part.name));
+        chosen.filter(is_written).map(|part| part.name.as_str()).collect()
     });
-    *HAS_SERVICE
+    WRITTEN.contains(&name)
 }
 
 /// Returns the points of a test of the lab part `listed`.
@@ -138,21 +150,20 @@ impl Workspace {
     }
 
     fn new(root: &Path, course: Course, metadata: &Metadata) -> Result<Self, String> {
-        let in_file = |file: &str, mistake: String| format!("{}: {mistake}", root.join(file).display());
-        let is_there =
-            |part: &&course_config::Part| !part.on_request || compiled_tests().any(|test| test.part.name == part.name);
-        let mut there = course.parts.iter().filter(is_there);
-        let chosen = metadata.parts.as_ref().map_or(Ok(there.clone().collect()), |names| course.select(names));
-        there.try_for_each(check_names).map_err(|mistake| in_file(COURSE_FILE, mistake))?;
-        let chosen = chosen.map_err(|mistake| in_file("Cargo.toml", format!("correct `parts`: {mistake}")))?;
-        if let Some(course_config::Part { name, .. }) = chosen.iter().find(|part| !is_there(part)) {
+        let in_manifest = |mistake: String| format!("{}: {mistake}", root.join("Cargo.toml").display());
+        let is_linked = |part: &&course_config::Part| LinkedLab::of_part(&part.name).is_some();
+        let chosen = match &metadata.parts {
+            Some(names) => {
+                course.select(names).map_err(|mistake| in_manifest(format!("correct `parts`: {mistake}")))?
+            }
+            None => course.parts.iter().filter(is_linked).collect(),
+        };
+        let lacking = chosen.iter().find(|part| !is_linked(part)).map(|course_config::Part { name, .. }| {
             let advice = "take it out of `parts`, commit, and then add it: lab starter . --update --add";
-            return Err(in_file(
-                "Cargo.toml",
-                format!("this workspace lacks the crates of part {name}; {advice} {name}"),
-            ));
-        }
-        Ok(Self { root: root.to_owned(), ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
+            in_manifest(format!("this workspace lacks the crates of part {name}; {advice} {name}"))
+        });
+        let mistake = lacking.or_else(|| course.parts.iter().find_map(|part| check_names(root, &course, part).err()));
+        Ok(Self { root: root.to_owned(), mistake, ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
     }
 
     fn with_parts<'a>(
@@ -176,15 +187,46 @@ impl Workspace {
     }
 }
 
-/// Returns an error if the course lists a lab part or a test that is not compiled into this program.
-fn check_names(part: &course_config::Part) -> Result<(), String> {
+/// Returns an error if a lab's manifest or the course's file names other tests for a part than this program has.
+fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Result<(), String> {
     let name = &part.name;
+    let lab = course.lab_of(name);
+    let manifest = lab.map_or(COURSE_FILE.to_owned(), |lab| format!("{}/{LAB_FILE}", lab.folder));
+    let in_file = |file: &str, mistake: String| Err(format!("{}: {mistake}", root.join(file).display()));
     let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();
-    match part.tests.keys().find(|test| !known.contains(&test.as_str())) {
-        _ if known.is_empty() => Err(format!(
-            "there is no part `{name}`; correct the name, or write its tests in tests/suites/raft/harness/src/suites"
-        )),
-        Some(test) => Err(format!("part {name} has no test `{test}`; correct the name to one of {}", known.join(", "))),
+    if LinkedLab::of_part(name).is_none() {
+        return match lab {
+            Some(lab) if root.join(&lab.folder).join("checks/Cargo.toml").is_file() => in_file(
+                &manifest,
+                format!(
+                    "no linked crate registers tests of part `{name}`; run `cargo lab generate`, and check that the tests \
+                     in `register_lab!` have that part"
+                ),
+            ),
+            None if known.is_empty() && !part.on_request => {
+                in_file(COURSE_FILE, format!("there is no part `{name}`; correct the name, or write a lab that has it"))
+            }
+            _ => Ok(()), // A starter lacks the labs that its student does not write.
+        };
+    }
+    let own = lab.and_then(|lab| lab.part(name));
+    if let Some(test) = part.tests.keys().find(|test| !known.contains(&test.as_str())) {
+        let file = if own.is_some_and(|own| own.tests.contains_key(test)) { &manifest } else { COURSE_FILE };
+        return in_file(
+            file,
+            format!("part {name} has no test `{test}`; correct the name to one of {}", known.join(", ")),
+        );
+    }
+    let Some(own) = own else { return Ok(()) };
+    let steps = Vec::from_iter(compiled_steps().filter(|step| step.test.part.name == name).map(|step| step.test.name));
+    if let Some(step) = own.steps.iter().find(|step| !steps.contains(&step.as_str())) {
+        return in_file(&manifest, format!("part {name} has no step `{step}`; correct the name, or register the step"));
+    }
+    // A test that no file lists runs without points, but a step would have no `#[test]`, and nobody would miss it.
+    match steps.iter().find(|step| !own.steps.iter().any(|listed| listed == **step)) {
+        Some(step) => {
+            in_file(&manifest, format!("add `{step}` to the `steps` of part {name}, and run `cargo lab generate`"))
+        }
         None => Ok(()),
     }
 }
@@ -192,12 +234,27 @@ fn check_names(part: &course_config::Part) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::suites::{PART_1A, PART_2A, PART_2B, Setup, step, test};
+
+    const TESTS: &[LabTest] = &[
+        test(PART_2A, "initial_election_2a", Setup::empty(), |_| ()),
+        test(PART_2A, "reelection_2a", Setup::empty(), |_| ()),
+        test(PART_2A, "many_elections_2a", Setup::empty(), |_| ()),
+        test(PART_2B, "basic_agree_2b", Setup::empty(), |_| ()),
+    ];
+
+    crate::register_lab! {
+        tests: [TESTS],
+        steps: [&[step(PART_2A, 1, "step_vote_2a", Setup::empty(), |_| ())]],
+    }
 
     fn workspace_with(parts: &[&str], change: impl FnOnce(&mut Course)) -> Result<Workspace, String> {
         let (mut course, mut metadata) = (Course::default(), Metadata::default());
+        course.parts[1].tests.clear();
         change(&mut course);
         metadata.parts = Some(parts.iter().map(|part| (*part).to_owned()).collect());
-        Workspace::new(Path::new(""), course, &metadata)
+        let workspace = Workspace::new(Path::new(""), course, &metadata)?;
+        workspace.mistake.clone().map_or(Ok(workspace), Err)
     }
 
     #[test]
@@ -207,7 +264,7 @@ mod tests {
             course.parts[1].title = "logs".to_owned();
         });
         let Workspace { parts, tests, .. } = workspace.unwrap();
-        assert_eq!(parts, [super::super::PART_2A, Part { name: "2b", title: "logs" }]);
+        assert_eq!(parts, [PART_2A, Part { name: "2b", title: "logs" }]);
         assert!(tests.iter().all(|test| parts.contains(&test.part)));
         assert_eq!(Vec::from_iter(tests[..2].iter().map(|test| test.points)), [0, 77]);
     }
@@ -216,7 +273,7 @@ mod tests {
     fn an_optional_part_changes_the_digest_only_where_it_is_chosen() {
         let (course, mut without) = (workspace().course.clone(), workspace().course.clone());
         without.parts.retain(|part| !part.optional && !part.on_request);
-        let [raft, warm_up] = [[super::super::PART_2A], [super::super::PART_1A]];
+        let [raft, warm_up] = [[PART_2A], [PART_1A]];
         assert_eq!(digest_of(&course, &raft), digest_of(&without, &raft));
         assert_ne!(digest_of(&course, &warm_up), digest_of(&without, &warm_up));
     }
@@ -251,5 +308,19 @@ mod tests {
         assert!(mistake(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
         let misplaced = mistake(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));
         assert!(misplaced.starts_with("tests/course.toml: part 2a has no test `basic_3a`"), "{misplaced}");
+        assert!(mistake(&["2c"], |_| ()).ends_with("lab starter . --update --add 2c"));
+    }
+
+    #[test]
+    fn a_manifest_lists_just_the_registered_steps() {
+        let with_steps = |steps: &str| {
+            let part = "name = '2a', title = 't', crate = 'c', page = 'p', tests = {}";
+            let text = format!("version = 1\nlinked = 'l'\npart = [{{ {part}, steps = [{steps}] }}]");
+            let lab = course_config::Lab::parse("labs/mine", text.as_bytes()).unwrap();
+            workspace_with(&["2a"], |course| course.labs = vec![lab]).err().unwrap_or_default()
+        };
+        assert_eq!(with_steps("'step_vote_2a'"), "");
+        assert!(with_steps("").starts_with("labs/mine/lab.toml: add `step_vote_2a` to the `steps`"));
+        assert!(with_steps("'step_veto_2a'").starts_with("labs/mine/lab.toml: part 2a has no step `step_veto_2a`"));
     }
 }

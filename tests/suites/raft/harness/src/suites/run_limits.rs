@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{LINKED_LABS, LabTest, Service};
+use super::{LabTest, LinkedLab, Service};
 
 /// The limits of each run of a lab.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,15 +22,19 @@ impl RunLimits {
     /// The limits of a service on Raft. Its logs have thousands of entries, and a Raft that writes all of them at each
     /// save is slow but correct. Correct servers that all restart with such logs are busy for longer, too.
     pub const SERVICE: Self = Self { cpu: Duration::from_secs(40), busy_steps: None };
+
+    /// Returns these limits with another CPU time.
+    pub const fn with_cpu(self, cpu: Duration) -> Self {
+        Self { cpu, ..self }
+    }
 }
 
 impl LabTest {
     /// Returns the limits that this test's lab has stated, or else those that fit `service`, which runs on its servers. A
     /// swarm test and a scenario file choose that service for each run.
     pub fn limits(&self, service: Service) -> RunLimits {
-        let is_of_part = |test: &LabTest| test.part.name == self.part.name;
-        match LINKED_LABS.iter().find(|lab| lab.tests.iter().copied().flatten().any(is_of_part)) {
-            Some(lab) => lab.limits,
+        match LinkedLab::of_part(self.part.name).and_then(|lab| lab.limits) {
+            Some(limits) => limits,
             None if matches!(service, Service::KeyValue { .. }) => RunLimits::SERVICE,
             None => RunLimits::USUAL,
         }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use super::{LabTest, Registry, Setup, adversary};
 
-/// The separator between a test's name and the number of the one fault script to run, as in `adversary_2b --only 3`.
+/// The separator between a test's name and the number of the one scenario to run, as in `adversary_2b --only 3`.
 const ONLY: &str = " --only ";
 
 impl LabTest {
@@ -21,7 +21,7 @@ impl LabTest {
         recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
     }
 
-    /// Returns a variant of this fault-injecting test that runs only the scenario (fault script) with this number.
+    /// Returns a variant of this fault-injecting test that runs only the scenario with this number.
     ///
     /// # Errors
     ///
@@ -51,7 +51,7 @@ impl LabTest {
 }
 
 impl Registry {
-    /// Looks up a name such as `adversary_2b --only 3`, which selects one fault script of a test.
+    /// Looks up a name such as `adversary_2b --only 3`, which selects one scenario of a test.
     pub(super) fn find_only(&self, name: &str) -> Option<&'static LabTest> {
         let (whole, number) = name.split_once(ONLY)?;
         self.find(whole)?.only(number.parse().ok()?).ok()
@@ -60,12 +60,13 @@ impl Registry {
 
 #[cfg(test)]
 mod tests {
-    use crate::suites::find;
+    use super::adversary::TESTS;
 
     #[test]
     fn a_wrong_scenario_is_answered_with_the_list() {
+        let find = |name| TESTS.iter().chain(crate::suites::swarm::TESTS).find(|test| test.name == name);
         let ask = |name, number| find(name).expect("it is there").only(number).expect_err("there is none");
-        assert!(ask("reelection_2a", 0).starts_with("reelection_2a plays no scenarios"));
+        assert!(ask("swarm_2a", 0).starts_with("swarm_2a plays no scenarios"));
         let error = ask("adversary_2d", 800);
         assert!(error.starts_with("adversary_2d has no scenario 800; it plays 0 snapshot, 1 snapshot, "), "{error}");
     }

@@ -9,7 +9,7 @@ use crate::harness::Lab;
 use crate::watch::Goal;
 
 /// The name of the swarm test that runs the key-value service during changes of membership.
-pub(super) const SERVICE_2E: &str = "swarm_service_2e";
+const SERVICE_2E: &str = "swarm_service_2e";
 
 macro_rules! swarm {
     ($part:ident, $name:expr, $title:literal) => {

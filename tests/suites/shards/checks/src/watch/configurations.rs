@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Code, Finding};
 use shard_config::{ConfigNumber, ShardConfig};
+use testbed::check::{Code, Finding};
 
 use super::shard_history::{ShardHistory, found};
 use super::{Watcher, narrate, remark};

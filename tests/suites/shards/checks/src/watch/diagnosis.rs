@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use grading::check::{Code, Finding};
 use linear::Operation;
 use shard_config::{GroupId, ShardId, shard_of};
+use testbed::check::{Code, Finding};
 
 use super::shard_history::{AnsweredStep, Turn};
 use super::{Purpose, Rpc, Watcher, remark};

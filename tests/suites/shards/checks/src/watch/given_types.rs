@@ -3,7 +3,7 @@
 //! The other checks read these messages, and the traps wait for them. A program that wraps them in a type of its own
 //! would pass without meeting a fault, and so would a program that serves no shard from a group at all.
 
-use grading::check::{Code, Finding};
+use testbed::check::{Code, Finding};
 
 use super::shard_history::{ShardHistory, found};
 use super::{OpenCall, Purpose, Watcher};

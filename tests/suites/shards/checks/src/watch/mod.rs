@@ -37,9 +37,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use grading::check::Finding;
-use labsim::record::{self, Class, Field};
 use shard_config::{CURRENT, ConfigNumber, GroupId, SHARD_COUNT, ShardConfig, ShardId, shard_of};
+use testbed::check::Finding;
+use testbed::events::narrate_as as narrate;
 
 use self::configurations::Configurations;
 pub(crate) use self::diagnosis::{Diagnosis, OpenCall};
@@ -284,12 +284,7 @@ impl Watcher {
 
 /// Records an event with a sentence for stories, and returns the time by which a finding cites it.
 pub(crate) fn remark(text: impl FnOnce() -> String) -> Duration {
-    narrate("remark", text, Vec::new)
-}
-
-fn narrate(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
-    record::emit_as(Class::Milestone, kind, || [fields(), vec![("narration", text().into())]].concat());
-    labsim::elapsed()
+    testbed::narrate(text)
 }
 
 fn digest(value: impl Hash) -> u64 {

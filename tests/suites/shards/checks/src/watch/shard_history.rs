@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Code, Finding};
 use shard_config::{ConfigNumber, FIRST_GROUP, GroupId, ShardId};
+use testbed::check::{Code, Finding};
 
 use super::{Route, narrate, remark};
 use crate::student::{Reply, Step, StepKind};

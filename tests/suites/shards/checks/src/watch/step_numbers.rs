@@ -1,7 +1,7 @@
 //! Checks the number that a step carries (Fencing, OneConfiguration). All other checks of a move rely on that number.
 
-use grading::check::{Code, Finding};
 use shard_config::{GroupId, ShardConfig};
+use testbed::check::{Code, Finding};
 
 use super::Watcher;
 use super::shard_history::found;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use grading::check::Code::{self, *};
-use grading::check::Finding;
 use shard_config::{CURRENT, ConfigNumber, GroupId, ShardConfig, shard_of};
+use testbed::check::Code::{self, *};
+use testbed::check::Finding;
 
 use super::{Diagnosis, OpenCall, Route, Watcher};
 use crate::student::StepKind::{self, Delete, Freeze, Install};

@@ -3,10 +3,10 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use grading::student::single_server::{Answer, Clerk, Lock, Programs, SINGLE_SERVERS};
 use labrpc::{ClientEnd, Service};
 use labsim::sync::atomic::{AtomicUsize, Ordering};
 use labsim::time::Duration;
+use single_tests::student::{Answer, Clerk, Lock, Programs, SINGLE_SERVERS};
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Flaw {

@@ -6,9 +6,9 @@ mod second_solution;
 use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Code;
-use grading::student::single_server::Answer::{Maybe, NoKey, Stored, WrongVersion};
-use grading::student::single_server::Programs;
 use grading::suites::{LabTest, PART_1A, Part, Registry, find};
+use single_tests::student::Answer::{Maybe, NoKey, Stored, WrongVersion};
+use single_tests::student::Programs;
 use tests::run::{Job, Mode, Run};
 
 use self::flaws::Flaw;

@@ -1,9 +1,9 @@
 //! Links the second solution of parts 1A and 1B, through the same adapter as the first.
 
-#[path = "../../../../../src/single_server/adapter.rs"]
+#[path = "../../../../../suites/single/adapter/src/adapter.rs"]
 mod adapter;
 #[path = "../../../../../suites/single/solutions/handout/lib.rs"]
 #[allow(unreachable_pub, reason = "it is written as a crate")]
 mod programs;
 
-pub(super) static PROGRAMS: &dyn grading::student::single_server::Programs = &adapter::Adapter;
+pub(super) static PROGRAMS: &dyn single_tests::student::Programs = &adapter::Adapter;

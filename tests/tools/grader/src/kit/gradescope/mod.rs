@@ -93,8 +93,9 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
 
     let Settings { parts, timeout_minutes: minutes, .. } = &settings;
     let seed_count = request.seed_count.unwrap_or(workspace.course.seeds.default.get().into());
-    for warning in
-        schedule::warning(*minutes, parts, seed_count).into_iter().chain(changed_skeletons(workspace, sources))
+    for warning in schedule::warning(*minutes, &workspace.course, parts, seed_count)
+        .into_iter()
+        .chain(changed_skeletons(workspace, sources))
     {
         eprintln!("warning: {warning}");
     }

@@ -1,12 +1,12 @@
 //! Divides the time of an autograder, and estimates whether that time is enough.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The CPU-seconds that the solution needs for each part, roughly, under [`COSTED_SEEDS`] seeds.
-const PART_COSTS: &str = include_str!("part_costs.json");
+use course_config::Course;
+
+/// The number of seeds for which a lab states the CPU-seconds of its parts.
 const COSTED_SEEDS: u64 = 20;
-/// The CPU-seconds of a part that the instructor has added.
+/// The CPU-seconds of a part that states none.
 const OTHER_PART_COST: u64 = 20;
 /// The CPU time for compiling and linking a hand-in.
 const COMPILER_COST: Duration = Duration::from_secs(20);
@@ -49,9 +49,9 @@ impl Schedule {
 }
 
 /// Returns a warning if a right hand-in could lose points for lack of time.
-pub(super) fn warning(timeout_minutes: u32, parts: &[String], seed_count: u64) -> Option<String> {
-    let costs: BTreeMap<&str, u64> = serde_json::from_str(PART_COSTS).expect("the file maps names to numbers");
-    let cost: u64 = parts.iter().map(|part| costs.get(part.as_str()).copied().unwrap_or(OTHER_PART_COST)).sum();
+pub(super) fn warning(timeout_minutes: u32, course: &Course, parts: &[String], seed_count: u64) -> Option<String> {
+    let cost_of = |name: &String| course.part(name).and_then(|part| part.cpu_seconds).unwrap_or(OTHER_PART_COST);
+    let cost = parts.iter().map(cost_of).fold(0, u64::saturating_add);
     let cpu = Duration::from_secs(cost.saturating_mul(seed_count) / COSTED_SEEDS);
     let is_enough = |minutes: &u32| Schedule::new(*minutes).has_room_for(cpu);
     let advice = match [10, 20, 30, 40].into_iter().find(is_enough) {

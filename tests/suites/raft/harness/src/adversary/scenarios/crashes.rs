@@ -151,7 +151,7 @@ fn moves(rng: &mut Rng, context: &ScenarioContext) -> Vec<Move> {
     while passed < total {
         let after = rng.from(30, 250);
         passed += after;
-        let deeds = [
+        let actions = [
             FaultAction::Crash(rng.from(1, 600)),
             FaultAction::Hold(rng.from(50, 600)),
             FaultAction::Isolate(rng.from(50, 700)),
@@ -159,8 +159,8 @@ fn moves(rng: &mut Rng, context: &ScenarioContext) -> Vec<Move> {
         let action = match rng.count(0, 4) {
             3 => Action::Split,
             4 => Action::Heal,
-            deed if context.allowed.crashes => Action::Do(deeds[deed]),
-            deed => Action::Do(without_crash(deeds[deed])),
+            action if context.allowed.crashes => Action::Do(actions[action]),
+            action => Action::Do(without_crash(actions[action])),
         };
         moves.push(Move { after, leader: rng.chance(0.5), which: rng.count(0, 1 << 16), action });
     }
@@ -172,9 +172,9 @@ impl Move {
         director.pass(self.after);
         let lab = director.lab;
         match self.action {
-            Action::Do(deed) => {
+            Action::Do(action) => {
                 let leader = director.last_leader().filter(|_| self.leader).map(|leader| leader.server);
-                director.inject(leader.unwrap_or_else(|| director.other(&[], self.which)), deed);
+                director.inject(leader.unwrap_or_else(|| director.other(&[], self.which)), action);
             }
             Action::Split => {
                 let side: Vec<usize> = (0..lab.count()).filter(|server| (self.which >> server) & 1 == 1).collect();

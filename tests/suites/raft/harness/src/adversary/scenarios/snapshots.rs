@@ -9,7 +9,7 @@ use super::super::rng::Rng;
 use super::super::scenario::{Scenario, ScenarioContext};
 use super::super::triggers::{FaultAction, Moment, Trigger};
 
-/// Builds a fault script in which one server misses entries that the others keep only in a snapshot. Afterwards,
+/// Builds a scenario in which one server misses entries that the others keep only in a snapshot. Afterwards,
 /// servers that have just restarted must bring others up to date.
 pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let k = context.snapshot_every;
@@ -112,7 +112,7 @@ fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, boo
     Some(leader)
 }
 
-/// Builds a fault script in which a follower must catch up while no new command comes. The leader's whole log is in its
+/// Builds a scenario in which a follower must catch up while no new command comes. The leader's whole log is in its
 /// snapshot, so heartbeats and the messages that follow them must bring the follower up to date.
 pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
@@ -132,7 +132,7 @@ pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a fault script in which the entries of a delayed AppendEntries overlap the end of the follower's snapshot.
+/// Builds a scenario in which the entries of a delayed AppendEntries overlap the end of the follower's snapshot.
 /// While the request is delayed, its entries are committed and the follower receives a snapshot of the first ones. The
 /// follower must append the rest (AppendEntries.4). The snapshot comes twice, and again after the follower has moved
 /// on.

@@ -34,7 +34,7 @@ impl Injector {
 
         let (group, weak) = (lab.layout().clone(), lab.downgrade());
         let party = move |node: Node| match group.server(node.id()) {
-            Some(server) => Some(Party::Server(server.0 as usize)),
+            Some(server) => Some(Party::Server(server as usize)),
             None => weak.get()?.client_number(node).map(Party::Client),
         };
         lab.network().observe(move |message| {
@@ -52,7 +52,7 @@ impl Injector {
         let group = lab.layout().clone();
         labsim::disk::observe_sync_start(move |node| {
             if let Some(server) = group.server(node) {
-                of_syncs.notice(Occurrence::Change(Change::Syncs), at(server.0 as usize, false));
+                of_syncs.notice(Occurrence::Change(Change::Syncs), at(server as usize, false));
             }
         });
         injector

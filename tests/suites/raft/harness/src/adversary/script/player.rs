@@ -195,7 +195,7 @@ impl<'a> Player<'a> {
             call(client, key);
             theirs.store(true, Ordering::Relaxed);
         });
-        let number = client.number as usize;
+        let number = self.director.lab.client_number(client.node()).expect("the task runs on a client");
         self.director.writers.push(client);
         self.set_client_links();
         self.wait(for_declared_timeouts(NEXT_LIMIT_MS), |director| {

@@ -1,0 +1,28 @@
+//! Takes the labs out of a starter that its student does not write, so that the student builds none of their tests.
+//!
+//! Such a lab keeps only its manifest, in `tests/suites`. The course's file may name its parts, and `lab` then says how to
+//! add them.
+
+use std::path::{Path, PathBuf};
+
+use course_config::Lab;
+use course_config::layout::{CHECKS, LAB_FILE, SUITES};
+
+use crate::{Files, optional_crates};
+
+/// Removes the checks of `lab`, and its whole folder unless `is_needed` is true for that folder, as it is for a crate that
+/// is given solved. Returns the folders that are gone.
+pub(crate) fn remove(files: &mut Files, lab: &Lab, is_needed: bool) -> Result<Vec<PathBuf>, String> {
+    let folder = Path::new(&lab.folder);
+    let manifest = files.remove(&folder.join(LAB_FILE));
+    let mut gone = vec![folder.join(CHECKS)];
+    gone.extend(optional_crates::dependency_folder(files, Path::new("tests"), &lab.linked)?);
+    if folder.starts_with(SUITES) {
+        gone.push(folder.join("docs")); // Its other crates are a part of the framework.
+    } else if !is_needed {
+        gone.push(folder.to_owned());
+    }
+    files.retain(|path, _| !gone.iter().any(|folder| path.starts_with(folder)));
+    files.extend(manifest.map(|bytes| (Path::new(SUITES).join(lab.name()).join(LAB_FILE), bytes)));
+    Ok(gone)
+}

@@ -1,0 +1,123 @@
+//! Tests lab part 3B: the key-value service with snapshots (§7).
+//!
+//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
+
+use super::part_3a::speed;
+use super::workload::With::Crashes;
+use super::workload::{crashes_and_partitions, shared_keys, text, workload};
+use grading::harness::{Client, ELECTION_TIME, Lab};
+use grading::suites::{LabTest, MAX_RAFT_STATE, PART_3B, Setup, test};
+
+/// The size limit in bytes for a snapshot with one key, a value of one digit, and a few clients.
+const SMALL_SNAPSHOT: u64 = 500;
+
+const RELIABLE: Setup = Setup::reliable(5).key_value(MAX_RAFT_STATE).flexible(3);
+const UNRELIABLE: Setup = Setup::unreliable(5).key_value(MAX_RAFT_STATE).flexible(3);
+const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
+const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
+
+/// The tests of lab part 3B (key-value service with snapshots).
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_3B, "snapshot_rpc_3b", THREE, snapshot_rpc)
+        .shows("a server that was cut off receives a snapshot, and serves clients"),
+    test(PART_3B, "snapshot_size_3b", THREE, snapshot_size).shows("snapshots are as small as the store"),
+    test(PART_3B, "speed_3b", THREE, speed_with_snapshots).shows("snapshots do not keep a client waiting"),
+    test(PART_3B, "snapshot_recover_3b", RELIABLE, |lab| workload(lab, 1, &[Crashes]))
+        .shows("all crash, and go on from their snapshots"),
+    test(PART_3B, "snapshot_recover_many_clients_3b", RELIABLE, |lab| workload(lab, 20, &[Crashes]))
+        .shows("all crash, and go on from their snapshots, with many clients"),
+    test(PART_3B, "snapshot_unreliable_3b", UNRELIABLE, |lab| workload(lab, 5, &[]))
+        .shows("snapshots over a network that loses messages"),
+    test(PART_3B, "snapshot_unreliable_recover_3b", UNRELIABLE, |lab| workload(lab, 5, &[Crashes]))
+        .shows("snapshots and crashes over a network that loses messages"),
+    test(PART_3B, "snapshot_unreliable_recover_concurrent_partition_3b", UNRELIABLE, crashes_and_partitions)
+        .shows("crashes, partitions and lost messages"),
+    test(PART_3B, "snapshot_unreliable_recover_concurrent_partition_linearizable_3b", SEVEN, shared_keys)
+        .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
+];
+
+/// Shows that a lagging server is sent a snapshot and restores the store from it. The server is then made the leader,
+/// so that clients read that store.
+fn snapshot_rpc(lab: &Lab) {
+    /// The number of initial puts that each have their own key, so that a server can learn their values only from the
+    /// snapshot.
+    const KEYS: u64 = 50;
+    let value = |number| text(0, 0, number);
+
+    lab.with_client(|client| {
+        client.put("a", "A");
+        client.expect("a", "A");
+    });
+    lab.run_for(ELECTION_TIME); // S2 applies these calls: its snapshot will replace a store that is in use.
+
+    lab.split(&[0, 1]);
+    let puts = lab.client(&[0, 1], move |client| {
+        let (lab, mut numbers, mut written) = (client.lab().clone(), 0.., 0);
+        // This ends: at the latest, `check_sizes` finds a log that is too long.
+        while ![0, 1].into_iter().all(|server| lab.has_dropped(server, written)) {
+            for number in numbers.by_ref().take(KEYS as usize) {
+                client.put(&number.min(KEYS).to_string(), &value(number));
+                written += value(number).len();
+            }
+            lab.run_for(ELECTION_TIME);
+            lab.check_sizes();
+        }
+        client.put("b", "B");
+    });
+    lab.finish(puts);
+
+    // These puts commit only when S2 has caught up.
+    lab.split(&[0, 2]);
+    let puts = lab.client(&[0, 2], |client| {
+        client.put("c", "C");
+        client.put("d", "D");
+    });
+    lab.finish(puts);
+    lab.check_snapshot_installed(2);
+
+    // S1 lacks those puts, so S2 leads.
+    lab.split(&[1, 2]);
+    let reads = lab.client(&[1, 2], move |client| {
+        for number in [1, KEYS - 1] {
+            client.expect(&number.to_string(), &value(number));
+        }
+        for (key, value) in [("a", "A"), ("b", "B"), ("d", "D")] {
+            client.expect(key, value);
+        }
+    });
+    lab.finish(reads);
+
+    lab.connect_all();
+    lab.with_client(move |client| {
+        client.put("e", "E");
+        for (key, value) in [("c", "C"), ("e", "E"), ("1", &value(1))] {
+            client.expect(key, value);
+        }
+    });
+    lab.judge_history();
+}
+
+/// Runs the speed test of part 3A with snapshots, and checks that the logs stay short despite its many appends.
+fn speed_with_snapshots(lab: &Lab) {
+    speed(lab);
+    lab.run_for(ELECTION_TIME);
+    lab.check_sizes();
+}
+
+/// Shows that a snapshot stays small when one key is overwritten many times, as it keeps only the current value.
+fn snapshot_size(lab: &Lab) {
+    const ROUNDS: u32 = 200;
+
+    lab.with_client(|client: &mut Client| {
+        for _ in 0..ROUNDS {
+            for value in ["0", "1"] {
+                client.put("x", value);
+                client.expect("x", value);
+            }
+        }
+    });
+    lab.check_sizes();
+    let snapshot = (0..lab.count()).map(|server| lab.snapshot_bytes(server)).max().unwrap_or(0);
+    lab.economy(snapshot as u64, SMALL_SNAPSHOT, "bytes in a snapshot of one key");
+    lab.judge_history();
+}

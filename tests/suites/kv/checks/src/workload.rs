@@ -1,0 +1,157 @@
+//! Runs the client workload of most key-value tests. Clients read and write as fast as they can while faults are
+//! injected, and their history must be linearizable.
+
+use std::sync::Arc;
+
+use labsim::sync::atomic::{AtomicBool, Ordering};
+use labsim::thread;
+use labsim::time::Duration;
+
+use grading::harness::{Client, ELECTION_TIME, Lab, Timetable};
+
+/// How long the clients work in each round.
+const ROUND: Duration = Duration::from_secs(5);
+const ROUNDS: u32 = 3;
+/// How long the clients work before the first partition, in a test that has partitions.
+const QUIET: Duration = Duration::from_secs(1);
+
+/// An option that makes a workload harder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum With {
+    /// The servers are split in two again and again.
+    Partitions,
+    /// All servers crash at the end of each round, and start again.
+    Crashes,
+    /// Clients write and read each other's keys; otherwise each one has its own.
+    SharedKeys,
+}
+
+/// Runs this number of concurrent clients for several rounds, and checks that their history is linearizable.
+pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
+    let shared_keys = with.contains(&With::SharedKeys).then_some(clients);
+    for round in 0..ROUNDS {
+        if !lab.plays(round.into(), || format!("the test plays round {round}")) {
+            // The clients of later rounds keep their random numbers.
+            (0..clients + u64::from(shared_keys.is_none())).for_each(|_| _ = lab.stream());
+            continue;
+        }
+        let is_over = Arc::new(AtomicBool::new(false));
+        let all: Vec<usize> = (0..lab.count()).collect();
+        let client = |number| {
+            let is_over = Arc::clone(&is_over);
+            lab.client(&all, move |client| work(client, round, number, shared_keys, &is_over))
+        };
+        let clients: Vec<_> = (0..clients).map(client).collect();
+        let partitioner = with.contains(&With::Partitions).then(|| {
+            lab.run_for(lab.kept_pause(QUIET));
+            let (lab, is_over) = (lab.clone(), Arc::clone(&is_over));
+            thread::spawn("partitioner", move || split_again_and_again(&lab, &is_over))
+        });
+        // In halves, of which a smaller run keeps those that it needs.
+        let halves = [2, 4, 8, 16, 16].map(|part| lab.kept_pause(ROUND / part));
+        lab.run_for(halves.into_iter().sum());
+        is_over.store(true, Ordering::Relaxed);
+
+        if let Some(partitioner) = partitioner {
+            partitioner.join().unwrap_or_default(); // If it panicked, the run is over.
+            // Some clients may wait in a minority: they get their answers only now.
+            lab.connect_all();
+            lab.run_for(ELECTION_TIME);
+        }
+        if with.contains(&With::Crashes) {
+            lab.crash_all();
+            lab.run_for(ELECTION_TIME);
+            lab.restart_missing();
+        }
+        let appended: Vec<Option<u64>> = clients.into_iter().map(|client| lab.finish(client)).collect();
+        if shared_keys.is_none() {
+            lab.with_client(move |client| {
+                for (number, appends) in (0..).zip(appended) {
+                    appends.into_iter().for_each(|appends| expect_appends(client, round, number, appends));
+                }
+            });
+        }
+        lab.check_sizes();
+    }
+    lab.judge_history();
+}
+
+/// Runs a workload of five clients, with crashes and partitions.
+pub(crate) fn crashes_and_partitions(lab: &Lab) {
+    workload(lab, 5, &[With::Crashes, With::Partitions]);
+}
+
+/// Runs a workload of fifteen clients that write each other's keys, with crashes and partitions.
+pub(crate) fn shared_keys(lab: &Lab) {
+    workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
+}
+
+/// Makes one client read and write at random until `is_over` is set, and returns its number of writes. It uses a key of
+/// its own unless `shared_keys` gives a number of keys that all clients share. Returns `None` if shrinking has left
+/// this client out of a failing run.
+fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
+    let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
+    let own = number.to_string();
+    let (mut appends, mut expected) = (0, String::new());
+    if shared_keys.is_none() {
+        client.put(&own, &expected);
+    }
+    let mut has_called = true;
+    while !has_called || !is_over.load(Ordering::Relaxed) {
+        let key = shared_keys.map_or_else(|| own.clone(), |keys| client.draws.below(keys).to_string());
+        let value = text(round, number, appends);
+        let is_append = client.draws.chance(0.5);
+        let is_put = !is_append && shared_keys.is_some() && client.draws.chance(0.1);
+        let method = if is_append {
+            "Append"
+        } else if is_put {
+            "Put"
+        } else {
+            "Get"
+        };
+        let Some(is_kept) = timetable.keeps_call(client, method, &key) else { break };
+        has_called = is_kept;
+        if !is_kept {
+            continue;
+        }
+        if is_append {
+            client.append(&key, &value);
+            expected.push_str(&value);
+            appends += 1;
+        } else if is_put {
+            client.put(&key, &value);
+            appends += 1; // No two values are the same.
+        } else if shared_keys.is_none() {
+            client.expect(&key, &expected);
+        } else {
+            client.get(&key);
+        }
+    }
+    Some(appends)
+}
+
+/// Returns a value to append that is unique to this round, client and count.
+pub(crate) fn text(round: u32, client: u64, count: u64) -> String {
+    format!("x {client} {round}.{count} y")
+}
+
+/// Checks that the key of client `of` holds exactly its `count` appends of this round, in order.
+pub(crate) fn expect_appends(client: &mut Client, round: u32, of: u64, count: u64) {
+    let expected: String = (0..count).map(|number| text(round, of, number)).collect();
+    client.expect(&of.to_string(), &expected);
+}
+
+/// Splits the servers into two groups again and again; the group of each server is random.
+fn split_again_and_again(lab: &Lab, is_over: &AtomicBool) {
+    const PERIOD_MS: u64 = 1000;
+    const PERIOD_MORE_MS: u64 = 200;
+
+    while !is_over.load(Ordering::Relaxed) {
+        let first: Vec<usize> = (0..lab.count()).filter(|_| lab.chance(0.5)).collect();
+        lab.split(&first);
+        let until = labsim::elapsed() + Duration::from_millis(PERIOD_MS + lab.below(PERIOD_MORE_MS));
+        while labsim::elapsed() < until && !is_over.load(Ordering::Relaxed) {
+            lab.run_for(Duration::from_millis(100));
+        }
+    }
+}

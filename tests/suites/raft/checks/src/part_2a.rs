@@ -1,0 +1,100 @@
+//! Tests lab part 2A: leader election and heartbeats (§5.1, §5.2).
+
+use grading::harness::{ELECTION_TIME, Lab};
+use grading::suites::{LabTest, PART_2A, Setup, test};
+use grading::watch::Goal;
+use labsim::time::Duration;
+
+/// The tests of lab part 2A (leader election).
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_2A, "initial_election_2a", Setup::reliable(3).volatile(), initial_election)
+        .shows("a leader is elected, and stays while nothing fails")
+        .must_see(&[Goal::Election]),
+    test(PART_2A, "reelection_2a", Setup::reliable(3).volatile(), reelection)
+        .shows("a new leader follows a lost one, and none without a majority")
+        .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
+    test(PART_2A, "many_elections_2a", Setup::reliable(7).volatile().flexible(7), many_elections)
+        .shows("elections go on while servers come and go")
+        .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
+];
+
+/// The most RPCs that three idle servers may make in a second. A leader's heartbeats account for twenty of them.
+pub(crate) const IDLE_CALLS_MAX: u64 = 3 * 20;
+
+/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). The course's
+/// `TestInitialElection`.
+fn initial_election(lab: &Lab) {
+    lab.check_one_leader();
+
+    // Servers that have just voted learn of the new term a moment later.
+    lab.run_for(Duration::from_millis(50));
+    let term = lab.check_terms();
+    lab.expect(term >= 1, "Candidates.1", || {
+        format!("the term is {term} although a leader was elected, and should be at least 1")
+    });
+
+    // No server is cut off and no message is lost, so there is no reason for another election, and
+    // few messages are needed.
+    let (begun, before) = (labsim::elapsed(), lab.requests());
+    lab.run_for(2 * ELECTION_TIME);
+    lab.soft_limit(Some(begun), lab.requests() - before, 2 * IDLE_CALLS_MAX, "calls in two idle seconds");
+    let later = lab.check_terms();
+    if later != term {
+        lab.warn(format!("the term changed from {term} to {later} although nothing failed; no rule forbids it, and heartbeats should prevent it"));
+    }
+    lab.check_one_leader();
+}
+
+/// 2A. Shows that a cut-off leader is replaced, a returning leader steps down, and a minority elects no leader (§5.2).
+/// The course's `TestReElection`.
+fn reelection(lab: &Lab) {
+    let first = lab.check_one_leader();
+
+    // The other two are a majority.
+    lab.disconnect(first);
+    let second = lab.check_one_leader();
+
+    // The old leader returns, and does not disturb the new one.
+    lab.connect(first);
+    let still = lab.check_one_leader();
+    if still != second {
+        lab.warn(format!("S{first} returned, and S{still} leads in place of S{second}; no rule forbids it, and a server that returns should start no election"));
+    }
+
+    // One of three is no majority.
+    lab.disconnect(still);
+    lab.disconnect((still + 1) % lab.count());
+    lab.run_for(2 * ELECTION_TIME);
+    lab.check_no_leader();
+
+    // Two of three are a majority.
+    lab.connect((still + 1) % lab.count());
+    lab.check_one_leader();
+
+    // The last one's return changes nothing.
+    lab.connect(still);
+    lab.check_one_leader();
+}
+
+/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). The course's `TestManyElections`.
+fn many_elections(lab: &Lab) {
+    const ROUNDS: u32 = 9;
+
+    lab.check_one_leader();
+    for _ in lab.rounds(ROUNDS) {
+        // Three draws of seven may name one server twice: then fewer are cut.
+        // Four at the least remain, and four of seven are a majority.
+        let cut = [lab.any_server(), lab.any_server(), lab.any_server()];
+        for server in cut {
+            lab.disconnect(server);
+        }
+
+        // The leader is still there, or the others have elected another.
+        lab.check_one_leader();
+
+        for server in cut {
+            lab.connect(server);
+        }
+    }
+    lab.check_one_leader();
+}

@@ -1,0 +1,318 @@
+//! The tests of lab part 2B, on log replication and agreement (§5.3, §5.4.1).
+
+use super::part_2a::IDLE_CALLS_MAX;
+use grading::harness::{ELECTION_TIME, Lab, Retry, command};
+use grading::suites::{LabTest, PART_2B, Setup, test};
+use grading::watch::Goal;
+use labsim::thread;
+use labsim::time::Duration;
+use raft_interface::Bytes;
+
+const THREE: Setup = Setup::reliable(3).volatile();
+const FIVE: Setup = Setup::reliable(5).volatile();
+
+/// The tests of lab part 2B (log agreement).
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_2B, "basic_agree_2b", THREE, basic_agree).shows("commands are committed in order"),
+    test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command crosses the network about once for each peer"),
+    test(PART_2B, "follower_failure_2b", THREE, follower_failure)
+        .shows("a majority goes on without a follower, and one server alone does not"),
+    test(PART_2B, "leader_failure_2b", THREE, leader_failure).shows("a majority goes on without its leader"),
+    test(PART_2B, "fail_agree_2b", THREE, fail_agree).shows("a follower that was away catches up"),
+    test(PART_2B, "fail_no_agree_2b", FIVE, fail_no_agree)
+        .shows("nothing is committed without a majority")
+        .must_see(&[Goal::Conflict]),
+    test(PART_2B, "concurrent_starts_2b", THREE, concurrent_starts)
+        .shows("commands that are offered at once are all committed"),
+    test(PART_2B, "rejoin_2b", THREE, rejoin)
+        .shows("commands that a leader accepted alone are replaced when it returns")
+        .must_see(&[Goal::Conflict]),
+    test(PART_2B, "backup_2b", FIVE, backup)
+        .shows("long logs that disagree are brought together in time")
+        .must_see(&[Goal::Conflict]),
+    test(PART_2B, "count_2b", THREE, count).shows("no more calls than agreement needs"),
+];
+
+/// Fails unless `index`, where a command was committed, is the expected index `due`.
+fn expect_index(lab: &Lab, index: u64, due: u64) {
+    lab.expect(index == due, "Leaders.2", || {
+        format!("a command was committed at index {index}, and {due} comes next{}", lab.explain_index(due))
+    });
+}
+
+/// Returns the number of the server that is `steps` after `server`, wrapping around at the end.
+fn after(lab: &Lab, server: usize, steps: usize) -> usize {
+    (server + steps) % lab.count()
+}
+
+/// 2B. Shows that three commands, submitted one after another, are committed at indexes 1, 2 and 3.
+fn basic_agree(lab: &Lab) {
+    for index in 1..=3 {
+        lab.check_not_committed(index);
+        expect_index(lab, lab.one(command(100 * index), 3, Retry::No), index);
+    }
+}
+
+/// 2B. Shows that a leader sends each entry to each peer once, and not the whole log each time.
+fn rpc_bytes(lab: &Lab) {
+    const COMMANDS: u64 = 10;
+    const COMMAND_BYTES: u64 = 5000;
+    /// The limit on the bytes sent: twice the 100,000 that ten commands to two peers need, because a leader may resend
+    /// entries before it learns that they have arrived.
+    const BYTES_MAX: u64 = 4 * COMMANDS * COMMAND_BYTES;
+
+    lab.one(command(99), 3, Retry::No);
+    let traffic = lab.network().traffic();
+    let (begun, before) = (labsim::elapsed(), traffic.bytes());
+    for index in 2..2 + COMMANDS {
+        let random: Vec<u8> = (0..COMMAND_BYTES).map(|_| b'a' + (lab.below(26) as u8)).collect();
+        expect_index(lab, lab.one(random, 3, Retry::No), index);
+    }
+    let bytes = traffic.bytes() - before;
+    lab.economy_since(begun, bytes, BYTES_MAX, "bytes for ten commands of 5000");
+}
+
+/// 2B. Shows that two of three servers keep committing without the third, and that the leader alone commits nothing.
+fn follower_failure(lab: &Lab) {
+    lab.one(command(101), 3, Retry::No);
+    let leader = lab.check_one_leader();
+    lab.disconnect(after(lab, leader, 1));
+    lab.one(command(102), 2, Retry::No);
+    lab.run_for(ELECTION_TIME);
+    lab.one(command(103), 2, Retry::No);
+
+    let leader = lab.check_one_leader();
+    lab.disconnect(after(lab, leader, 1));
+    lab.disconnect(after(lab, leader, 2));
+    let taken = lab.start(leader, command(104));
+    lab.expect(taken.is_some_and(|(index, _)| index == 4), "Leaders.2", || {
+        format!("S{leader} leads and is offered its fourth command; it answers {taken:?}")
+    });
+    lab.run_for(2 * ELECTION_TIME);
+    lab.check_not_committed(4);
+}
+
+/// 2B. Shows that two of three servers keep committing without their leader, and that one alone commits nothing,
+/// whichever server is asked.
+fn leader_failure(lab: &Lab) {
+    lab.one(command(101), 3, Retry::No);
+    lab.disconnect(lab.check_one_leader());
+    lab.one(command(102), 2, Retry::No);
+    lab.run_for(ELECTION_TIME);
+    lab.one(command(103), 2, Retry::No);
+
+    lab.disconnect(lab.check_one_leader());
+    for server in 0..lab.count() {
+        lab.start(server, command(104));
+    }
+    lab.run_for(2 * ELECTION_TIME);
+    lab.check_not_committed(4);
+}
+
+/// 2B. Shows that a reconnected follower gets the commands that were committed without it.
+fn fail_agree(lab: &Lab) {
+    lab.one(command(101), 3, Retry::No);
+    let leader = lab.check_one_leader();
+    let away = after(lab, leader, 1);
+    lab.disconnect(away);
+    lab.one(command(102), 2, Retry::No);
+    lab.one(command(103), 2, Retry::No);
+    lab.run_for(ELECTION_TIME);
+    lab.one(command(104), 2, Retry::No);
+    lab.one(command(105), 2, Retry::No);
+
+    // It may return with a higher term, and depose the leader.
+    lab.connect(away);
+    lab.one(command(106), 3, Retry::Yes);
+    lab.run_for(ELECTION_TIME);
+    lab.one(command(107), 3, Retry::Yes);
+}
+
+/// 2B. Shows that a leader that reaches only one of its four peers commits nothing. When the others return, the
+/// commands that it accepted meanwhile may be replaced.
+fn fail_no_agree(lab: &Lab) {
+    lab.one(command(10), 5, Retry::No);
+    let leader = lab.check_one_leader();
+    let away = [1, 2, 3].map(|steps| after(lab, leader, steps));
+    for server in away {
+        lab.disconnect(server);
+    }
+    let taken = lab.start(leader, command(20));
+    lab.expect(taken.is_some_and(|(index, _)| index == 2), "Leaders.2", || {
+        format!("S{leader} leads and is offered its second command; it answers {taken:?}")
+    });
+    lab.run_for(2 * ELECTION_TIME);
+    lab.check_not_committed(2);
+
+    for server in away {
+        lab.connect(server);
+    }
+    // The servers that were away may have elected another leader, which never received the command.
+    let leader = lab.check_one_leader();
+    let taken = lab.start(leader, command(30));
+    lab.expect(taken.is_some_and(|(index, _)| (2..=3).contains(&index)), "Leaders.2", || {
+        format!("S{leader} leads with one or two entries and is offered another; it answers {taken:?}")
+    });
+    lab.one(command(1000), 5, Retry::Yes);
+}
+
+/// Runs `body` with the current leader until one attempt completes within a single term. `body` returns `None` if the
+/// term has changed, because accepted commands may then be lost.
+fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
+    const TRIES: u32 = 5;
+    const PAUSE: Duration = Duration::from_secs(3);
+
+    for attempt in 0..TRIES {
+        if attempt > 0 {
+            lab.run_for(PAUSE); // Time for an election.
+        }
+        if body(lab.check_one_leader()).is_some() {
+            return;
+        }
+    }
+    // Nothing has failed, and yet no leader lasts.
+    let all: Vec<usize> = (0..lab.count()).collect();
+    let message = format!(
+        "in each of {TRIES} tries the term was soon another one than `start` or `status` had said, though nothing failed"
+    );
+    lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
+}
+
+/// 2B. Shows that the commands that five threads offer to one leader concurrently are all committed.
+fn concurrent_starts(lab: &Lab) {
+    const THREADS: u64 = 5;
+
+    in_one_term(lab, |leader| {
+        let (_, term) = lab.start(leader, command(1))?;
+        let offer = |n| {
+            let lab = lab.clone();
+            thread::spawn("client", move || lab.start(leader, command(100 + n)).filter(|(_, now)| *now == term))
+        };
+        let clients: Vec<_> = (0..THREADS).map(offer).collect();
+        let taken = clients.into_iter().filter_map(|client| client.join().expect("a client that fails ends the run"));
+        let indexes: Vec<u64> = taken.map(|(index, _)| index).collect();
+        if lab.status(leader).is_none_or(|(now, _)| now != term) {
+            return None;
+        }
+        let committed: Vec<Bytes> =
+            indexes.iter().map(|index| lab.wait(*index, 3, Some(term))).collect::<Option<_>>()?;
+        for n in 0..THREADS {
+            lab.expect(committed.contains(&command(100 + n)), "Leaders.2", || {
+                format!("the command {} is missing at indexes {indexes:?}: there are {committed:?}", 100 + n)
+            });
+        }
+        Some(())
+    });
+}
+
+/// 2B. Shows that the uncommitted entries of a leader that was cut off are replaced when it rejoins. The next leader is
+/// then cut off and rejoins too.
+fn rejoin(lab: &Lab) {
+    lab.one(command(101), 3, Retry::Yes);
+    let first = lab.check_one_leader();
+    lab.disconnect(first);
+    for doomed in [102, 103, 104] {
+        lab.start(first, command(doomed));
+    }
+    lab.one(command(103), 2, Retry::Yes);
+
+    let second = lab.check_one_leader();
+    lab.disconnect(second);
+    lab.connect(first);
+    lab.one(command(104), 2, Retry::Yes);
+
+    lab.connect(second);
+    lab.one(command(105), 3, Retry::Yes);
+}
+
+/// 2B. Shows that logs that differ in many entries become equal within a few RPCs (§5.3). To make them differ, two
+/// leaders in a row each accept fifty commands that are never committed.
+fn backup(lab: &Lab) {
+    const COMMANDS: u32 = 50;
+    let offer = |server: usize| {
+        for _ in 0..COMMANDS {
+            lab.start(server, lab.any_command());
+        }
+    };
+    let agree = |expected: usize| {
+        for _ in 0..COMMANDS {
+            lab.one(lab.any_command(), expected, Retry::Yes);
+        }
+    };
+
+    lab.one(lab.any_command(), 5, Retry::Yes);
+    // The first leader is left with one follower.
+    let first = lab.check_one_leader();
+    let others = [2, 3, 4].map(|steps| after(lab, first, steps));
+    for server in others {
+        lab.disconnect(server);
+    }
+    offer(first);
+    lab.run_for(ELECTION_TIME / 2);
+
+    // The other three agree on many commands.
+    lab.disconnect(first);
+    lab.disconnect(after(lab, first, 1));
+    for server in others {
+        lab.connect(server);
+    }
+    agree(3);
+
+    // Then their leader, too, is left with one follower.
+    let second = lab.check_one_leader();
+    let spare = others.into_iter().find(|server| *server != second).expect("there are three");
+    lab.disconnect(spare);
+    offer(second);
+    lab.run_for(ELECTION_TIME / 2);
+
+    // The first pair returns, with the one server that has the committed commands.
+    (0..lab.count()).for_each(|server| lab.disconnect(server));
+    for server in [first, after(lab, first, 1), spare] {
+        lab.connect(server);
+    }
+    agree(3);
+
+    lab.connect_all();
+    lab.one(lab.any_command(), 5, Retry::Yes);
+}
+
+/// 2B. Shows that an election, agreement on commands and an idle cluster each stay within a limit on RPCs.
+fn count(lab: &Lab) {
+    const COMMANDS: u64 = 10;
+    // The course allows 30. A candidate that has no answer may ask again (§5.1): with split votes, that took up to 48.
+    const ELECTION_MAX: u64 = 60;
+    // A leader that sends each command as soon as it is offered, and its new commit index as soon as it has one, has to
+    // resend entries that arrive out of order. In 20,000 runs it made up to 48 calls.
+    const AGREEMENT_MAX: u64 = 48;
+
+    lab.check_one_leader();
+    let calls = lab.requests();
+    lab.expect(calls >= 1, "Candidates.1", || "a leader was elected without a single call".to_owned());
+    lab.economy_since(Duration::ZERO, calls, ELECTION_MAX, "calls for the first election");
+
+    in_one_term(lab, |leader| {
+        let (begun, before) = (labsim::elapsed(), lab.requests());
+        let (first, term) = lab.start(leader, command(1))?;
+        let commands: Vec<Bytes> = (0..COMMANDS + 1).map(|_| lab.any_command()).collect();
+        for (due, offered) in (first + 1..).zip(&commands) {
+            let (index, _) = lab.start(leader, offered.clone()).filter(|(_, now)| *now == term)?;
+            expect_index(lab, index, due);
+        }
+        for (index, offered) in (first + 1..first + 1 + COMMANDS).zip(&commands) {
+            let applied = lab.wait(index, 3, Some(term))?;
+            lab.expect(applied == *offered, "Leaders.2", || {
+                format!("{applied:?} was applied at index {index}, where {offered:?} was taken in the same term")
+            });
+        }
+        let is_undisturbed = |server| lab.status(server).is_some_and(|(now, _)| now == term);
+        if !(0..lab.count()).all(is_undisturbed) {
+            return None;
+        }
+        lab.economy_since(begun, lab.requests() - before, AGREEMENT_MAX, "calls for agreement on twelve commands");
+        Some(())
+    });
+
+    let (begun, before) = (labsim::elapsed(), lab.requests());
+    lab.run_for(ELECTION_TIME);
+    lab.economy_since(begun, lab.requests() - before, IDLE_CALLS_MAX, "calls in an idle second");
+}

@@ -1,0 +1,136 @@
+//! Tests lab part 2D: log compaction (§7).
+
+use labsim::decision::Kind;
+
+use grading::harness::{Lab, Retry};
+use grading::suites::{LabTest, PART_2D, Setup, test};
+use grading::watch::Goal;
+use testbed::check::Code;
+
+/// The interval, in log entries, at which the test's service takes snapshots.
+pub(crate) const SNAPSHOT_EVERY: u64 = 10;
+
+/// The limit in bytes on Raft's persistent state without the snapshot: the remaining log, the term and the vote.
+pub(crate) const STATE_BYTES_MAX: u64 = 1999;
+
+/// The most commands that Raft may keep in memory without a warning, in a test with snapshots and no faults. It allows
+/// for those since the last snapshot, and as many again that are being discarded.
+const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
+
+const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
+const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
+
+/// The tests of lab part 2D (log compaction).
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_2D, "snapshot_basic_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::None))
+        .shows("a log with snapshots stays short"),
+    test(PART_2D, "snapshot_install_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Cut))
+        .shows("a server that was cut off receives a snapshot")
+        .must_see(&[Goal::SnapshotInstalled]),
+    test(PART_2D, "snapshot_install_unreliable_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Cut))
+        .shows("a server that was cut off receives a snapshot, though messages are lost")
+        .must_see(&[Goal::SnapshotInstalled]),
+    test(PART_2D, "snapshot_install_crash_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Crash))
+        .shows("a server that was down receives a snapshot")
+        .must_see(&[Goal::SnapshotInstalled]),
+    test(PART_2D, "snapshot_install_uncrash_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Crash))
+        .shows("a server that was down receives a snapshot, though messages are lost")
+        .must_see(&[Goal::SnapshotInstalled]),
+    test(PART_2D, "snapshot_all_crash_2d", SNAPSHOTS, snapshot_all_crash)
+        .shows("all crash, and go on from their snapshots"),
+    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init)
+        .shows("a restart does not forget the snapshot of the one before"),
+];
+
+/// What happens to one server in each round of a snapshot test, while the others continue.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Fault {
+    None,
+    Cut,
+    Crash,
+}
+
+/// 2D. Shows that logs stay short, and that a server catches up after missing entries that the others have compacted
+/// into snapshots.
+fn snapshots(lab: &Lab, fault: Fault) {
+    const ROUNDS: u32 = 30;
+    const STARTS_MIN: u64 = 5;
+    const STARTS_MORE: u64 = 10;
+
+    lab.one(lab.any_command(), lab.count(), Retry::Yes);
+    for round in lab.rounds(ROUNDS) {
+        let leader = lab.check_one_leader();
+        let follower = (leader + 1) % lab.count();
+        // Sometimes the leader is the one that is away.
+        let (victim, sender) = if round % 3 == 1 { (leader, follower) } else { (follower, leader) };
+        match fault {
+            Fault::None => {}
+            Fault::Cut => lab.disconnect(victim),
+            Fault::Crash => lab.crash(victim),
+        }
+        if fault != Fault::None {
+            lab.one(lab.any_command(), lab.count() - 1, Retry::Yes);
+        }
+        // This may or may not be enough for another snapshot.
+        for _ in 0..STARTS_MIN + lab.below(STARTS_MORE) {
+            let command = lab.any_command();
+            if lab.keeps(Kind::Operation, 0, || format!("a client offers a command to S{sender}")) {
+                lab.start(sender, command);
+            }
+        }
+        // Wait until all that are up have applied them.
+        let up = if fault == Fault::None { lab.count() } else { lab.count() - 1 };
+        lab.one(lab.any_command(), up, Retry::Yes);
+        check_state_bytes(lab);
+        if fault == Fault::None {
+            lab.soft_limit(None, lab.commands_held(), HELD_MAX, "commands held in memory");
+        }
+        match fault {
+            Fault::None => continue,
+            Fault::Cut => lab.connect(victim),
+            Fault::Crash => lab.restart(victim),
+        }
+        lab.one(lab.any_command(), lab.count(), Retry::Yes);
+    }
+}
+
+fn check_state_bytes(lab: &Lab) {
+    for server in (0..lab.count()).filter(|server| lab.is_up(*server)) {
+        let bytes = lab.state_bytes(server);
+        lab.economy(bytes as u64, STATE_BYTES_MAX, "bytes on a disk in other files than `snapshot`");
+    }
+}
+
+/// 2D. Shows that after all servers crash and restart from their snapshots, the log continues where it ended.
+fn snapshot_all_crash(lab: &Lab) {
+    const ROUNDS: u32 = 5;
+    const COMMANDS_MIN: u64 = 5;
+    const COMMANDS_MORE: u64 = 10;
+
+    lab.one(lab.any_command(), 3, Retry::Yes);
+    for _ in lab.rounds(ROUNDS) {
+        for _ in 0..COMMANDS_MIN + lab.below(COMMANDS_MORE) {
+            lab.one(lab.any_command(), 3, Retry::Yes);
+        }
+        let before = lab.one(lab.any_command(), 3, Retry::Yes);
+        lab.restart_all();
+        let after = lab.one(lab.any_command(), 3, Retry::Yes);
+        lab.require(after > before, Code::IndexReused, || {
+            format!("a command was committed at index {after} after a crash of all, and one at {before} before it")
+        });
+    }
+}
+
+/// 2D. Shows that a snapshot survives two restarts in a row. Saving new entries between them must not erase it.
+fn snapshot_init(lab: &Lab) {
+    lab.one(lab.any_command(), 3, Retry::Yes);
+    // Enough for a snapshot.
+    for _ in 0..=SNAPSHOT_EVERY {
+        lab.one(lab.any_command(), 3, Retry::Yes);
+    }
+    lab.restart_all();
+    // One more command, so that something is saved.
+    lab.one(lab.any_command(), 3, Retry::Yes);
+    lab.restart_all();
+    lab.one(lab.any_command(), 3, Retry::Yes);
+}

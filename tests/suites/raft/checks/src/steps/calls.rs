@@ -1,0 +1,232 @@
+//! Records the calls between the servers of a step, and decides what the network does to each.
+//!
+//! A step knows a call by the fields that the interface declares. So a Raft may append fields, and may have further RPCs,
+//! which always pass unless their link is cut.
+
+use std::fmt;
+
+use labrpc::{CallPhase, Diversion};
+use labsim::time::Duration;
+use raft_interface::{Bytes, EntryId, Index, Term};
+
+use grading::harness::TIME_LIMIT;
+use grading::watch::{MessageEvent, RaftMessage};
+use testbed::check::at;
+
+/// Stands for every server in a [`Route`].
+pub(super) const ANY: usize = usize::MAX;
+
+/// One of the three RPCs of the paper.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Rpc {
+    RequestVote,
+    AppendEntries,
+    InstallSnapshot,
+}
+
+/// Selects the calls of one RPC from one server to another.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Route {
+    pub(super) rpc: Rpc,
+    pub(super) from: usize,
+    pub(super) to: usize,
+}
+
+pub(super) const fn votes(from: usize, to: usize) -> Route {
+    Route { rpc: Rpc::RequestVote, from, to }
+}
+
+pub(super) const fn appends(from: usize, to: usize) -> Route {
+    Route { rpc: Rpc::AppendEntries, from, to }
+}
+
+pub(super) const fn snapshots(from: usize, to: usize) -> Route {
+    Route { rpc: Rpc::InstallSnapshot, from, to }
+}
+
+impl Route {
+    pub(super) fn covers(self, other: Self) -> bool {
+        self.rpc == other.rpc && [ANY, other.from].contains(&self.from) && [ANY, other.to].contains(&self.to)
+    }
+}
+
+impl fmt::Display for Route {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}", self.rpc)?;
+        let mut ends = [("from", self.from), ("to", self.to)].into_iter().filter(|(_, server)| *server != ANY);
+        ends.try_for_each(|(word, server)| write!(f, " {word} S{server}"))
+    }
+}
+
+/// What the network does to a call.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Fate {
+    Arrives,
+    /// The request is lost, and the call soon fails.
+    Lost,
+    /// The request never arrives, and the call never returns.
+    Held,
+    Late(Duration),
+    /// The request arrives, and arrives again after this time.
+    Repeated(Duration),
+    ReplyLost,
+    ReplyLate(Duration),
+}
+
+impl Fate {
+    /// Returns the fault that the network has to inject, and the message that it hits.
+    pub(super) fn diversion(self) -> Option<(CallPhase, Diversion)> {
+        Some(match self {
+            Self::Arrives => return None,
+            Self::Lost => (CallPhase::RequestLeaves, Diversion::Lose),
+            Self::Held => (CallPhase::RequestLeaves, Diversion::Delay(TIME_LIMIT)),
+            Self::Late(delay) => (CallPhase::RequestLeaves, Diversion::Delay(delay)),
+            Self::Repeated(delay) => (CallPhase::RequestLeaves, Diversion::Duplicate(delay)),
+            Self::ReplyLost => (CallPhase::ReplyLeaves, Diversion::Lose),
+            Self::ReplyLate(delay) => (CallPhase::ReplyLeaves, Diversion::Delay(delay)),
+        })
+    }
+}
+
+impl fmt::Display for Fate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Arrives => write!(f, "arrives"),
+            Self::Lost => write!(f, "is lost"),
+            Self::Held => write!(f, "is held back"),
+            Self::Late(delay) => write!(f, "takes {} ms", delay.as_millis()),
+            Self::Repeated(delay) => write!(f, "arrives again after {} ms", delay.as_millis()),
+            Self::ReplyLost => write!(f, "loses its reply"),
+            Self::ReplyLate(delay) => write!(f, "has its reply delayed by {} ms", delay.as_millis()),
+        }
+    }
+}
+
+/// A request, and the replies that its receiver has sent.
+#[derive(Clone, Debug)]
+pub(super) struct Call {
+    pub(super) number: u64,
+    pub(super) route: Route,
+    pub(super) sent_at: Duration,
+    pub(super) term: Term,
+    /// The server that the request names as its candidate or leader.
+    pub(super) sender: usize,
+    /// The request's `last`, `prev` or `last_included`.
+    pub(super) entry: EntryId,
+    pub(super) commands: Vec<Bytes>,
+    pub(super) leader_commit: Index,
+    /// A request that arrives twice has two replies.
+    pub(super) replies: Vec<Reply>,
+    /// True once the caller has a reply.
+    pub(super) has_returned: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reply {
+    pub(super) sent_at: Duration,
+    pub(super) term: Term,
+    /// The reply's `granted` or `success`. It is true for a reply to an InstallSnapshot.
+    pub(super) is_yes: bool,
+}
+
+impl Call {
+    pub(super) fn is_answered(&self) -> bool {
+        !self.replies.is_empty()
+    }
+
+    pub(super) fn is_accepted(&self) -> bool {
+        self.replies.first().is_some_and(|reply| reply.is_yes)
+    }
+
+    /// True if the receiver has answered in a higher term than that of the request.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.replies.first().is_some_and(|reply| reply.term > self.term)
+    }
+
+    /// The last index that the receiver has if it accepts the request.
+    pub(super) fn reach(&self) -> Index {
+        self.entry.index.saturating_add(self.commands.len() as Index)
+    }
+
+    /// Returns the command that the request has for `index`.
+    pub(super) fn command_at(&self, index: Index) -> Option<&Bytes> {
+        self.commands.get(usize::try_from(index.checked_sub(self.entry.index)?.checked_sub(1)?).ok()?)
+    }
+
+    /// Says in a sentence or two what the request has, and how it was answered.
+    pub(super) fn describe(&self) -> String {
+        let Self { route: Route { rpc, from, to }, term, entry: EntryId { index, term: of_term }, .. } = *self;
+        let entry = format!("entry {index} of term {of_term}");
+        let contents = match (rpc, self.commands.len()) {
+            (Rpc::RequestVote, _) => format!("and `last` is {entry}"),
+            (Rpc::InstallSnapshot, _) => format!("and `last_included` is {entry}"),
+            (Rpc::AppendEntries, count) => {
+                let entries = if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") };
+                format!("{entries} and `leader_commit` {}, and `prev` is {entry}", self.leader_commit)
+            }
+        };
+        let answer = self.replies.first().map_or(String::new(), |reply| {
+            let verb = match (rpc, reply.is_yes) {
+                (Rpc::InstallSnapshot, _) => "answered",
+                (Rpc::RequestVote, true) => "granted",
+                (_, true) => "accepted",
+                (_, false) => "refused",
+            };
+            format!("; S{to} {verb} it in term {}", reply.term)
+        });
+        format!("the {rpc:?} of S{from} at {} has term {term}, {contents}{answer}", at(self.sent_at))
+    }
+}
+
+/// All calls of a run so far, in the order in which they were made.
+#[derive(Default)]
+pub(super) struct Calls {
+    of_paper: Vec<Call>,
+    /// The sender and the time of each request, also of RPCs that are not in the paper.
+    pub(super) requests: Vec<(usize, Duration)>,
+}
+
+impl Calls {
+    pub(super) fn on(&self, route: Route) -> impl DoubleEndedIterator<Item = &Call> {
+        self.of_paper.iter().filter(move |call| route.covers(call.route))
+    }
+
+    /// Records a message. Returns its route if it is a request that leaves.
+    pub(super) fn record(&mut self, event: &MessageEvent<'_>) -> Option<Route> {
+        let (rpc, sender, entry, entries, leader_commit) = match event.payload {
+            RaftMessage::Vote(reply) => return self.record_reply(event, reply.granted),
+            RaftMessage::Appended(reply) => return self.record_reply(event, reply.success),
+            RaftMessage::Installed(_) => return self.record_reply(event, true),
+            _ if !event.leaves => return None,
+            RaftMessage::RequestVote(args) => (Rpc::RequestVote, args.candidate, args.last, &[][..], 0),
+            RaftMessage::AppendEntries(args) => {
+                (Rpc::AppendEntries, args.leader, args.prev, &args.entries[..], args.leader_commit)
+            }
+            RaftMessage::InstallSnapshot(args) => (Rpc::InstallSnapshot, args.leader, args.last_included, &[][..], 0),
+        };
+        let route = Route { rpc, from: event.from.0 as usize, to: event.to.0 as usize };
+        self.of_paper.push(Call {
+            number: event.call,
+            route,
+            sent_at: event.at,
+            term: event.term(),
+            sender: sender.0 as usize,
+            entry,
+            commands: entries.iter().map(|entry| entry.command.clone()).collect(),
+            leader_commit,
+            replies: Vec::new(),
+            has_returned: false,
+        });
+        Some(route)
+    }
+
+    fn record_reply(&mut self, event: &MessageEvent<'_>, is_yes: bool) -> Option<Route> {
+        let call = self.of_paper.iter_mut().rfind(|call| call.number == event.call)?;
+        if event.leaves {
+            call.replies.push(Reply { sent_at: event.at, term: event.term(), is_yes });
+        } else {
+            call.has_returned = true;
+        }
+        None
+    }
+}

@@ -1,0 +1,359 @@
+//! Provides the vocabulary of the steps: what the network does, which server is elected, and what a step expects.
+//!
+//! A step builds no message. It chooses a leader by two means: that server's clock runs faster, so that its term gets
+//! ahead, and the RequestVotes of all others are lost. The clock of a server that is cut off runs slowly, so that the server
+//! returns as it has left.
+//!
+//! Most steps only bring a situation about, and expect that the servers go on. The watchers judge what is unsafe.
+
+use std::sync::Arc;
+
+use labrpc::CallPhase;
+use labsim::note;
+use labsim::time::Duration;
+use parking_lot::Mutex;
+use raft_interface::{Bytes, EntryId, ServerId, Term};
+
+use super::calls::{ANY, Call, Calls, Fate, Route, Rpc, appends, votes};
+use grading::events;
+use grading::harness::Lab;
+use grading::student::student;
+use grading::watch::MessageEvent;
+use testbed::check::{Code, Finding, Kind, at};
+
+pub(super) const S0: usize = 0;
+pub(super) const S1: usize = 1;
+pub(super) const S2: usize = 2;
+pub(super) const S3: usize = 3;
+
+/// The longest election timeout that the tests allow for.
+pub(super) const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
+/// How often a step looks whether its expectation has come true.
+const POLL: Duration = Duration::from_millis(10);
+/// The time that late threads may add to one exchange of messages.
+const SLACK: Duration = Duration::from_millis(50);
+/// The least time that a step waits for anything. It outlasts a call over a link that was cut.
+const PATIENCE_MIN: Duration = Duration::from_secs(10);
+/// By how many parts per million a fast clock gains, and a slow clock loses.
+const DRIFT_PPM: i32 = 900_000;
+
+/// The time of this many of the program's longest election timeouts.
+pub(super) fn timeouts(count: u32) -> Duration {
+    count * student().election_timeout().end.min(TIMEOUT_MAX)
+}
+
+/// The time in which a leader sends this many heartbeats, and gets their replies.
+pub(super) fn heartbeats(count: u32) -> Duration {
+    count * student().heartbeat_interval().min(TIMEOUT_MAX) + SLACK
+}
+
+/// A command that a leader has taken, and the id that `start` has returned for it.
+pub(super) struct Offer {
+    pub(super) id: EntryId,
+    pub(super) command: Bytes,
+}
+
+/// The servers of a step, and the network between them.
+pub(super) struct Cluster<'a> {
+    pub(super) lab: &'a Lab,
+    /// The lock is never held while a server runs.
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    calls: Calls,
+    /// The fates of calls. The last rule that covers a call counts.
+    rules: Vec<(Route, Fate)>,
+    /// The only server whose RequestVotes arrive.
+    favourite: Option<usize>,
+    /// The favourite before the present one. Its AppendEntries are lost, so that its followers time out.
+    former_favourite: Option<usize>,
+    cut_off: Vec<usize>,
+    /// For each server, the rate of its clock.
+    rates_ppm: Vec<i32>,
+}
+
+impl State {
+    fn fate(&self, route: Route) -> Fate {
+        let is_silenced = match route.rpc {
+            Rpc::RequestVote => self.favourite.is_some_and(|favourite| favourite != route.from),
+            _ => self.former_favourite == Some(route.from),
+        };
+        let rule = self.rules.iter().rfind(|(covered, _)| covered.covers(route));
+        if is_silenced { Fate::Lost } else { rule.map_or(Fate::Arrives, |(_, fate)| *fate) }
+    }
+}
+
+// What happens to the servers.
+impl<'a> Cluster<'a> {
+    /// Starts the servers of `lab`. The `rules` hold from their first message on.
+    pub(super) fn start(lab: &'a Lab, rules: &[(Route, Fate)]) -> Self {
+        let state = Arc::new(Mutex::new(State { rates_ppm: vec![0; lab.count()], ..State::default() }));
+        let (shared, weak, group) = (Arc::clone(&state), lab.downgrade(), lab.layout().clone());
+        lab.network().observe(move |message| {
+            let ends = group.server(message.from().id()).zip(group.server(message.to().id()));
+            let Some((from, to)) = ends else { return };
+            let contents = student().read(message.value);
+            let event = contents
+                .as_ref()
+                .and_then(|contents| MessageEvent::read(message, ServerId(from), ServerId(to), contents));
+            let mut state = shared.lock();
+            if message.moment == CallPhase::RequestLeaves {
+                state.calls.requests.push((from as usize, labsim::elapsed()));
+            }
+            let route = event.and_then(|event| state.calls.record(&event));
+            let diversion = route.and_then(|route| state.fate(route).diversion());
+            drop(state);
+            if let Some((phase, diversion)) = diversion
+                && let Some(lab) = weak.get()
+            {
+                lab.network().divert(message.call, phase, diversion);
+            }
+        });
+        let cluster = Self { lab, state };
+        rules.iter().for_each(|(route, fate)| cluster.set(*route, *fate));
+        lab.start_all();
+        cluster
+    }
+
+    /// Sets the fate of the calls on `route` that are made from now on.
+    pub(super) fn set(&self, route: Route, fate: Fate) {
+        note!("step", "from now on each {route} {fate}");
+        self.lab.disturb();
+        self.state.lock().rules.push((route, fate));
+    }
+
+    /// Cuts all links of a server, and slows its clock down until it is connected again.
+    pub(super) fn cut_off(&self, server: usize) {
+        note!("step", "S{server} is cut off, and its clock runs slowly");
+        self.state.lock().cut_off.push(server);
+        self.set_links(server);
+    }
+
+    pub(super) fn connect(&self, server: usize) {
+        note!("step", "S{server} is connected again");
+        self.state.lock().cut_off.retain(|other| *other != server);
+        self.set_links(server);
+    }
+
+    // `Lab::disconnect` would let shrinking leave out a cut that the step needs.
+    fn set_links(&self, server: usize) {
+        let connected = self.connected();
+        for peer in (0..self.lab.count()).filter(|peer| *peer != server) {
+            self.lab.join(server, peer, connected.contains(&server) && connected.contains(&peer));
+        }
+        self.set_clocks();
+    }
+
+    /// Crashes these servers, and starts them again.
+    pub(super) fn restart(&self, servers: &[usize]) {
+        servers.iter().for_each(|server| self.lab.stop(*server));
+        servers.iter().for_each(|server| self.lab.restart(*server));
+    }
+
+    /// Lets only this server win elections from now on, and silences the server that was favoured before.
+    pub(super) fn favour(&self, server: usize) {
+        let mut state = self.state.lock();
+        if state.favourite != Some(server) {
+            state.former_favourite = state.favourite.replace(server);
+            drop(state);
+            note!("step", "only S{server} may be elected: its clock runs fast until then");
+            self.lab.disturb();
+            self.set_clocks();
+        }
+    }
+
+    fn set_clocks(&self) {
+        let connected = self.connected();
+        let favourite = self.state.lock().favourite;
+        for server in 0..self.lab.count() {
+            let rate = match favourite {
+                _ if !connected.contains(&server) => -DRIFT_PPM,
+                Some(favourite) if favourite == server && !self.leads(server) => DRIFT_PPM,
+                _ => 0,
+            };
+            let before = std::mem::replace(&mut self.state.lock().rates_ppm[server], rate);
+            if before != rate {
+                self.lab.drift(server, rate);
+            }
+        }
+    }
+
+    /// Gives the leader a new command.
+    pub(super) fn offer(&self, leader: usize) -> Offer {
+        let command = self.lab.any_command();
+        let what = format!("`start` to take a command at the leader, S{leader}");
+        let (index, term) = self.expect(&what, None, || self.lab.start(leader, command.clone()));
+        Offer { id: EntryId { term, index }, command }
+    }
+
+    /// Gives the leader `count` new commands, and returns the last.
+    pub(super) fn offer_many(&self, leader: usize, count: usize) -> Offer {
+        (1..count).for_each(|_| drop(self.offer(leader)));
+        self.offer(leader)
+    }
+}
+
+// What a step can see.
+impl Cluster<'_> {
+    pub(super) fn term(&self, server: usize) -> Term {
+        self.lab.status(server).map_or(0, |(term, _)| term)
+    }
+
+    pub(super) fn leads(&self, server: usize) -> bool {
+        self.lab.status(server).is_some_and(|(_, leads)| leads)
+    }
+
+    /// The servers that are not cut off.
+    pub(super) fn connected(&self) -> Vec<usize> {
+        let state = self.state.lock();
+        (0..self.lab.count()).filter(|server| !state.cut_off.contains(server)).collect()
+    }
+
+    /// The servers besides `server` that are not cut off.
+    pub(super) fn peers(&self, server: usize) -> Vec<usize> {
+        self.connected().into_iter().filter(|peer| *peer != server).collect()
+    }
+
+    /// Returns the latest call on `route` for which `is_meant` is true. That function must not ask a server.
+    pub(super) fn find(&self, route: Route, is_meant: impl Fn(&Call) -> bool) -> Option<Call> {
+        self.state.lock().calls.on(route).rfind(|call| is_meant(call)).cloned()
+    }
+
+    /// Returns all calls on `route` so far.
+    pub(super) fn calls(&self, route: Route) -> Vec<Call> {
+        self.state.lock().calls.on(route).cloned().collect()
+    }
+
+    /// Returns the time of the latest request of `server` in any RPC, such as a pre-vote.
+    pub(super) fn last_request(&self, server: usize) -> Option<Duration> {
+        self.state.lock().calls.requests.iter().rfind(|(from, _)| *from == server).map(|(_, at)| *at)
+    }
+}
+
+// What a step waits for and expects.
+impl Cluster<'_> {
+    /// Lets the servers run until `found` returns something, and at most for `limit`.
+    pub(super) fn wait<T>(&self, limit: Duration, mut found: impl FnMut() -> Option<T>) -> Option<T> {
+        let end = labsim::elapsed() + limit;
+        loop {
+            self.set_clocks();
+            let result = found();
+            if result.is_some() || labsim::elapsed() >= end {
+                return result;
+            }
+            self.lab.run_for(POLL);
+        }
+    }
+
+    pub(super) fn run_for(&self, duration: Duration) {
+        self.wait(duration, || None::<()>);
+    }
+
+    /// Waits until `found` returns something, and fails the step if that takes too long. `what` goes on after the word
+    /// "expected". The report shows the calls on `route`.
+    pub(super) fn expect<T>(&self, what: &str, route: Option<Route>, found: impl FnMut() -> Option<T>) -> T {
+        let (since, patience) = (labsim::elapsed(), timeouts(10).max(PATIENCE_MIN));
+        let Some(result) = self.wait(patience, found) else {
+            let mut seen = vec![format!("the step has waited for that since {}", at(since))];
+            let calls = route.map(|route| self.calls(route)).unwrap_or_default();
+            let shown = calls.iter().rfind(|call| call.is_answered() && call.sent_at >= since).or(calls.last());
+            let count = calls.iter().filter(|call| call.sent_at >= since).count();
+            seen.extend(route.map(|route| match count {
+                0 => format!("no {route} was sent in that time"),
+                1 => format!("one {route} was sent in that time"),
+                _ => format!("{count} calls of {route} were made in that time"),
+            }));
+            fail(self.lab, missed(what, &seen.join(", and "), shown).waited_since(since));
+        };
+        events::checks(|| format!("as expected: {what}"));
+        result
+    }
+
+    /// Waits for a call on `route` for which `is_meant` is true, as [`expect`](Self::expect) does.
+    pub(super) fn expect_call(&self, what: &str, route: Route, is_meant: impl Fn(&Call) -> bool) -> Call {
+        self.expect(what, Some(route), || self.find(route, &is_meant))
+    }
+
+    /// Fails the step unless `holds` is true of `call`.
+    pub(super) fn check_call(&self, call: &Call, holds: bool, what: &str) {
+        if !holds {
+            fail(self.lab, missed(what, "", Some(call)));
+        }
+    }
+
+    /// Lets this server win an election, and waits until it leads.
+    pub(super) fn wins(&self, server: usize) {
+        self.favour(server);
+        let what = format!("S{server} to become the leader");
+        self.expect(&what, Some(votes(server, ANY)), || self.leads(server).then_some(()));
+    }
+
+    /// Lets this server win an election, and waits until each server that it reaches has accepted a new request.
+    pub(super) fn elect(&self, leader: usize) {
+        self.wins(leader);
+        let since = labsim::elapsed();
+        let what = format!("the followers to accept the heartbeats of their leader, S{leader}");
+        self.expect(&what, Some(appends(leader, ANY)), || self.is_followed(leader, since).then_some(()));
+    }
+
+    /// Waits until any connected server leads, and the others have accepted its requests. Returns that server.
+    pub(super) fn any_leader(&self) -> usize {
+        let leader = || self.connected().into_iter().find(|server| self.is_followed(*server, Duration::ZERO));
+        self.expect("a leader whose heartbeats the other servers accept", Some(appends(ANY, ANY)), leader)
+    }
+
+    fn is_followed(&self, leader: usize, since: Duration) -> bool {
+        let Some((term, true)) = self.lab.status(leader) else { return false };
+        let is_new = |call: &Call| call.term == term && call.sent_at >= since;
+        self.peers(leader).into_iter().map(|peer| appends(leader, peer)).all(|route| {
+            let is_reached = self.state.lock().fate(route) == Fate::Arrives;
+            !is_reached || self.find(route, |call| is_new(call) && call.is_accepted() && call.has_returned).is_some()
+        })
+    }
+
+    /// Waits until `follower` has told `leader` that it has the log up to the entry of `offer`.
+    pub(super) fn stores(&self, leader: usize, follower: usize, offer: &Offer) -> Call {
+        let EntryId { term, index } = offer.id;
+        let what = format!("S{follower} to accept the log of S{leader} up to entry {index}");
+        self.expect_call(&what, appends(leader, follower), |call| {
+            call.term >= term && call.reach() >= index && call.is_accepted()
+        })
+    }
+
+    /// Waits until the services of `servers` have received the command of `offer`, at the index that `start` has promised.
+    pub(super) fn applies(&self, servers: &[usize], offer: &Offer) {
+        let index = offer.id.index;
+        for server in servers {
+            let what = format!("the service of S{server} to receive the commands up to index {index}");
+            let route = (!self.leads(*server)).then_some(appends(ANY, *server));
+            self.expect(&what, route, || (self.lab.applied(*server) >= index).then_some(()));
+        }
+        let what = format!("the command that `start` has put at index {index} to be applied there");
+        check(self.lab, self.lab.is_agreed(index, &offer.command), &what, "the services have received another command");
+    }
+}
+
+/// Fails the step unless `holds` is true. `what` goes on after the word "expected", and `seen` says what happened instead.
+pub(super) fn check(lab: &Lab, holds: bool, what: &str, seen: &str) {
+    if !holds {
+        fail(lab, missed(what, seen, None));
+    }
+}
+
+fn missed(what: &str, seen: &str, call: Option<&Call>) -> Finding {
+    let lines = [format!("expected {what}"), seen.to_owned(), call.map(Call::describe).unwrap_or_default()];
+    let message = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty())).join("\n");
+    let replies = call.iter().flat_map(|call| call.replies.first()).map(|reply| reply.sent_at);
+    let finding = Finding::quoting(Code::ExpectationMissed, message);
+    finding.evidence(call.map(|call| call.sent_at).into_iter().chain(replies)).by_omission()
+}
+
+fn fail(lab: &Lab, finding: Finding) -> ! {
+    let servers = lab.describe().lines().map(str::to_owned).collect();
+    let mut finding = finding;
+    finding.kind = Kind::Liveness;
+    finding.servers = servers;
+    lab.end(finding)
+}

@@ -1,0 +1,62 @@
+//! Collects a run's data for the test runner, such as coverage, traffic, warnings and injected faults.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use labrpc::Traffic;
+use parking_lot::Mutex;
+
+use testbed::{RunLog, Testbed};
+
+use crate::check::ResourceUsage;
+use crate::watch::{Coverage, Watchers};
+
+/// The results that a run leaves to its caller, even if it failed.
+#[derive(Clone, Debug, Default)]
+pub struct RunArtifacts {
+    /// The situations of interest, such as a split vote, that the run has reached.
+    pub sights: Arc<Mutex<Coverage>>,
+    /// The messages that the network has carried.
+    pub traffic: Arc<Mutex<Traffic>>,
+    /// The warnings of the run, which do not fail it.
+    pub warnings: Arc<Mutex<Vec<String>>>,
+    /// A line of description for each fault that was injected.
+    pub faults: Arc<Mutex<Vec<String>>>,
+    /// The run's usage of each limited resource, by the resource's name.
+    pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
+    /// The time at which the test called `kill` on all servers, if it did.
+    pub killed: Arc<Mutex<Option<Duration>>>,
+    /// The number of servers that the test's setup has asked for. Groups that the test adds are not counted.
+    pub servers: Arc<OnceLock<usize>>,
+    /// True if shrinking has left out a fault that the test's assertions may rely on, such as the partition before "no
+    /// leader is elected". A failed assertion then does not count as a failure.
+    pub is_off_script: Arc<AtomicBool>,
+    /// True if the run's failure does not count, because the failed check relies on a fault that was removed to
+    /// shrink the run.
+    pub is_excused: Arc<AtomicBool>,
+    /// The rule checks (watchers) of the first Raft group.
+    pub watchers: Arc<OnceLock<Arc<Mutex<Watchers>>>>,
+}
+
+impl RunArtifacts {
+    /// Returns the log through which a testbed fills these artifacts.
+    pub(super) fn log(&self) -> RunLog {
+        let mut log = RunLog::default();
+        log.traffic = Arc::clone(&self.traffic);
+        log.warnings = Arc::clone(&self.warnings);
+        log.faults = Arc::clone(&self.faults);
+        log.spent = Arc::clone(&self.spent);
+        log.is_off_script = Arc::clone(&self.is_off_script);
+        log.is_excused = Arc::clone(&self.is_excused);
+        log.of_harness = Some(Arc::new(self.clone()));
+        log
+    }
+
+    /// Returns the artifacts of the run that `testbed` belongs to.
+    pub(super) fn of(testbed: &Testbed) -> &Self {
+        let own = testbed.log().of_harness.as_ref().and_then(|own| own.downcast_ref());
+        own.expect("the harness has created this testbed")
+    }
+}

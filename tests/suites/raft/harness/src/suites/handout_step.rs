@@ -1,0 +1,75 @@
+//! Lists the steps of the handouts: small tests without points, each of which checks one numbered task.
+//!
+//! A step needs only the tasks up to its own, so a student who follows a handout sees one step after the other turn
+//! green. Every correct program passes all steps. A graded run has no steps.
+
+use super::parts_and_points::workspace;
+use super::{LINKED_LABS, LabTest, Part, Registry, Setup, test};
+use crate::harness::Lab;
+
+/// A test without points that checks one numbered task of a handout.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct HandoutStep {
+    /// The test, which has the step's name, part, title and seeds. Its name is `step_`, some words, and the part.
+    pub test: LabTest,
+    /// The number of the task in the list under the handout's heading "Task".
+    pub task: u32,
+    /// What the step does to the servers, in a few sentences. It is empty if the title says all.
+    pub situation: &'static str,
+    /// Two or three hints, from gentle to concrete. Each is a paragraph without line breaks.
+    pub hints: &'static [&'static str],
+}
+
+/// Creates a step for a part's list of steps.
+pub const fn step(part: Part, task: u32, name: &'static str, setup: Setup, body: fn(&Lab)) -> HandoutStep {
+    HandoutStep { test: test(part, name, setup, body), task, situation: "", hints: &[] }
+}
+
+impl HandoutStep {
+    /// Sets the title, which says what a server does that passes the step.
+    pub const fn shows(self, title: &'static str) -> Self {
+        Self { test: self.test.shows(title), ..self }
+    }
+
+    /// Sets what the step does to the servers, in a few sentences.
+    pub const fn situation(self, situation: &'static str) -> Self {
+        Self { situation, ..self }
+    }
+
+    /// Sets two or three hints, from gentle to concrete.
+    pub const fn hints(self, hints: &'static [&'static str]) -> Self {
+        Self { hints, ..self }
+    }
+}
+
+/// Returns the steps of all parts, whether or not the workspace has these parts.
+pub(super) fn compiled_steps() -> impl Iterator<Item = &'static HandoutStep> {
+    LINKED_LABS.iter().flat_map(|lab| lab.steps).copied().flatten()
+}
+
+/// Returns the steps of this workspace's parts, in the order in which a student takes them.
+pub fn handout_steps() -> impl Iterator<Item = &'static HandoutStep> {
+    workspace().steps.iter()
+}
+
+impl LabTest {
+    /// Returns the step that this test is, or `None` if it is no step of a handout.
+    pub fn handout_step(&self) -> Option<&'static HandoutStep> {
+        handout_steps().find(|step| step.test.name == self.name)
+    }
+}
+
+impl Registry {
+    /// Returns the steps of the labs' parts that this registry has tests of, in the order in which a student takes them.
+    pub fn steps(&self) -> impl Iterator<Item = &'static HandoutStep> {
+        let of_labs = || self.all().filter(|test| super::all().any(|own| std::ptr::eq(own, *test)));
+        let parts = Vec::from_iter(of_labs().map(|test| test.part));
+        handout_steps().filter(move |step| parts.contains(&step.test.part))
+    }
+
+    /// Returns the tests of all steps, and then the registry's own tests.
+    pub fn with_steps(&self) -> impl Iterator<Item = &'static LabTest> {
+        self.steps().map(|step| &step.test).chain(self.all())
+    }
+}

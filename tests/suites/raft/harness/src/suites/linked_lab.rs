@@ -1,0 +1,111 @@
+//! Lets a lab register its tests, steps, limits, codes and rules when its crate is linked.
+
+use super::{HandoutStep, LabTest, RunLimits};
+
+/// The labs of this program. A workspace without a lab compiles none of it.
+#[linkme::distributed_slice]
+#[doc(hidden)]
+pub static LINKED_LABS: [LinkedLab];
+
+/// What [`register_lab!`](crate::register_lab) knows of a lab, apart from its codes and rules.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct LinkedLab {
+    tests: &'static [&'static [LabTest]],
+    pub(super) steps: &'static [&'static [HandoutStep]],
+    pub(super) limits: Option<RunLimits>,
+    page_script: Option<&'static str>,
+}
+
+impl LinkedLab {
+    pub const fn new(tests: &'static [&'static [LabTest]]) -> Self {
+        Self { tests, steps: &[], limits: None, page_script: None }
+    }
+
+    pub const fn with_steps(self, steps: &'static [&'static [HandoutStep]]) -> Self {
+        Self { steps, ..self }
+    }
+
+    pub const fn with_limits(self, limits: RunLimits) -> Self {
+        Self { limits: Some(limits), ..self }
+    }
+
+    pub const fn with_page_script(self, script: &'static str) -> Self {
+        Self { page_script: Some(script), ..self }
+    }
+
+    pub(super) fn tests(&self) -> impl Iterator<Item = &'static LabTest> {
+        self.tests.iter().copied().flatten()
+    }
+
+    /// Returns the lab that has tests of the part with this name.
+    pub(super) fn of_part(part: &str) -> Option<&'static Self> {
+        LINKED_LABS.iter().find(|lab| lab.tests().any(|test| test.part.name == part))
+    }
+}
+
+/// Returns the scripts that labs add to the page of a run, in an order that does not depend on the linker.
+#[doc(hidden)]
+pub fn page_scripts() -> impl Iterator<Item = &'static str> {
+    std::collections::BTreeSet::from_iter(LINKED_LABS.iter().filter_map(|lab| lab.page_script)).into_iter()
+}
+
+/// Registers a lab. Call it once, in the crate that has the lab's checks. `tests/docs/write-a-lab.md` has an example.
+///
+/// The keys come in this order, and only `tests` is needed:
+///
+/// | key | value |
+/// |---|---|
+/// | `tests` | lists of [`LabTest`]s, such as one list for each part |
+/// | `steps` | lists of [`HandoutStep`]s |
+/// | `rules` | the text of the lab's page of rules |
+/// | `codes` | the lab's [`CodeDefinition`](testbed::CodeDefinition)s; it needs `rules` |
+/// | `limits` | the [`RunLimits`] of the lab's runs, in place of those that fit the service of each test |
+/// | `page_script` | JavaScript that adds a chart to the page of a run |
+#[macro_export]
+macro_rules! register_lab {
+    (
+        tests: [$($tests:expr),+ $(,)?],
+        $(steps: [$($steps:expr),* $(,)?],)?
+        $(rules: $rules:expr, $(codes: [$($codes:expr),* $(,)?],)?)?
+        $(limits: $limits:expr,)?
+        $(page_script: $script:expr,)?
+    ) => {
+        #[$crate::linkme::distributed_slice($crate::suites::LINKED_LABS)]
+        #[linkme(crate = $crate::linkme)]
+        static LINKED_LAB: $crate::suites::LinkedLab = $crate::suites::LinkedLab::new(&[$($tests),+])
+            $(.with_steps(&[$($steps),*]))?
+            $(.with_limits($limits))?
+            $(.with_page_script($script))?;
+
+        $(
+            #[$crate::linkme::distributed_slice($crate::check::RULE_BOOKS)]
+            #[linkme(crate = $crate::linkme)]
+            static RULE_BOOK: $crate::check::RuleBook =
+                $crate::check::RuleBook::new(env!("CARGO_PKG_NAME"), $rules, &[$($($codes),*)?]);
+        )?
+    };
+}
+
+/// Makes a [`LabTest`] of a `fn(&Testbed)`, which gives the test its name.
+///
+/// `lab_test!(PART, function)` runs on a reliable network, and shrinking may leave out any of its faults. So the function
+/// has to accept whatever a correct program does with fewer faults. A third argument is another [`Setup`](super::Setup).
+#[macro_export]
+macro_rules! lab_test {
+    ($part:expr, $function:ident) => {
+        $crate::lab_test!($part, $function, $crate::suites::Setup::TESTBED)
+    };
+    ($part:expr, $function:ident, $setup:expr) => {
+        $crate::suites::test($part, stringify!($function), $setup, |lab| $function(lab))
+    };
+}
+
+/// Makes a [`HandoutStep`] of a `fn(&Testbed)`, as [`lab_test!`] makes a test. `task` is the number of the step's task in
+/// the handout.
+#[macro_export]
+macro_rules! lab_step {
+    ($part:expr, task $task:literal, $function:ident) => {
+        $crate::suites::step($part, $task, stringify!($function), $crate::suites::Setup::TESTBED, |lab| $function(lab))
+    };
+}

@@ -1,0 +1,164 @@
+//! Checks that a server delivers committed entries to its service promptly (rule Stuck; Figure 2, AllServers.1).
+//!
+//! An applier may miss a notification that came a moment too early, and wait for the next one. With
+//! a client that never pauses, this goes unnoticed.
+
+use std::time::Duration;
+
+use raft_interface::{Index, ServerId, View};
+
+use super::server_map::ServerMap;
+use super::watcher::Watcher;
+use super::{ClusterModel, ViewDiff, threads};
+use testbed::check::{Code, Finding};
+
+/// How long a committed entry may stay unapplied before the server gets a warning. Applying takes microseconds, unless
+/// the thread waits for Raft's lock, whose holder may be waiting for the disk.
+const PATIENCE: Duration = Duration::from_millis(1000);
+
+/// The extra time per entry that a service gets to execute the last batch of entries, before a delay in applying later
+/// ones is reported. After a restart without a snapshot, one batch is the whole log.
+const AN_ENTRY: Duration = Duration::from_micros(200);
+
+/// The watcher that reports a server whose committed entries wait too long to be delivered to its service.
+#[derive(Debug, Default)]
+pub struct ApplyProgress {
+    servers: ServerMap<Handed>,
+}
+
+#[derive(Debug, Default)]
+struct Handed {
+    /// The last index that the server has delivered to its service.
+    last: Index,
+    entries: u32,
+    /// The last index in the server's snapshot.
+    base: Index,
+    /// The time since which committed entries wait for delivery, and the last applied index at that time.
+    waits: Option<(Duration, Index)>,
+}
+
+impl Watcher for ApplyProgress {
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
+        self.servers.remove(server);
+    }
+
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+        if view.last_applied < view.commit_index { self.judge(model, view, moment) } else { Ok(()) }
+    }
+
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        self.judge(model, view, moment)
+    }
+}
+
+impl ApplyProgress {
+    fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+        let View { server: me, commit_index, last_applied, .. } = *view;
+        let handed = self.servers.or_default(me);
+        if last_applied > handed.last {
+            handed.entries = u32::try_from(last_applied - handed.last).unwrap_or(u32::MAX);
+            handed.last = last_applied;
+        }
+        // A service that makes a snapshot is still at work on what it was given: the wait is not the applier's fault.
+        let has_made_snapshot = std::mem::replace(&mut handed.base, view.base.index) < view.base.index;
+        if last_applied >= commit_index || has_made_snapshot && view.base.index <= last_applied {
+            handed.waits = None;
+            return Ok(());
+        }
+        let Some((since, _)) = handed.waits.filter(|(_, applied)| *applied == last_applied) else {
+            handed.waits = Some((moment, last_applied));
+            return Ok(());
+        };
+        if moment < since + PATIENCE + 10 * model.slack() + AN_ENTRY * handed.entries {
+            return Ok(());
+        }
+        handed.waits = None;
+        let finding =
+            Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(commit_index);
+        let finding = finding.since(since).place(model.server(me).sections.commit).evidence([since, moment]);
+        Err(finding.notes(threads::notes(model.group.node(me))).by_omission())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::test_fixtures::{S1, ViewExt, view};
+    use testbed::check::Violation;
+
+    fn known() -> ClusterModel {
+        let mut model = ClusterModel::new(2);
+        model.allow(Duration::from_millis(5));
+        model
+    }
+
+    /// Runs the check on a series of states of S1, each given as milliseconds, commit index and last applied index.
+    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Violation> {
+        let mut applying = ApplyProgress::default();
+        steps.iter().try_for_each(|(millis, commit, applied)| {
+            let view = view(S1, 1, &[1; 9]).commits(*commit).applied(*applied);
+            applying.judge(&known(), &view, Duration::from_millis(*millis)).map_err(Violation::from)
+        })
+    }
+
+    #[test]
+    fn a_service_is_not_kept_waiting_2b() {
+        judged(&[(0, 3, 3), (100, 4, 3), (101, 4, 4), (3000, 5, 4), (3001, 5, 5)]).unwrap();
+        judged(&[(0, 4, 3), (900, 5, 4), (1800, 6, 5)]).unwrap(); // Slow, but it makes progress.
+        judged(&[(0, 9000, 9000), (10, 9001, 9000), (2000, 9001, 9000)]).unwrap(); // Many at once.
+        assert!(judged(&[(0, 9000, 9000), (10, 9001, 9000), (3000, 9001, 9000)]).is_err());
+        let one_more = [(0, 9000, 9000), (5, 9001, 9001), (10, 9002, 9001), (2000, 9002, 9001)];
+        assert!(judged(&one_more).is_err(), "the last was one entry");
+        let broken = judged(&[(0, 3, 3), (100, 4, 3), (600, 4, 3), (1200, 4, 3)]).unwrap_err();
+        assert_eq!(broken.rule, Some("Stuck"));
+        assert!(
+            broken.message.starts_with("S1 has known since 0.100s that index 4 is committed"),
+            "{}",
+            broken.message
+        );
+    }
+
+    /// Shows that the check starts afresh after a restart, when the server delivers its whole log again from index 0.
+    #[test]
+    fn a_restarted_service_receives_the_whole_log_again_2c() {
+        let mut applying = ApplyProgress::default();
+        let mut shows = |millis, commit, applied| {
+            applying.judge(
+                &known(),
+                &view(S1, 1, &[1; 9]).commits(commit).applied(applied),
+                Duration::from_millis(millis),
+            )
+        };
+        shows(0, 9000, 0).unwrap();
+        shows(1, 9000, 8999).unwrap();
+        shows(2, 9000, 9000).unwrap();
+        shows(3, 9001, 9000).unwrap();
+        shows(4, 9001, 9001).unwrap();
+        shows(5, 9002, 9001).unwrap();
+        applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
+        let mut shows = |millis, commit, applied| {
+            applying.judge(
+                &known(),
+                &view(S1, 1, &[1; 9]).commits(commit).applied(applied),
+                Duration::from_millis(millis),
+            )
+        };
+        shows(2000, 0, 0).unwrap();
+        shows(2001, 9002, 0).unwrap();
+        shows(2002, 9002, 9001).unwrap();
+        shows(4000, 9002, 9001).unwrap();
+        assert!(shows(5000, 9002, 9001).is_err());
+        // Its wait from before the restart is over.
+        applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
+        applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(6000)).unwrap();
+        applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
+        applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(9000)).unwrap();
+    }
+}

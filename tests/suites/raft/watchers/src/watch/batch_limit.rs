@@ -1,0 +1,21 @@
+//! Checks that an AppendEntries has at most `Settings::batch_entries` entries (rule Economy).
+
+use super::watcher::Watcher;
+use super::{ClusterModel, MessageEvent, RaftMessage};
+use testbed::check::{Code, Finding};
+
+/// A check that reports an AppendEntries with too many entries. Its field is the limit.
+#[derive(Debug, Default)]
+pub(super) struct BatchLimit(pub(super) usize);
+
+impl Watcher for BatchLimit {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        match event.payload {
+            RaftMessage::AppendEntries(args) if event.leaves && args.entries.len() > self.0 => {
+                let finding = Finding::of(Code::BatchTooLong, event.from, event.at).peer(event.to).term(args.term);
+                Err(finding.actual(args.entries.len() as u64).expected(self.0 as u64).evidence([event.at]))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,338 @@
+//! Checks that a server commits only what it may, by the rules Leaders.4, AppendEntries.5 and
+//! Figure3.StateMachineSafety (§5.3, §5.4.2, Figure 8).
+//!
+//! The first server that shows an index as committed must be a leader. At that index or after it,
+//! it must have an entry of its own term that a majority has confirmed to it in that term. All
+//! other servers must have the same entry when they commit the index. So a wrong commit is reported
+//! when it is made, and not when a server has applied another command.
+//!
+//! Whether an entry that is committed could still be lost is in `commit_durability.rs`.
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
+
+use super::configuration_tracker::ActiveConfiguration;
+use super::watcher::Watcher;
+use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDiff, of_term};
+use crate::model::item_after;
+use testbed::check::{Code, Finding, Rule};
+
+/// A check that reports a forbidden commit, or a commit of an entry that differs from the one already committed at its
+/// index.
+#[derive(Debug, Default)]
+pub struct Committed;
+
+impl Watcher for Committed {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let View { server: me, role, base, commit_index, last, .. } = *view;
+        if commit_index > last.index {
+            let finding = Finding::of(Code::CommitPastLog, me, moment).term(view.term).index(commit_index);
+            let finding = finding.actual(commit_index).expected(last.index).evidence([moment]);
+            return Err(match role {
+                RoleName::Leader => finding.rule(Rule::Leaders4),
+                _ => finding.detail(": it commits up to the last new entry, also where the leader has committed more"),
+            });
+        }
+        // After a restart the first view starts with the snapshot, which was committed earlier.
+        let from = diff.before.map_or(base.index, |before| before.commit_index);
+        let log = &model.server(me).log;
+        for index in from + 1..=commit_index.min(model.highest_commit()) {
+            let (Some(own), Some(first)) = (log.at(index), item_after(&model.commits, 0, index)) else { continue };
+            if own != first.entry {
+                return Err(differs(moment, model, view, index, own, first));
+            }
+        }
+        if model.commits_first(diff, view) { judge_right(moment, model, me, commit_index) } else { Ok(()) }
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
+        judge_right(event.at, model, event.from, commit_index)
+            .map_err(|finding| finding.detail(format!("; it says so to {}, and has not shown it yet", event.to)))
+    }
+}
+
+fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
+    let (code, why) = if own.term == first.entry.term {
+        (Code::CommandCommittedDiffers, ": another command, though index and term are the same".to_owned())
+    } else if view.role == RoleName::Leader {
+        (Code::LeaderCommitsOtherEntry, String::new())
+    } else {
+        why_a_follower(model, view)
+    };
+    let finding = Finding::of(code, view.server, moment).peer(first.by).term(view.term).index(index).since(first.at);
+    finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
+}
+
+/// Explains why a follower has committed a wrong entry, from the AppendEntries that it is answering. Returns the most
+/// specific finding code, with the explanation.
+fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
+    for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
+        let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
+        let (code, what, lacks) = if !open.could_accept {
+            (Code::CommitAfterGap, "comes after", prev)
+        } else if open.had_last.is_none() {
+            (Code::CommitOfConflict, "ends with", last)
+        } else {
+            continue;
+        };
+        let lacks = of_term(lacks);
+        let why = format!("; the AppendEntries that it is answering {what} entry {lacks}, which it does not have");
+        return (code, why);
+    }
+    (Code::CommitOfOtherEntry, String::new())
+}
+
+/// Checks that server `me`, the first to commit the entries up to `index`, has the right to do so: it is the leader,
+/// and a majority has stored an entry of its current term at or after `index`.
+fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
+    let (before, now) = (model.in_force_before(me), model.in_force(me));
+    // In one critical section it may commit a configuration, append the next, and count again.
+    judge_by(before, moment, model, me, index).or_else(|broken| {
+        let may_go_on =
+            before.index <= model.highest_commit() || judge_by(before, moment, model, me, before.index).is_ok();
+        if before != now && may_go_on { judge_by(now, moment, model, me, index) } else { Err(broken) }
+    })
+}
+
+/// Checks that server `me` may commit `index` when majorities are counted in the configuration `members`. It must be
+/// the leader, and a majority must have stored an entry of its current term at or after `index`.
+fn judge_by(
+    members: &ActiveConfiguration,
+    moment: Duration,
+    model: &ClusterModel,
+    me: ServerId,
+    index: Index,
+) -> Result<(), Finding> {
+    let server = model.server(me);
+    let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
+    if !model.has_heard() && model.count() > 1 {
+        return Ok(()); // Its messages are of its own types, and cannot be read.
+    }
+    // A leader steps down as it commits its own removal.
+    let has_left = server.was(RoleName::Leader, term) && !members.is_voter(me);
+    let finding = |code| Finding::of(code, me, moment).term(term).index(index).evidence([moment]);
+    if role != RoleName::Leader && !has_left {
+        return Err(finding(Code::FollowerCommitsFirst));
+    }
+    let stored = |peer| server.confirmed(term, peer).max(known_otherwise(model, me, peer, index));
+    // With its own copy, a majority has the log up to here.
+    let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
+    if majority < index {
+        if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
+            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("commits index {index} {how}")));
+        }
+        let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
+        confirmed.sort_unstable_by(|a, b| b.cmp(a));
+        let (code, why) = why_no_majority(model, me, term, index);
+        let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} {stored}")).collect();
+        let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
+        let needed = members.configuration.old_and_new().0.len() / 2 + 1;
+        let detail = format!(", and in this term the others have confirmed: {}{why}", list.join(", "));
+        return Err(finding(code).actual(copies as u64).expected(needed as u64).detail(detail));
+    }
+    let majority = majority.min(server.log.last().index);
+    let term_there = server.log.term_at(majority).unwrap_or_default();
+    if term_there != term {
+        return Err(finding(Code::CommitOfOldTerm).subject(majority).actual(term_there).expected(term));
+    }
+    // The leader's own copy counts only if it is on its disk, and is not needed if the others are enough.
+    let own = EntryId { term: server.log.term_at(index).unwrap_or_default(), index };
+    if !server.has_on_disk(own) && !members.by_majority(|member| member != me && stored(member) >= index) {
+        let others = model.peers(me).filter(|peer| stored(*peer) >= index).count();
+        return Err(finding(Code::OwnUnsavedEntryCounted)
+            .actual(others as u64)
+            .detail(": nothing was synced since it was appended"));
+    }
+    Ok(())
+}
+
+/// Returns the index up to which the leader `me` may count `peer` towards a majority even without an acknowledgement.
+/// That is the leader's match index for `peer` if the peer's disk really has those entries, and otherwise 0. A leader
+/// that publishes no match indexes is assumed to know all that is on that disk.
+fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_index: Index) -> Index {
+    let server = model.server(me);
+    let is_stored = |index: &Index| model.is_stored(me, peer, *index);
+    if server.progress.is_empty() {
+        return (commit_index..=server.log.last().index).rev().find(is_stored).unwrap_or(0);
+    }
+    let believed = server.progress.iter().find(|progress| progress.server == peer).map(|progress| progress.matched);
+    believed.filter(is_stored).unwrap_or(0)
+}
+
+/// Guesses which counting mistake made a leader commit without a majority, and returns its code and an explanation.
+fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
+    let server = model.server(me);
+    let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
+        let counts = |of: &&PeerProgress| of.server != me && (server.confirmed(term, of.server) >= index || counts(of));
+        model
+            .in_force(me)
+            .by_majority(|member| member == me || server.progress.iter().filter(counts).any(|of| of.server == member))
+    };
+    let otherwise = |progress: &PeerProgress| {
+        let other = server.confirmed_otherwise(term, progress.server);
+        progress.matched >= index && other.is_some_and(|(_, other)| other >= index)
+    };
+    if would_do(&otherwise) {
+        (Code::CommitByStaleReplies, "; with what they confirmed in another term it would be a majority")
+    } else if would_do(&|progress| progress.next > index) {
+        (Code::CommitByNextIndex, "; a majority is reached only if next index, a guess, counts as match index")
+    } else {
+        (Code::CommitWithoutMajority, "")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raft_interface::AppendEntriesArgs;
+
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, view};
+    use raft_interface::Term;
+    use testbed::check::Violation;
+
+    /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` entries are
+    /// on S0's disk, and S1 has acknowledged the entries up to index `confirmed`.
+    fn cluster(saved: usize, confirmed: Index) -> Cluster {
+        let log = [1, 2, 2];
+        let mut cluster = Cluster::new(3);
+        cluster.save(&view(S0, 2, &log[..saved]).leads());
+        cluster.publish(&view(S0, 2, &log).leads());
+        cluster.confirm(S0, S1, 2, id(2, confirmed));
+        cluster
+    }
+
+    fn judged(cluster: &mut Cluster, after: &View) -> Result<(), (&'static str, String)> {
+        let judged = cluster.show(&mut Committed, after);
+        judged
+            .map(|()| cluster.model.commit(after.server, after.commit_index, cluster.moment))
+            .map_err(|broken| (broken.rule.unwrap(), broken.message))
+    }
+
+    fn rule(cluster: &mut Cluster, after: &View) -> Option<&'static str> {
+        judged(cluster, after).err().map(|(rule, _)| rule)
+    }
+
+    #[test]
+    fn a_leader_commits_entries_of_its_own_term_on_a_majority_2b() {
+        let leads = view(S0, 2, &[1, 2, 2]).leads();
+        assert_eq!(rule(&mut cluster(3, 3), &leads.clone().commits(3)), None);
+        assert_eq!(rule(&mut cluster(3, 2), &leads.clone().commits(1)), None, "an old one, through a newer one");
+        assert_eq!(rule(&mut cluster(3, 2), &leads.clone().commits(3)), Some("Leaders.4"), "no majority has it");
+        assert_eq!(rule(&mut cluster(3, 1), &leads.clone().commits(1)), Some("Leaders.4"), "it is of an old term");
+        assert_eq!(rule(&mut cluster(2, 3), &leads.clone().commits(3)), Some("PersistedBeforePromised"));
+        let mut others_have_it = cluster(2, 3);
+        others_have_it.confirm(S0, S2, 2, id(2, 3));
+        assert_eq!(rule(&mut others_have_it, &leads.commits(3)), None, "its own copy is not needed");
+    }
+
+    #[test]
+    fn a_wrong_count_is_named_by_its_mistake_2b() {
+        let mut cluster = cluster(3, 0);
+        cluster.confirm(S0, S2, 1, id(1, 3)); // In an earlier term.
+        let leads = view(S0, 2, &[1, 2, 2]).leads().commits(3);
+        assert_eq!(rule(&mut cluster, &leads.clone().believes(&[(S1, 0), (S2, 3)])), Some("StaleReply"));
+        let mut guess = leads.clone().believes(&[(S1, 0), (S2, 0)]);
+        guess.progress[0].next = 4;
+        assert_eq!(rule(&mut self::cluster(3, 0), &guess), Some("Leaders.3"));
+        assert_eq!(rule(&mut self::cluster(3, 0), &leads), Some("Leaders.4"));
+    }
+
+    #[test]
+    fn a_follower_commits_entries_that_a_leader_has_committed_2b() {
+        let mut cluster = cluster(3, 3);
+        let leads = view(S0, 2, &[1, 2, 2]).leads();
+        let follows = |log: &[Term], index| view(S1, 2, log).commits(index);
+        let early = judged(&mut cluster, &follows(&[1, 2, 2], 1)).unwrap_err();
+        assert_eq!(early.0, "AppendEntries.5", "{}", early.1);
+
+        judged(&mut cluster, &leads.commits(3)).unwrap();
+        assert_eq!(
+            cluster.model.commits.iter().map(|commit| (commit.by, commit.in_term)).collect::<Vec<_>>(),
+            [(S0, 2); 3]
+        );
+        cluster.model.begin_life(S1);
+        cluster.publish(&view(S1, 2, &[1, 2, 2]));
+        judged(&mut cluster, &follows(&[1, 2, 2], 3)).unwrap();
+        cluster.model.begin_life(S1);
+        let mut another = view(S1, 2, &[1, 2, 2]);
+        another.changed[1].digest = 77;
+        cluster.publish(&another);
+        let other = judged(&mut cluster, &View { commit_index: 3, ..another }).unwrap_err();
+        assert_eq!(other.0, "Figure3.LogMatching", "{}", other.1);
+        cluster.model.begin_life(S1);
+        cluster.publish(&view(S1, 2, &[1, 1, 1]));
+        let other = judged(&mut cluster, &follows(&[1, 1, 1], 3)).unwrap_err();
+        assert_eq!(other.0, "AppendEntries.5", "{}", other.1);
+        assert!(other.1.starts_with("S1 commits index 2 with an entry of term 1"), "{}", other.1);
+    }
+
+    /// Shows that a commit index in a message is checked even before the leader publishes it, as a thread spawned under
+    /// the lock may send it first.
+    #[test]
+    fn a_commit_index_in_a_message_is_judged_like_one_in_a_view_2b() {
+        for (confirmed, expected) in [(3, None), (1, Some("Leaders.4"))] {
+            let mut cluster = cluster(3, confirmed);
+            let says = AppendEntriesArgs { leader_commit: 3, ..append(2, S0, id(2, 3), &[]) };
+            let event =
+                |cluster: &Cluster, leaves| cluster.message_event(9, S0, S1, leaves, RaftMessage::AppendEntries(&says));
+            assert!(cluster.model.announces(&event(&cluster, false)).is_none(), "it has arrived before it left");
+            let judged = Committed.hear(&cluster.model, &event(&cluster, true));
+            assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
+            let says_why =
+                |broken: &Violation| broken.message.ends_with("; it says so to S1, and has not shown it yet");
+            assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
+            if judged.is_ok() {
+                let shown = cluster.model.announces(&event(&cluster, true)).expect("it is news");
+                cluster.model.commit(S0, shown, cluster.moment);
+                let follows = view(S1, 2, &[1, 2, 2]).commits(3);
+                self::judged(&mut cluster, &follows).unwrap();
+                assert_eq!(cluster.model.commits[2].by, S0);
+            }
+        }
+    }
+
+    /// Shows that a follower that commits despite a gap or a conflict is reported under AppendEntries.2 or
+    /// AppendEntries.3, not the general rule.
+    #[test]
+    fn a_follower_that_lacks_entries_breaks_the_narrower_rule_2b() {
+        let mut cluster = cluster(3, 3);
+        judged(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(3)).unwrap();
+        for (prev, terms, rule) in [(id(2, 3), &[][..], "AppendEntries.2"), (id(1, 1), &[2, 2], "AppendEntries.3")] {
+            cluster.model.begin_life(S1);
+            cluster.publish(&view(S1, 2, &[1, 1, 1]));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(2, S0, prev, terms)));
+            let broken = judged(&mut cluster, &view(S1, 2, &[1, 1, 1]).commits(3)).unwrap_err();
+            assert_eq!(broken.0, rule, "{}", broken.1);
+        }
+    }
+
+    #[test]
+    fn no_server_commits_past_the_end_of_its_log_2b() {
+        let mut cluster = cluster(3, 3);
+        assert_eq!(rule(&mut cluster, &view(S1, 2, &[1, 2]).commits(3)), Some("AppendEntries.5"));
+        assert_eq!(rule(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(4)), Some("Leaders.4"));
+    }
+
+    /// Shows that a leader's commit is not reported if the entries really are on a follower's disk, even though no
+    /// acknowledgement has reached the leader. The reply may have been lost.
+    #[test]
+    fn entries_on_a_followers_disk_count_without_its_answer_2b() {
+        for (stored, believed, expected) in [(3, 3, None), (3, 0, Some("Leaders.4")), (2, 3, Some("Leaders.3"))] {
+            let mut cluster = cluster(3, 0);
+            cluster.save(&view(S1, 2, &[1, 2, 2][..stored]));
+            let leads = view(S0, 2, &[1, 2, 2]).leads().commits(3);
+            assert_eq!(
+                rule(&mut cluster, &leads.believes(&[(S1, believed), (S2, 0)])),
+                expected,
+                "{stored} {believed}"
+            );
+        }
+        let mut silent = cluster(3, 0);
+        silent.save(&view(S1, 2, &[1, 2, 2]));
+        assert_eq!(rule(&mut silent, &view(S0, 2, &[1, 2, 2]).leads().commits(3)), None, "it shows no match index");
+    }
+}

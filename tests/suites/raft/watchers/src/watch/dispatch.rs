@@ -1,0 +1,615 @@
+//! Passes the published views, messages and disk syncs of one Raft group to its watchers, which check the rules.
+//!
+//! Each event first updates the model of the cluster, and is then shown to one watcher after the other.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use labrpc::{CallPhase, Network, ObservedMessage};
+use labsim::disk::{self, Change};
+use labsim::node::NodeId;
+use parking_lot::Mutex;
+use raft_config::Configuration;
+use raft_interface::{EntryId, Index, RoleName, ServerId, Settings, Term, View};
+use scenario_file::Change as StateChange;
+
+use super::outside_witness::OutsideWitness;
+use super::pre_vote_detection::{MessageKind, PreVotes};
+use super::startup_views::StartupViews;
+use super::timeout_diagnosis::Diagnosis;
+use super::view_repair::{Repair, repair};
+use super::watcher::{AllWatchers, Watcher, for_each_watcher};
+use super::{
+    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
+    panic_diagnosis,
+};
+use crate::events::{self, Recorder};
+use crate::student::{Contents, student};
+use testbed::check::{Class, Code, Finding};
+use testbed::topology::{GroupLayout, Topology};
+
+/// Passes an event to each rule check in turn, and returns early from the calling function if a finding ends the run.
+macro_rules! ask {
+    ($watchers:expr, |$each:ident, $model:ident| $judgement:expr) => {{
+        let $model = &$watchers.model;
+        let mut fatal = None;
+        'asking: {
+            for_each_watcher!($watchers, |$each| {
+                fatal = fatal_finding(|| $judgement, $watchers.log.as_ref(), $model);
+                if fatal.is_some() {
+                    break 'asking;
+                }
+            });
+        }
+        if let Some(finding) = fatal {
+            return Err(*finding);
+        }
+    }};
+}
+
+/// Runs one watcher's check, and returns its finding if that ends the run. The finding is boxed because it is large,
+/// and an unoptimised caller would otherwise keep several on its stack for each watcher.
+#[inline]
+fn fatal_finding(
+    judge: impl FnOnce() -> Result<(), Finding>,
+    log: Option<&FindingLog>,
+    model: &ClusterModel,
+) -> Option<Box<Finding>> {
+    match judge() {
+        Ok(()) => None,
+        Err(finding) => admit_boxed(log, model, finding),
+    }
+}
+
+#[cold]
+fn admit_boxed(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Option<Box<Finding>> {
+    admit(log, model, finding).err().map(Box::new)
+}
+
+/// All watchers (rule checks) of one Raft group, with the model of the cluster that they use.
+#[derive(Debug)]
+pub struct Watchers {
+    coverage: Arc<Mutex<Coverage>>,
+    pub(super) model: ClusterModel,
+    batch_entries: Index,
+    /// The individual watchers, or `None` once the test has killed all servers.
+    watchers: Option<AllWatchers>,
+    /// The history of progress, from which a diagnosis is made when a test's wait times out.
+    liveness: Liveness,
+    /// Writes the servers' state changes to the run's event log. `None` if the run keeps no such log.
+    recorder: Option<Recorder>,
+    /// The log that collects warnings. If it is `None`, each warning ends the run.
+    log: Option<FindingLog>,
+    pre_votes: PreVotes,
+    /// For each server, the views of its start that the watchers have not seen yet.
+    startups: Vec<StartupViews>,
+    /// The watchers that get no views. Only a run that goes on past violations has them.
+    witness: Option<Box<OutsideWitness>>,
+    /// For each server, a warning about its apply thread that is not reported yet, because it has no source location.
+    /// The location becomes known when the server next changes its applied index.
+    unplaced: BTreeMap<ServerId, Finding>,
+    /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
+    full_batches: Vec<u32>,
+    change_listeners: ChangeListeners,
+}
+
+/// The callbacks that run when a server's role, commit index or configuration changes.
+#[derive(Default)]
+struct ChangeListeners {
+    callbacks: Vec<Arc<dyn Fn(usize, StateChange) + Send + Sync>>,
+    /// The changes in the last view, which the callbacks get once the watchers are unlocked.
+    untold: Vec<StateChange>,
+}
+
+impl std::fmt::Debug for ChangeListeners {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.untold.fmt(f)
+    }
+}
+
+impl Watchers {
+    /// By how many entries the longest AppendEntries exceeded `Settings::batch_entries`.
+    pub fn excess_entries(&self) -> u64 {
+        self.model.entries_max().saturating_sub(self.batch_entries)
+    }
+
+    /// How many commands were committed, and the most snapshots that one server's service has made.
+    pub fn commands_and_snapshots(&self) -> (u64, u64) {
+        let snapshots = self.model.servers().map(|(_, server)| server.snapshots_made).max();
+        (self.model.highest_commit(), snapshots.unwrap_or(0))
+    }
+
+    /// Creates the watchers for this number of servers. They add the situations that the run reaches, such as a split
+    /// vote, to `coverage`. `slack` is the extra time that timing checks allow for slow threads and disks, and `None`
+    /// turns those checks off.
+    pub fn new(servers: usize, slack: Option<Duration>, settings: Settings, coverage: Arc<Mutex<Coverage>>) -> Self {
+        let mut model = ClusterModel::new(servers);
+        model.slack = slack;
+        model.plays_script = labsim::environment::get::<Arc<scenario_file::Script>>().is_some();
+        Self {
+            coverage,
+            batch_entries: settings.batch_entries as Index,
+            watchers: Some(AllWatchers::new(servers, settings)),
+            model,
+            liveness: Liveness::default(),
+            recorder: Recorder::new(servers),
+            log: FindingLog::installed(),
+            pre_votes: PreVotes::default(),
+            startups: vec![StartupViews::default(); servers],
+            witness: witness_of(servers, servers),
+            unplaced: BTreeMap::new(),
+            full_batches: vec![0; servers],
+            change_listeners: ChangeListeners::default(),
+        }
+    }
+
+    /// Assigns these watchers to `group`, whose first `first_members` servers are the initial membership.
+    pub fn of_group(mut self, group: &GroupLayout, first_members: usize) -> Self {
+        self.model.group = group.clone();
+        self.model.members = configuration_tracker::Members::new(first_members);
+        self.witness = witness_of(self.model.count(), first_members);
+        if let Some(recorder) = &mut self.recorder {
+            (recorder.group, recorder.first_members) = (group.clone(), first_members);
+        }
+        self
+    }
+
+    /// Notes a command that is about to be offered to a server, in case it is a membership change.
+    pub fn offers(&mut self, command: &[u8]) {
+        self.model.read_command(command);
+    }
+
+    /// Returns true if the members of the cluster have changed in this run.
+    pub fn has_changes(&self) -> bool {
+        self.model.has_changes()
+    }
+
+    /// Returns the latest configuration in a server's log, or `None` if the server has published no view.
+    pub fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
+        self.model.server(server).last_view.map(|_| Configuration::clone(&self.model.in_force(server).configuration))
+    }
+
+    /// Returns, for each server, the number of full-size AppendEntries batches that have brought it new entries.
+    pub fn full_batches(&self) -> &[u32] {
+        &self.full_batches
+    }
+
+    /// Returns the last index of the snapshot that a server started with, and its current applied index. Returns `None`
+    /// if it has published no view, or if a violation has put the views in doubt.
+    pub fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
+        let server = self.model.server(server);
+        Some((server.first_base, server.last_view?.last_applied)).filter(|_| self.model.is_intact())
+    }
+
+    /// Returns the term of a server's last view, if that server is the only member.
+    pub fn term_if_alone(&self, server: ServerId) -> Option<Term> {
+        self.model.server(server).last_view.filter(|_| self.model.is_alone(server)).map(|view| view.term)
+    }
+
+    /// Returns the commit index of a server's last view, unless a violation has made the views unreliable.
+    pub fn commit_index_of(&self, server: ServerId) -> Option<Index> {
+        self.model.server(server).last_view.filter(|_| self.model.is_intact()).map(|view| view.commit_index)
+    }
+
+    /// Sets a finding's source location to the line that last changed the server's applied index.
+    pub fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
+        finding.place(self.model.server(server).sections.applied)
+    }
+
+    /// Reports a warning about a server's apply thread, and blames the source line that last changed `last_applied`. If
+    /// no line has done so yet, the warning is kept until one does. That happens at the first command if the Raft
+    /// advances `last_applied` only after delivering it.
+    pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
+        let model = self.model.server(server);
+        if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
+            self.unplaced.entry(server).or_insert(warning);
+            return Ok(());
+        }
+        admit(self.log.as_ref(), &self.model, self.at_applier(server, warning))
+    }
+
+    /// Turns off the checks that acknowledged state is on disk, for a run without crashes.
+    #[must_use]
+    pub fn without_disks(mut self) -> Self {
+        self.model.is_volatile = true;
+        self
+    }
+
+    /// Turns on a stricter check: whatever a server acknowledges must be in the state that a restart would load from
+    /// its disk.
+    #[must_use]
+    pub fn thorough(mut self) -> Self {
+        for_each_watcher!(self, |watcher| watcher.thorough());
+        self
+    }
+
+    /// Makes the timing checks allow at least `slack` extra time for slow threads and disks. This holds for the rest of
+    /// the run, because the delayed events come later.
+    pub fn allow(&mut self, slack: Duration) {
+        self.model.allow(slack);
+    }
+
+    /// Stops judging the timing of a paused server. `until` is the end of the pause, or `Duration::MAX` while it lasts.
+    pub fn skip_timing(&mut self, server: ServerId, until: Duration) {
+        self.model.excuses.resumed.insert(server, until);
+    }
+
+    /// Stops judging the timing of a server whose clock drifts, for the rest of the run.
+    pub fn distrust_clock(&mut self, server: ServerId) {
+        self.model.excuses.drifted.insert(server);
+    }
+
+    /// Calls `callback` when a server publishes another role, commit index or configuration. It runs at the end of that
+    /// critical section, and must not wait or lock.
+    pub fn on_change(&mut self, callback: impl Fn(usize, StateChange) + Send + Sync + 'static) {
+        self.change_listeners.callbacks.push(Arc::new(callback));
+    }
+
+    /// Tells the watchers that a server is about to crash.
+    pub fn crashes(&mut self, server: ServerId) {
+        // This cannot end the run, but the restart shows a promise that the server has forgotten.
+        let _ = self.judge_postponed(server, None);
+        self.startups[server.0 as usize].release();
+        self.model.crashes(server);
+        for_each_watcher!(self, |watcher| watcher.crashes(server));
+    }
+
+    /// Stops checking messages and views, because the test has killed all servers.
+    pub fn all_killed(&mut self) {
+        self.watchers = None;
+        self.witness = None;
+    }
+
+    /// Tells the watchers that a server starts or restarts.
+    pub fn begin_life(&mut self, moment: Duration, server: ServerId) {
+        for_each_watcher!(self, |watcher| watcher.begin_life(&self.model, server, moment));
+        self.model.begin_life(server);
+        self.liveness.begin_life(server);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.begin_life(server);
+        }
+        if let Some(witness) = &mut self.witness {
+            witness.begin_life(server, moment);
+        }
+    }
+
+    /// Holds back the views of a server whose constructor is about to run, until it has restored its state. `has_past`
+    /// is true if its disk has something to restore.
+    pub fn begin_construction(&mut self, server: ServerId, has_past: bool) {
+        self.startups[server.0 as usize] = StartupViews::begin(has_past);
+    }
+
+    /// Judges what a server has published while its constructor ran, unless it has not restored its state yet.
+    pub fn end_construction(&mut self, server: ServerId) -> Result<(), Finding> {
+        self.startups[server.0 as usize].end_construction();
+        if self.startups[server.0 as usize].is_restored() { self.end_startup(server) } else { Ok(()) }
+    }
+
+    /// Judges the views of a server's start, if any are held back. The server has restored its state, or has acted on it.
+    #[inline]
+    pub fn end_startup(&mut self, server: ServerId) -> Result<(), Finding> {
+        let startup = &mut self.startups[server.0 as usize];
+        if !startup.is_holding() {
+            return Ok(());
+        }
+        startup.release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
+    }
+
+    /// Judges a view as the program has published it, whatever its values are. `owner` is the server whose node has created
+    /// the view's lock.
+    #[inline]
+    pub(super) fn judge_published(
+        &mut self,
+        moment: Duration,
+        owner: Option<ServerId>,
+        view: &View,
+    ) -> Result<(), Finding> {
+        let Some(Repair { view, mistake }) = repair(view, owner, self.model.count()) else {
+            return self.judge_view(moment, view);
+        };
+        let node = view.as_ref().map(|view| view.server.0);
+        // The slip is in the observer, and not in the critical section that has just ended.
+        let mut finding = Finding::new(Code::ImpossibleView).subject(mistake).by_omission();
+        finding.node = node;
+        finding.at = moment;
+        self.warn(finding)?;
+        view.map_or(Ok(()), |view| self.judge_view(moment, &view))
+    }
+
+    /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
+    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
+        // A call of the test goes on after a crash, and its syncs are void.
+        if self.model.server(view.server).is_down {
+            return Ok(());
+        }
+        let startup = &mut self.startups[view.server.0 as usize];
+        if startup.is_holding() {
+            if startup.hold(view) {
+                return if startup.is_restored() { self.end_startup(view.server) } else { Ok(()) };
+            }
+            self.end_startup(view.server)?;
+        }
+        self.judge_postponed(view.server, Some(view.term))?;
+        if let Some(recorder) = &mut self.recorder {
+            recorder.observe(view);
+        }
+        self.liveness.observe(moment, view);
+        if self.model.is_repeated(view) {
+            ask!(self, |watcher, model| watcher.repeats(model, view, moment));
+            return Ok(());
+        }
+        self.coverage.lock().note(view);
+        if self.model.server(view.server).last_view.is_none() {
+            ask!(self, |watcher, model| watcher.begins(model, view, moment));
+        }
+        let diff = self.model.take(moment, view);
+        let own = self.model.in_force(view.server);
+        if let Some(before) = diff.before.filter(|_| !self.change_listeners.callbacks.is_empty()) {
+            let (is_new_role, is_new_term) = (view.role != before.role, view.term != before.term);
+            let changes = [
+                (StateChange::BecomesLeader, view.role == RoleName::Leader && is_new_role),
+                (StateChange::BecomesCandidate, view.role == RoleName::Candidate && (is_new_role || is_new_term)),
+                (StateChange::BecomesFollower, view.role == RoleName::Follower && is_new_role),
+                (StateChange::Commits, view.commit_index > before.commit_index),
+                (StateChange::Reconfigures, own.configuration != self.model.in_force_before(view.server).configuration),
+            ];
+            self.change_listeners
+                .untold
+                .extend(changes.into_iter().filter_map(|(change, is_so)| is_so.then_some(change)));
+        }
+        if self.recorder.is_some() && own != self.model.in_force_before(view.server) {
+            events::members(self.model.group.node(view.server), own.index, &own.configuration);
+        }
+        ask!(self, |watcher, model| watcher.observe(model, &diff, view, moment));
+        if self.model.commits_first(&diff, view) {
+            self.model.commit(view.server, view.commit_index, moment);
+        }
+        self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
+    }
+
+    /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
+    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        self.end_startup(if event.leaves { event.from } else { event.to })?;
+        let kind = self.pre_votes.classify(&mut self.model, event);
+        let is_real = matches!(kind, MessageKind::Real);
+        match kind {
+            MessageKind::Real => self.judge_real_message(event)?,
+            MessageKind::Doubtful => {
+                self.model.hear(event);
+                self.note_other_call(event.from);
+            }
+            MessageKind::PreVote(warning) => {
+                self.model.close(event);
+                self.note_other_call(if event.leaves { event.from } else { event.to });
+                warning.map_or(Ok(()), |warning| self.warn(*warning))?;
+            }
+        }
+        let Some(witness) = &mut self.witness else { return Ok(()) };
+        let may_be_no_vote = !is_real || self.model.is_request_of_follower(event);
+        let violations = witness.hear(event, may_be_no_vote);
+        violations.into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))
+    }
+
+    /// Checks the RequestVotes that `server` sent before it released its lock, when it was still unclear whether they
+    /// were pre-votes. `term` is the term that the server has published since, if any. A request with a higher term was
+    /// a pre-vote.
+    #[inline]
+    fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
+        if self.pre_votes.has_postponed() { self.judge_postponed_requests(server, term) } else { Ok(()) }
+    }
+
+    #[cold]
+    fn judge_postponed_requests(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
+        for request in self.pre_votes.take_postponed(server) {
+            match term.and_then(|term| self.pre_votes.unmask(&mut self.model, &request, term)) {
+                Some(warning) => {
+                    self.note_other_call(server);
+                    self.warn(warning)?;
+                }
+                None => self.judge_real_message(&request.message_event())?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes a warning from outside the individual watchers, such as one about a pre-vote, to the run's log of
+    /// findings. Returns it as an error if it has to end the run. Does nothing once the test has killed all servers.
+    fn warn(&self, warning: Finding) -> Result<(), Finding> {
+        if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
+    }
+
+    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it.
+    fn judge_real_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if let RaftMessage::AppendEntries(args) = event.payload
+            && !event.leaves
+            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
+        {
+            let log = &self.model.server(event.to).log;
+            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
+            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
+            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits || !self.model.is_intact());
+        }
+        self.model.hear(event);
+        self.liveness.hear(&self.model, event);
+        ask!(self, |watcher, model| watcher.hear(model, event));
+        if let Some(commit_index) = self.model.announces(event) {
+            self.model.commit(event.from, commit_index, event.at);
+        }
+        self.model.close(event);
+        Ok(())
+    }
+
+    /// Tells the watchers that a server takes part in an RPC that is not in the paper.
+    pub(super) fn note_other_call(&mut self, server: ServerId) {
+        let moment = labsim::elapsed();
+        for_each_watcher!(self, |watcher| watcher.other_call(&self.model, server, moment));
+    }
+
+    /// Explains why the servers in `among` have made no progress from the time `since` on. `received` is the last index
+    /// that each server's service has received, where that is known.
+    pub fn why_no_progress(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Reason {
+        self.diagnose(since, among, received).into()
+    }
+
+    /// Explains why the servers `among` have made no progress from the time `since` on. `received` has the last index
+    /// that each service has got.
+    pub fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
+        if !self.model.is_intact() {
+            return Diagnosis::default();
+        }
+        let skipped = Liveness::find_skipped_entry(&self.model, among, received);
+        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
+    }
+
+    /// Returns a sentence for the report if this leader has sent nothing to any server for too long.
+    pub fn why_silent(&self, server: usize) -> Option<String> {
+        self.liveness.why_silent(ServerId(u32::try_from(server).ok()?), labsim::elapsed())
+    }
+
+    /// Explains a server's panic as an access to a log index below its snapshot, if the panic `message` shows that.
+    pub fn finding_of_panic(&self, node: &str, message: &str) -> Option<Finding> {
+        let (server, shown) = self.model.servers().find(|(id, _)| self.model.group.name_of(*id) == node)?;
+        let mut finding = panic_diagnosis::below_its_snapshot(shown, server, message)?;
+        finding.group.clone_from(&self.model.group.name);
+        Some(finding)
+    }
+
+    /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
+    pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
+        ask!(self, |watcher, model| watcher.applies(model, server, id, moment));
+        Ok(())
+    }
+
+    /// Tells the watchers that a service has passed its snapshot up to `index` to `server`.
+    pub fn given_snapshot(&mut self, moment: Duration, server: ServerId, index: Index) {
+        for_each_watcher!(self, |watcher| watcher.given_snapshot(&self.model, server, index, moment));
+    }
+
+    /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.
+    pub fn written(&mut self, server: ServerId, trims: bool) {
+        self.model.written(server, trims);
+    }
+
+    /// Updates the model after a sync of a server's disk, and runs the watchers on it.
+    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
+        self.judge_postponed(server, None)?;
+        self.model.synced(server);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.synced(server);
+        }
+        ask!(self, |watcher, model| watcher.synced(model, server, moment));
+        Ok(())
+    }
+}
+
+/// Connects `watchers` to the simulation, so that they see each published state, disk write and message of their
+/// group's servers. After the checks, each Raft message is passed on to `then`, and each disk write or sync to
+/// `then_written`.
+pub fn install(
+    watchers: &Arc<Mutex<Watchers>>,
+    network: &Network,
+    then: impl Fn(&MessageEvent<'_>) + Send + Sync + 'static,
+    then_written: impl Fn(ServerId, &Change<'_>) + Send + Sync + 'static,
+) {
+    let group = watchers.lock().model.group.clone();
+    let (views, own) = (Arc::clone(watchers), group.clone());
+    student().subscribe(Box::new(move |seen, owner, view| {
+        if is_view_of(&own, owner) {
+            let mut watchers = views.lock();
+            let server = owner.and_then(|node| own.server(node).map(ServerId));
+            let judged = watchers.judge_published(seen.at, server, view);
+            let ChangeListeners { callbacks, untold } = &mut watchers.change_listeners;
+            let changes = (!untold.is_empty()).then(|| (callbacks.clone(), std::mem::take(untold)));
+            drop(watchers);
+            end_if(judged);
+            if let Some((callbacks, changes)) = changes {
+                for change in changes {
+                    callbacks.iter().for_each(|callback| callback(server.unwrap_or(view.server).0 as usize, change));
+                }
+            }
+        }
+    }));
+    let (bases, own) = (Arc::clone(watchers), group.clone());
+    labsim::watch::subscribe(move |seen, base: &raft_config::Base| {
+        if let Some(server) = seen.node.and_then(|node| own.server(node).map(ServerId)) {
+            bases.lock().model.note_base(server, base.index, &base.configuration);
+        }
+    });
+    let (disks, own) = (Arc::clone(watchers), group.clone());
+    disk::observe(move |written| {
+        let Some(server) = own.server(written.node).map(ServerId) else { return };
+        match written.change {
+            Change::File { before, after, .. } => disks.lock().written(server, after < before),
+            Change::Synced => {
+                let judged = disks.lock().judge_sync(labsim::elapsed(), server);
+                end_if(judged);
+            }
+        }
+        then_written(server, &written.change);
+    });
+    let messages = Arc::clone(watchers);
+    network.observe(move |observed| {
+        let server = |node: labsim::node::Node| group.server(node.id()).map(ServerId);
+        let Some((from, to)) = server(observed.from()).zip(server(observed.to())) else { return };
+        let contents = student().read(observed.value);
+        record_and_check(observed, contents.as_ref());
+        if let Some(event) = contents.as_ref().and_then(|contents| MessageEvent::read(observed, from, to, contents)) {
+            let judged = messages.lock().judge_message(&event);
+            end_if(judged);
+            then(&event);
+        } else {
+            let watchers = &mut *messages.lock();
+            if observed.moment == CallPhase::RequestLeaves {
+                watchers.model.other_calls.insert((from, to), labsim::elapsed());
+            }
+            if observed.moment == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
+                for_each_watcher!(watchers, |watcher| watcher.timeout_now(to));
+            }
+            watchers.note_other_call(if observed.leaves() { from } else { to });
+        }
+    });
+}
+
+/// Returns true if a view that the node `owner` has published is for the watchers of `group`. A view that belongs to no
+/// server, as when its lock was created outside any node, goes to the test's main (unnamed) group.
+fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
+    let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
+    owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
+}
+
+/// Adds a message's contents to the run's event log, and checks that a request is sent by a thread of its own node.
+/// `contents` is `Some` for Raft's messages.
+fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
+    events::amend(observed, contents);
+    testbed::check_calling_thread(observed);
+}
+
+/// Creates the watchers that get no views, if the current run goes on past its violations.
+fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness>> {
+    let is_needed = FindingLog::installed().is_some_and(|log| log.goes_on_until_harm());
+    is_needed.then(|| Box::new(OutsideWitness::new(servers, first_members)))
+}
+
+/// Stores a warning in the log, or returns the finding as an error if it has to end the run.
+#[cold]
+fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
+    if model.excuses.cover(&finding) {
+        return Ok(());
+    }
+    let has_views = model.servers().any(|(_, server)| server.views > 0 || server.disk.view > 0);
+    let mut finding = finding.located().seen_from_outside(!has_views);
+    finding.group.clone_from(&model.group.name);
+    let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
+    log.admit(finding)?;
+    model.has_violation.fetch_or(class != Class::Warning, Ordering::Relaxed);
+    Ok(())
+}
+
+#[inline]
+fn end_if(judged: Result<(), Finding>) {
+    if let Err(finding) = judged {
+        end_run(finding);
+    }
+}

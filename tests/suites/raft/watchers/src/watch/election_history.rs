@@ -1,0 +1,166 @@
+//! Records how the elections of a run went, so that the diagnosis of a timed-out wait can describe them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raft_interface::{ServerId, Term};
+
+use super::server_map::ServerMap;
+use super::timeout_diagnosis::Diagnosis;
+use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
+use crate::events::value_formatting::listed;
+
+/// The tolerance within which two intervals between elections count as equal.
+const ALIKE: Duration = Duration::from_millis(3);
+/// The time within which the replies to a RequestVote are expected, unless they are lost or very late.
+const REPLY_TIME: Duration = Duration::from_millis(250);
+
+/// All elections, in the order in which they began.
+#[derive(Debug, Default)]
+pub(super) struct Candidacies {
+    all: Vec<Candidacy>,
+    /// When each server last received something from a leader.
+    heard: ServerMap<Duration>,
+}
+
+#[derive(Debug)]
+struct Candidacy {
+    /// The time at which the candidate sent its first RequestVote in this term.
+    at: Duration,
+    server: ServerId,
+    term: Term,
+    /// How long the server had not heard from a leader when it started this election.
+    silence: Option<Duration>,
+    /// The votes that have reached the candidate, and the refusals that were sent.
+    ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
+}
+
+/// A server's answer to a RequestVote: granted, or refused for a reason that is inferred from the reply and the voter's
+/// last published state.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Ballot {
+    Granted,
+    HigherTerm(Term),
+    VotedFor(ServerId),
+    VotedForItself,
+    NewerLog,
+    Refused,
+}
+
+impl Candidacies {
+    pub(super) fn begin_life(&mut self, server: ServerId) {
+        self.heard.remove(server);
+    }
+
+    pub(super) fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let MessageEvent { at, from, to, leaves, .. } = *event;
+        match event.payload {
+            RaftMessage::RequestVote(args) if leaves && self.recent(model, from, args.term).is_none() => {
+                let silence = self.heard.get(from).map(|heard| at.saturating_sub(*heard));
+                self.all.push(Candidacy { at, server: from, term: args.term, silence, ballots: BTreeMap::new() });
+            }
+            RaftMessage::Vote(reply) if reply.granted != leaves => {
+                let Some(RequestSummary::Vote { term, last, .. }) = model.asked(event.call) else { return };
+                let voter = model.server(from);
+                let vote = voter.last_view.filter(|view| view.term == term).and_then(|view| view.voted_for);
+                let ballot = match vote.filter(|candidate| *candidate != to) {
+                    _ if reply.granted => Ballot::Granted,
+                    _ if reply.term > term => Ballot::HigherTerm(reply.term),
+                    Some(candidate) if candidate == from => Ballot::VotedForItself,
+                    Some(candidate) => Ballot::VotedFor(candidate),
+                    None if voter.log.last() > last => Ballot::NewerLog,
+                    None => Ballot::Refused,
+                };
+                if let Some(candidacy) = self.recent(model, to, term) {
+                    candidacy.ballots.entry(ballot).or_default().insert(from);
+                }
+            }
+            RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if !leaves => {
+                self.heard.insert(to, at);
+            }
+            _ => {}
+        }
+    }
+
+    fn recent(&mut self, model: &ClusterModel, server: ServerId, term: Term) -> Option<&mut Candidacy> {
+        self.all.iter_mut().rev().take(2 * model.count()).find(|one| (one.server, one.term) == (server, term))
+    }
+
+    /// Summarises the elections that the servers in `among` started between `since` and `now`, to explain why a test's
+    /// wait timed out. `has_leaders` is true if some of them were won.
+    pub(super) fn diagnose(
+        &self,
+        (since, now): (Duration, Duration),
+        among: &[ServerId],
+        has_leaders: bool,
+    ) -> Diagnosis {
+        let meant: Vec<&Candidacy> = self.all.iter().filter(|one| among.contains(&one.server)).collect();
+        let late = &meant[meant.partition_point(|one| one.at < since)..];
+        let count = match (late, &meant[..]) {
+            ([only], _) => format!("a server became a candidate once, in term {}", only.term),
+            ([first, .., last], _) => {
+                let (first, last) = (first.term, last.term);
+                let terms = if first == last { format!("term {last}") } else { format!("terms {first} to {last}") };
+                format!("servers became candidates {} times, in {terms}", late.len())
+            }
+            (_, [.., last]) => format!("no server has asked for votes since {}", at(last.at)),
+            _ => "no server has ever asked for votes".to_owned(),
+        };
+        let mut found = Diagnosis { facts: vec![count], is_idle: late.is_empty(), ..Diagnosis::default() };
+        if has_leaders {
+            let silences = || late.iter().filter_map(|one| Some(one.silence?.as_millis()));
+            let range = silences().min().zip(silences().max());
+            found
+                .facts
+                .extend(range.map(|(least, most)| format!("candidates had heard no leader for {least} to {most} ms")));
+            return found;
+        }
+        found.facts.extend(late.iter().rfind(|one| one.at + REPLY_TIME <= now).map(|one| one.words()));
+        let steady: Vec<_> = among.iter().filter_map(|server| Some((*server, interval(late, *server)?))).collect();
+        if let [(one, every), (other, also), ..] = steady[..]
+            && every.abs_diff(also) < ALIKE
+        {
+            found.facts.push(format!("{one} and {other} both ask for votes every {} ms", every.as_millis()));
+            (found.server, found.peer, found.interval) = (Some(one), Some(other), Some(every));
+        }
+        found
+    }
+}
+
+/// Returns the interval between a server's elections, rounded to milliseconds, if there are several and they are evenly
+/// spaced.
+fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
+    let times: Vec<Duration> = all.iter().filter(|one| one.server == server).map(|one| one.at).collect();
+    let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect();
+    let [first, _, ..] = gaps[..] else { return None };
+    gaps.iter()
+        .all(|gap| gap.abs_diff(first) < ALIKE)
+        .then(|| Duration::from_millis((first + Duration::from_micros(500)).as_millis() as u64))
+}
+
+impl Candidacy {
+    /// Describes an election, as in `S3 asked for votes in term 60: S1 votes for it; S4 refuses it, having a more
+    /// up-to-date log`.
+    fn words(&self) -> String {
+        let part = |(ballot, voters): (&Ballot, &BTreeSet<ServerId>)| {
+            let (who, ending) =
+                (listed(&Vec::from_iter(voters.iter().copied())), if voters.len() == 1 { "s" } else { "" });
+            let reason = match ballot {
+                Ballot::Granted => return format!("{who} vote{ending} for it"),
+                Ballot::HigherTerm(term) => format!(", being in term {term} by then"),
+                Ballot::VotedFor(candidate) => format!(", having voted for {candidate}"),
+                Ballot::VotedForItself => ", being a candidate too".to_owned(),
+                Ballot::NewerLog => ", having a more up-to-date log".to_owned(),
+                Ballot::Refused => String::new(),
+            };
+            format!("{who} refuse{ending} it{reason}")
+        };
+        let parts: Vec<String> = self.ballots.iter().map(part).collect();
+        let replies = if parts.is_empty() {
+            "no vote has reached it, and no server has refused".to_owned()
+        } else {
+            parts.join("; ")
+        };
+        format!("{} asked for votes in term {}: {replies}", self.server, self.term)
+    }
+}

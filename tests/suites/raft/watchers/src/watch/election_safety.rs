@@ -1,0 +1,86 @@
+//! Checks Election Safety (Figure 3, §5.2): at most one leader is elected in a term.
+//!
+//! Sees every election of a run, including those of leaders that no test has ever called.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use raft_interface::{RoleName, ServerId, Term, View};
+
+use super::watcher::Watcher;
+use super::{ClusterModel, MessageEvent, ViewDiff, at};
+use testbed::check::{Code, Finding};
+
+/// The watcher that reports two leaders in one term. It remembers each term's leader, and when it was first seen.
+#[derive(Debug, Default)]
+pub struct ElectionSafety {
+    winners: BTreeMap<Term, Winner>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Winner {
+    server: ServerId,
+    since: Duration,
+    /// True if the server has sent a leader's message in the term, and false if only its view says that it leads.
+    has_sent: bool,
+}
+
+impl Watcher for ElectionSafety {
+    fn observe(
+        &mut self,
+        _model: &ClusterModel,
+        _diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        if view.role == RoleName::Leader { self.leads(moment, view.server, view.term, false) } else { Ok(()) }
+    }
+
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term(), true) } else { Ok(()) }
+    }
+}
+
+impl ElectionSafety {
+    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Finding> {
+        let winner = self.winners.entry(term).or_insert(Winner { server, since: moment, has_sent: false });
+        if winner.server == server {
+            winner.has_sent |= is_sent;
+            return Ok(());
+        }
+        let Winner { server: first, since, has_sent } = *winner;
+        let detail = format!(": {first} since {} and {server} since {}", at(since), at(moment));
+        let finding = Finding::of(Code::TwoLeaders, server, moment).peer(first).term(term).since(since);
+        Err(finding.detail(detail).seen_from_outside(has_sent && is_sent))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::test_fixtures::see;
+    use crate::watch::test_fixtures::view_of;
+
+    fn view(server: u32, term: Term, role: RoleName) -> View {
+        View { term, role, ..view_of(server) }
+    }
+
+    #[test]
+    fn one_leader_in_each_term_is_allowed_2a() {
+        let mut watcher = ElectionSafety::default();
+        for (server, term) in [(0, 1), (0, 1), (1, 2), (0, 1), (0, 3)] {
+            see(&mut watcher, Duration::ZERO, &view(server, term, RoleName::Leader)).unwrap();
+        }
+        see(&mut watcher, Duration::ZERO, &view(2, 3, RoleName::Candidate)).unwrap();
+    }
+
+    #[test]
+    fn two_leaders_of_a_term_are_reported_2a() {
+        let mut watcher = ElectionSafety::default();
+        see(&mut watcher, Duration::from_millis(100), &view(0, 4, RoleName::Leader)).unwrap();
+        see(&mut watcher, Duration::from_millis(150), &view(1, 5, RoleName::Leader)).unwrap();
+        let broken = see(&mut watcher, Duration::from_millis(200), &view(2, 4, RoleName::Leader)).unwrap_err();
+        assert_eq!(broken.rule, Some("Figure3.ElectionSafety"));
+        assert_eq!(broken.message, "two leaders in term 4: S0 since 0.100s and S2 since 0.200s");
+    }
+}

@@ -1,0 +1,64 @@
+//! Checks that every leader has the entries committed in earlier terms (Figure3.LeaderCompleteness, §5.4).
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, RoleName, View};
+
+use super::watcher::Watcher;
+use super::{ClusterModel, ViewDiff, at};
+use testbed::check::{Code, Finding};
+
+/// Reports a new leader that lacks a committed entry.
+#[derive(Debug, Default)]
+pub(super) struct LeaderCompleteness;
+
+impl Watcher for LeaderCompleteness {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let View { server: me, role, term, .. } = *view;
+        if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
+            return Ok(());
+        }
+        // Nearly always the last commit: the leader of a term commits after those of earlier terms.
+        let Some(slot) = model.commits.iter().rposition(|commit| commit.in_term < term) else { return Ok(()) };
+        let (index, commit, log) = (slot as Index + 1, model.commits[slot], &model.server(me).log);
+        let committed = commit.entry.term;
+        if log.contains(EntryId { term: committed, index }) || committed == 0 {
+            return Ok(());
+        }
+        let has = match log.term_at(index) {
+            Some(term) => format!("has an entry of term {term} there"),
+            None => format!("has a log that ends at {}", log.last().index),
+        };
+        let finding = Finding::of(Code::LeaderLacksCommittedEntry, me, moment).peer(commit.by).term(term).subject(has);
+        let detail = format!(", in term {} at {}", commit.in_term, at(commit.at));
+        Err(finding.index(index).expected(committed).since(commit.at).detail(detail).evidence([commit.at, moment]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, view};
+
+    #[test]
+    fn a_new_leader_has_the_entries_committed_in_earlier_terms_2b() {
+        for (term, log, rule) in [
+            (3, &[1, 2][..], None),
+            (3, &[1, 2, 3], None),
+            (3, &[1], Some("Figure3.LeaderCompleteness")),
+            (3, &[1, 1, 1], Some("Figure3.LeaderCompleteness")),
+            (2, &[1], None), // Committed in the same term: the property is about later ones.
+        ] {
+            let mut cluster = Cluster::new(3);
+            cluster.save(&view(S0, 2, &[1, 2]).leads());
+            cluster.confirm(S0, S1, 2, id(2, 2));
+            let commits = view(S0, 2, &[1, 2]).leads().commits(2);
+            cluster.publish(&commits);
+            cluster.model.commit(S0, 2, cluster.moment);
+
+            let after = view(S1, term, log).leads();
+            let judged = cluster.show(&mut LeaderCompleteness, &after);
+            assert_eq!(judged.err().and_then(|broken| broken.rule), rule, "term {term}, {log:?}");
+        }
+    }
+}

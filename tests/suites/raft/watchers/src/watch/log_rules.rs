@@ -1,0 +1,381 @@
+//! Checks that a server adds, keeps and removes log entries only as Raft allows (§5.3, §7). The rules are
+//! AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6 and .7, SnapshotMatches, and Figure3.LeaderAppendOnly.
+//!
+//! Entries are replaced by a leader's where the two differ, and nowhere else. New entries come from a leader, or are
+//! the leader's own. A leader's own log only ever grows. When a snapshot is installed, the entries after it stay if the
+//! log had the snapshot's last entry, and are removed if it had another entry there.
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
+
+use super::AboutEntry;
+use super::watcher::Watcher;
+use super::{ClusterModel, PendingRequest, RequestSummary, ViewDiff};
+use crate::model::item_after;
+use testbed::check::{Code, Finding};
+
+/// Reports a server that removes, keeps or adds entries against the rules of Figures 2 and 13.
+#[derive(Debug, Default)]
+pub(super) struct LogRules;
+
+impl Watcher for LogRules {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        snapshot(model, diff, view, moment)?;
+        removes(model, diff, view, moment)?;
+        adds(model, diff, view, moment)?;
+        keeps(model, diff, view, moment)?;
+        stale_snapshot(model, diff, view, moment)
+    }
+}
+
+/// Reports a server that has truncated its log although no AppendEntries or InstallSnapshot conflicted with the removed
+/// entries. It also reports a leader that removes entries of its own log.
+fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
+    let View { server: me, role, term, base, .. } = *view;
+    let (first, last) = (*first, *first + removed.len() as Index - 1);
+    let open = || model.server(me).open.iter();
+    let (code, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
+        (Code::LeaderRemovesEntries, format!("it leads term {term}"))
+    } else if !model.has_heard() || sent(model, me).any(|open| allows(open, term, first, removed)) {
+        return Ok(());
+    } else if base.index > diff.base_before.index {
+        // If the snapshot ends just before the removed entries, was its last entry in the log?
+        let was_here = |open: &PendingRequest| {
+            matches!(open.asked, RequestSummary::Install { last, .. } if last == base)
+                && open.had_last.is_some_and(|had| had < model.server(me).views)
+        };
+        if base.index + 1 == first && diff.was_at_base != Some(base.term) && !open().any(was_here) {
+            return Ok(());
+        }
+        (Code::SuffixDropped, format!("the log had entry {}, with which the snapshot ends", base.index))
+    } else {
+        let asked = open().rev().find_map(|open| match open.asked {
+            RequestSummary::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
+            _ => None,
+        });
+        let why = match asked {
+            Some((term, prev, count)) => format!(
+                "the AppendEntries of term {term} that it is answering (prev {prev}, {count} entries) conflicts with none of \
+                 them"
+            ),
+            None => "it is answering no AppendEntries".to_owned(),
+        };
+        (Code::EntriesRemoved, why)
+    };
+    let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
+    Err(Finding::of(code, me, moment)
+        .term(term)
+        .index(first)
+        .subject(entries)
+        .detail(format!(": {why}"))
+        .evidence([moment]))
+}
+
+/// Reports a new log entry that no leader has sent, and that the server had no right to create.
+fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    // If messages cannot be read, one of them may have brought the entry; but none can bring one of term 0.
+    let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
+    let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
+    let View { server: me, role, term, .. } = *view;
+    let is_explained = |(index, entry): &(Index, &Shown)| {
+        let was_here =
+            diff.removed.as_ref().is_some_and(|(first, removed)| item_after(removed, first - 1, *index) == Some(entry));
+        was_here
+            || role == RoleName::Leader && entry.term == term
+            || before.leads(entry.term)
+            || sent(model, me).any(|open| open.brings(EntryId { term: entry.term, index: *index }))
+    };
+    let Some((index, entry)) = (view.changed_from..).zip(&view.changed).find(|entry| !is_explained(entry)) else {
+        return Ok(());
+    };
+    // Only an AppendEntries has terms.
+    let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
+    let (code, why) = match (role, model.server(me).open.iter().rfind(of_leader)) {
+        (RoleName::Leader, _) => {
+            (Code::EntryNotOfLeader, "it leads, and what a leader adds is of its own term".to_owned())
+        }
+        (_, Some(open)) => {
+            let first = open.brought().next().map_or(0, |id| id.index);
+            let last = first + open.terms.len() as Index - 1;
+            let why = format!("the AppendEntries that it is answering brings {first} to {last}, and not that");
+            (Code::EntryNotSent, why)
+        }
+        _ if entry.term == term => {
+            (Code::EntryNotOfLeader, "only the leader of the term adds what clients send".to_owned())
+        }
+        _ => (Code::EntryNotSent, "no AppendEntries that it is answering brings that".to_owned()),
+    };
+    Err(Finding::of(code, me, moment)
+        .term(term)
+        .index(index)
+        .actual(entry.term)
+        .detail(format!("; {why}"))
+        .evidence([moment]))
+}
+
+/// Returns the requests that may justify a change to the log of server `me`: those that it has not answered yet, and
+/// the AppendEntries that it has refused lately, whose entries it may have kept.
+fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
+    let server = model.server(me);
+    server.open.iter().chain(&server.refused)
+}
+
+/// Reports a server that has installed a snapshot from the leader of an earlier term.
+fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    let View { server: me, base, .. } = *view;
+    let server = model.server(me);
+    if diff.before.is_some_and(|before| before.commit_index.max(diff.base_before.index) < base.index) {
+        let brings =
+            |open: &&PendingRequest| matches!(open.asked, RequestSummary::Install { last, .. } if last == base);
+        let newest = server.open.iter().filter(brings).max_by_key(|open| open.asked.term());
+        // It was in a later term already when the newest of them came.
+        if let Some(old) = newest.filter(|open| open.asked.term() < open.term_before) {
+            let finding = Finding::of(Code::StaleSnapshotInstalled, me, moment).term(view.term).index(base.index);
+            return Err(finding.actual(old.asked.term()).expected(old.term_before).evidence([old.since, moment]));
+        }
+    }
+    Ok(())
+}
+
+/// Reports a server that has made a snapshot whose last included term differs from the term of that entry in its log.
+fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    let View { server: me, base, .. } = *view;
+    let server = model.server(me);
+    let Some(was) = conflict_at_base(diff, view) else { return Ok(()) };
+    if !model.has_heard() || server.snapshots.contains(&base) {
+        return Ok(());
+    }
+    Err(Finding::of(Code::SnapshotHasOtherTerm, me, moment)
+        .term(view.term)
+        .seen_entry(base)
+        .expected(was)
+        .evidence([moment]))
+}
+
+/// If the server has just got a new snapshot, and its log had a different term at the snapshot's last index, returns
+/// that term. Otherwise returns `None`.
+fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
+    let is_moved = diff.before.is_some() && view.base.index > diff.base_before.index;
+    diff.was_at_base.filter(|was| is_moved && *was != view.base.term)
+}
+
+/// Reports a server that keeps the entries after a snapshot although the snapshot's last entry conflicts with its log.
+fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    let View { server: me, base, .. } = *view;
+    let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
+    let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };
+    // A leader may have sent exactly these entries, in the same critical section.
+    let brings = |open: &PendingRequest| match open.asked {
+        RequestSummary::Append { prev, last: brought, .. } => prev.index < first && last <= brought.index,
+        _ => false,
+    };
+    if model.server(me).open.iter().any(brings) {
+        return Ok(());
+    }
+    let finding = Finding::of(Code::SuffixKept, me, moment).term(view.term).due_entry(base).actual(was);
+    Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
+}
+
+/// Returns true if the pending request `open` justifies truncating the log at `first`, by conflicting with a removed
+/// entry.
+fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) -> bool {
+    let at = |index| item_after(removed, first - 1, index);
+    match open.asked {
+        RequestSummary::Append { term: asked, prev, .. } if asked == term => {
+            // Entries before `first` are still there: a conflict with one of them does not count.
+            let conflicts = |id: EntryId| at(id.index).is_some_and(|entry| entry.term != id.term);
+            // The removed entries begin at the conflict.
+            std::iter::once(prev).chain(open.brought()).filter(|id| id.index <= first).any(conflicts)
+        }
+        RequestSummary::Install { term: asked, last } if asked == term => {
+            last.index >= first && at(last.index).is_none_or(|entry| entry.term != last.term)
+        }
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
+    use raft_interface::EntryId;
+
+    /// Runs the check of log truncation on one example, and returns the id of the broken rule, if any. S1 starts with
+    /// entries of terms 1, 1, 2, 2, receives the request `said` from S0, and then publishes the state `after`.
+    fn judged(payload: RaftMessage<'_>, after: &View) -> Option<&'static str> {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
+        cluster.ask(S0, S1, payload);
+        let diff = cluster.publish(after);
+        removes(&cluster.model, &diff, after, cluster.moment).err().and_then(rule_id)
+    }
+
+    #[test]
+    fn a_conflict_removes_the_entries_from_there_on_and_no_others_2b() {
+        let conflict = append(3, S0, id(1, 2), &[3]);
+        assert_eq!(judged(RaftMessage::AppendEntries(&conflict), &view(S1, 3, &[1, 1, 3])), None);
+        let at_prev = append(3, S0, id(3, 3), &[]);
+        assert_eq!(judged(RaftMessage::AppendEntries(&at_prev), &view(S1, 3, &[1, 1])), None, "prev conflicts already");
+        let late = append(3, S0, id(1, 1), &[1]);
+        assert_eq!(judged(RaftMessage::AppendEntries(&late), &view(S1, 3, &[1, 1])), Some("AppendEntries.3"));
+        let stale = append(2, S0, id(1, 2), &[3]);
+        assert_eq!(
+            judged(RaftMessage::AppendEntries(&stale), &view(S1, 3, &[1, 1])),
+            Some("AppendEntries.3"),
+            "of another term"
+        );
+        assert_eq!(
+            judged(RaftMessage::AppendEntries(&conflict), &view(S1, 3, &[1])),
+            Some("AppendEntries.3"),
+            "more than that"
+        );
+    }
+
+    #[test]
+    fn a_leader_only_appends_2b() {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&view(S0, 2, &[1, 2, 2]).leads());
+        for (term, log, rule) in
+            [(2, &[1, 2, 2, 2][..], None), (2, &[1, 2], Some("Figure3.LeaderAppendOnly")), (4, &[1], None)]
+        {
+            let after = view(S0, term, log).leads();
+            let diff = cluster.publish(&after);
+            let finding = removes(&cluster.model, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule);
+        }
+        // Nor may its first log as leader be shorter than its log as a candidate.
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 2, &[1, 1]) });
+        let after = view(S0, 2, &[1]).leads();
+        let diff = cluster.publish(&after);
+        let finding = removes(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
+        assert_eq!(finding.code, Code::LeaderRemovesEntries);
+    }
+
+    #[test]
+    fn entries_after_a_matching_snapshot_stay_2d() {
+        let fits = install(3, S0, id(1, 2));
+        let whole = view(S1, 3, &[1, 1, 2, 2]);
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &whole.clone().with_snapshot(id(1, 2))), None);
+        let nothing_left = view(S1, 3, &[1, 1]).with_snapshot(id(1, 2));
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &nothing_left), Some("InstallSnapshot.6"));
+        let cut_first = view(S1, 3, &[]);
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&fits), &cut_first), Some("AppendEntries.3"));
+        assert_eq!(
+            judged(RaftMessage::InstallSnapshot(&install(3, S0, id(3, 3))), &cut_first),
+            None,
+            "then the snapshot"
+        );
+        let another = install(3, S0, id(3, 3));
+        let nothing_left = view(S1, 3, &[1, 1, 3]).with_snapshot(id(3, 3));
+        assert_eq!(judged(RaftMessage::InstallSnapshot(&another), &nothing_left), None, "it had another entry there");
+    }
+
+    #[test]
+    fn a_snapshot_of_an_earlier_term_is_not_installed_2d() {
+        let takes = |sent: &[u64], was_committed: bool| {
+            let mut cluster = Cluster::new(2);
+            let before = view(S1, 3, &[1, 1]).commits(if was_committed { 2 } else { 1 });
+            cluster.publish(&before);
+            for term in sent {
+                cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(*term, S0, id(1, 2))));
+            }
+            let after = before.with_snapshot(id(1, 2)).commits(2);
+            let diff = cluster.publish(&after);
+            stale_snapshot(&cluster.model, &diff, &after, cluster.moment).err().and_then(rule_id)
+        };
+        assert_eq!((takes(&[3], false), takes(&[2], true), takes(&[2, 3], false)), (None, None, None));
+        assert_eq!(takes(&[2], false), Some("InstallSnapshot.1"));
+    }
+
+    /// Shows that entries after a conflicting snapshot are reported unless they are removed, or a leader has sent them
+    /// again.
+    #[test]
+    fn entries_after_a_conflicting_snapshot_are_removed_2d() {
+        type Sent = Option<(EntryId, &'static [u64])>;
+        let (as_before, another) = ([1, 1, 2, 4], Some("InstallSnapshot.7"));
+        let rows: [(Sent, EntryId, &[u64], Option<&str>); 9] = [
+            (None, id(1, 2), &as_before, None),
+            (None, id(2, 3), &as_before, None),
+            (None, id(3, 3), &as_before, another),
+            (None, id(3, 3), &[1, 1, 3], None),                   // Nothing is left.
+            (None, id(3, 3), &[1, 1, 3, 5], None),                // Something else is there.
+            (Some((id(3, 3), &[4])), id(3, 3), &as_before, None), // A leader has sent these entries.
+            (Some((id(2, 2), &[3, 4])), id(3, 3), &as_before, None),
+            (Some((id(3, 3), &[])), id(3, 3), &as_before, another), // It has sent nothing.
+            (Some((id(4, 4), &[])), id(3, 3), &as_before, another),
+        ];
+        let judged = |sent: Sent, installs, base, log| {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&view(S1, 5, &as_before));
+            cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, installs)));
+            if let Some((prev, terms)) = sent {
+                cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(5, S0, prev, terms)));
+            }
+            let after = view(S1, 5, log).with_snapshot(base);
+            let diff = cluster.publish(&after);
+            let judged = snapshot(&cluster.model, &diff, &after, cluster.moment);
+            judged.and_then(|()| keeps(&cluster.model, &diff, &after, cluster.moment)).err().and_then(rule_id)
+        };
+        for (sent, base, log, rule) in rows {
+            assert_eq!(judged(sent, base, base, log), rule, "{sent:?}, then {log:?} after {base:?}");
+        }
+        // No server has sent it that entry.
+        assert_eq!(judged(None, id(4, 4), id(0, 3), &as_before), Some("SnapshotMatches"), "its term is forgotten");
+        assert_eq!(judged(None, id(4, 4), id(0, 4), &as_before), Some("SnapshotMatches"), "and nothing is left");
+        assert_eq!(judged(None, id(4, 4), id(2, 3), &as_before), None, "its own");
+    }
+
+    /// Shows that a new entry is reported unless an AppendEntries brought it, or the server created it as the leader.
+    #[test]
+    fn a_new_entry_was_sent_or_is_a_leaders_own_2b() {
+        let follows = |term, log: &[u64]| view(S1, term, log);
+        let rows = [
+            (Some((id(1, 2), [3])), follows(2, &[1, 1]), follows(3, &[1, 1, 3]), None),
+            (Some((id(1, 2), [3])), follows(2, &[1, 1]), follows(4, &[1, 1, 3]), None), // A later term has come.
+            (Some((id(1, 2), [2])), follows(2, &[1, 1]), follows(3, &[1, 1, 3]), Some("AppendEntries.4")),
+            (Some((id(1, 1), [2])), follows(2, &[1, 1]), follows(3, &[1, 1, 2]), Some("AppendEntries.4")), // At another index.
+            (Some((id(1, 1), [1])), follows(2, &[1, 1]), follows(3, &[1, 1]), None),
+            (None, follows(3, &[1, 1]), follows(3, &[1, 1, 3]), Some("Leaders.2")),
+            (None, follows(3, &[1, 1]).leads(), follows(3, &[1, 1, 3]).leads(), None),
+            (None, follows(3, &[1, 1]).leads(), follows(4, &[1, 1, 3]), None), // Deposed at once.
+            (None, follows(3, &[1, 1]).leads(), follows(3, &[1, 1, 2]).leads(), Some("Leaders.2")),
+        ];
+        for (sent, before, after, rule) in rows {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&before);
+            let (prev, terms) = sent.map_or((id(0, 0), Vec::new()), |(prev, terms)| (prev, terms.to_vec()));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, prev, &terms)));
+            let diff = cluster.publish(&after);
+            // As servers publish it: without the entries that have not changed.
+            let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule, "{sent:?}, then {after:?} after {before:?}");
+        }
+        // Entries that came too early, and were refused, may have been kept.
+        for (term, rule) in [(3, None), (4, Some("AppendEntries.4"))] {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&follows(3, &[1, 1]));
+            let early = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(3, 3), &[3])));
+            cluster.answer(early, S1, S0, RaftMessage::Appended(&no(3)));
+            cluster.publish(&follows(term, &[1, 1]));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(term, S0, id(1, 2), &[3])));
+            let after = follows(term, &[1, 1, 3, 3]);
+            let diff = cluster.publish(&after);
+            let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule);
+        }
+        for (term, rule) in [(0, Some("Leaders.2")), (1, None)] {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&follows(term, &[]));
+            let after = follows(term, &[term]);
+            let diff = cluster.publish(&after);
+            let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
+            assert_eq!(finding.and_then(rule_id), rule, "it has sent and heard nothing");
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! Checks a leader's match index for each peer. It must be no higher than the peer has confirmed in this term
+//! (Leaders.3, StaleReply, §5.3), and must not fall during the term (Monotone; Figure 2, matchIndex).
+//!
+//! A leader may have learned in another way what is on a follower's disk. If the disk has the
+//! entries, the match index is no mistake, whatever the follower has confirmed.
+//!
+//! This finds a leader with a match index that is too high before it commits because of it: the
+//! index may be left over from an earlier term, or come from a reply to another request, or be a
+//! mere guess.
+//!
+//! A match index that claims only committed entries gets a warning. It adds no copy to an entry that is not committed
+//! yet, so no commit can follow from it.
+
+use std::time::Duration;
+
+use raft_interface::{PeerProgress, RoleName, View};
+
+use super::watcher::Watcher;
+use super::{ClusterModel, ViewDiff};
+use testbed::check::{Code, Finding};
+
+/// Reports a leader whose match index for a follower is higher than the follower has confirmed, or falls.
+#[derive(Debug, Default)]
+pub(super) struct MatchIndex;
+
+impl Watcher for MatchIndex {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let View { server: me, role, term, .. } = *view;
+        if role != RoleName::Leader || !model.has_heard() {
+            return Ok(());
+        }
+        let server = model.server(me);
+        let leads_on = diff.before.is_some_and(|before| before.leads(term));
+        // A match index that is too high comes first, whichever peer it is for.
+        let mut warning = None;
+        for PeerProgress { server: peer, matched, .. } in view.progress.iter().copied() {
+            if peer == me || (peer.0 as usize) >= model.count() {
+                continue;
+            }
+            let before = diff.progress_before.iter().find(|before| before.server == peer && leads_on);
+            let finding = |code| Finding::of(code, me, moment).peer(peer).term(term).actual(matched).evidence([moment]);
+            if let Some(before) = before.filter(|before| matched < before.matched) {
+                warning = Some(finding(Code::MatchIndexFalls).expected(before.matched));
+            }
+            let confirmed = server.confirmed(term, peer);
+            if matched <= confirmed || model.is_stored(me, peer, matched) {
+                continue;
+            }
+            if server.unstored.get(&(term, peer)).is_some_and(|unstored| matched <= *unstored) {
+                if before.is_none_or(|before| before.matched < matched) {
+                    warning = Some(finding(Code::UnstoredSnapshotCounted).expected(confirmed));
+                }
+                continue;
+            }
+            let has = if confirmed == 0 { "nothing".to_owned() } else { format!("only up to {confirmed}") };
+            let elsewhere = server.confirmed_otherwise(term, peer).filter(|(_, index)| *index >= matched);
+            let last_answer = server.answers.get(&peer).copied();
+            let at_election = server.elected_with.iter().find(|elected| elected.server == peer);
+            let (code, why) = match elsewhere {
+                _ if leads_on && at_election.is_some_and(|elected| elected.matched == matched) => (
+                    Code::MatchIndexTooHigh,
+                    "it was that when it was elected, and should have been 0 for every server".to_owned(),
+                ),
+                _ if !leads_on => {
+                    (Code::MatchIndexTooHigh, "it was elected just now, and match index begins at 0".to_owned())
+                }
+                Some((term, index)) if last_answer.is_some_and(|(asked, _)| asked == term) => (
+                    Code::StaleMatchIndex,
+                    format!("{peer} has confirmed {has} in this term; it confirmed up to {index} in term {term}"),
+                ),
+                _ => {
+                    let refused =
+                        if last_answer == Some((term, false)) { "; its last answer was a refusal" } else { "" };
+                    (Code::MatchIndexTooHigh, format!("{peer} has confirmed {has} to it in this term{refused}"))
+                }
+            };
+            let finding = |code| finding(code).expected(confirmed).detail(format!("; {why}"));
+            if matched > model.highest_commit() {
+                return Err(finding(code));
+            }
+            if before.is_none_or(|before| before.matched < matched) {
+                warning.insert(finding(Code::CommittedEntriesCounted)).rule = code.rule();
+            }
+        }
+        warning.map_or(Ok(()), Err)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
+
+    /// Returns the rule that is broken, if any, when the leader S0 publishes the match indexes `matched` in term 3. S1
+    /// has confirmed index 2 in term 1, and S2 index 3 in term 3. If `had_led` is true, S0 has already published a
+    /// state as the leader of term 3.
+    fn judged(matched: &[(raft_interface::ServerId, u64)], had_led: bool) -> Option<&'static str> {
+        let mut cluster = Cluster::new(3);
+        cluster.publish(&view(S0, 1, &[1, 1]).leads());
+        cluster.confirm(S0, S1, 1, id(1, 2));
+        if had_led {
+            cluster.publish(&view(S0, 3, &[1, 1, 3]).leads());
+        }
+        cluster.confirm(S0, S2, 3, id(3, 3));
+        let after = view(S0, 3, &[1, 1, 3]).leads().believes(matched);
+        let diff = cluster.publish(&after);
+        MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).err().and_then(|broken| broken.rule)
+    }
+
+    #[test]
+    fn a_match_index_does_not_go_back_2b() {
+        let mut cluster = Cluster::new(3);
+        let leads = |term, matched| view(S0, term, &[1, 1]).leads().believes(&[(S1, matched)]);
+        cluster.confirm(S0, S1, 1, id(1, 2));
+        for (view, rule) in
+            [(leads(1, 2), None), (leads(1, 2), None), (leads(1, 1), Some("Monotone")), (leads(3, 0), None)]
+        {
+            let diff = cluster.publish(&view);
+            let broken = MatchIndex.observe(&cluster.model, &diff, &view, cluster.moment).err();
+            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{view:?}");
+            cluster.confirm(S0, S1, 1, id(1, 2));
+        }
+    }
+
+    #[test]
+    fn a_match_index_set_by_a_refusal_is_no_stale_reply_2b() {
+        let mut cluster = Cluster::new(3);
+        cluster.publish(&view(S0, 1, &[1, 1]).leads());
+        cluster.confirm(S0, S1, 1, id(1, 2));
+        cluster.publish(&view(S0, 3, &[1, 1, 3]).leads());
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(1, 2), &[])));
+        cluster.answer(call, S1, S0, RaftMessage::Appended(&no(3)));
+        let after = view(S0, 3, &[1, 1, 3]).leads().believes(&[(S1, 2)]);
+        let diff = cluster.publish(&after);
+        let broken = MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
+        assert_eq!(broken.rule, Some("Leaders.3"));
+        assert!(broken.message.ends_with("in this term; its last answer was a refusal"), "{}", broken.message);
+    }
+
+    #[test]
+    fn a_match_index_was_confirmed_in_the_leaders_term_2b() {
+        assert_eq!(judged(&[(S1, 0), (S2, 3)], true), None);
+        assert_eq!(judged(&[(S1, 0), (S2, 2)], true), None, "less is fine");
+        assert_eq!(judged(&[(S1, 0), (S2, 4)], true), Some("Leaders.3"));
+        assert_eq!(judged(&[(S1, 2), (S2, 0)], true), Some("StaleReply"));
+        assert_eq!(judged(&[(S1, 2), (S2, 0)], false), Some("Leaders.3"), "match indexes begin at 0");
+    }
+}

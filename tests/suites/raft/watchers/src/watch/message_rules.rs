@@ -1,0 +1,338 @@
+//! Checks that each message agrees with its sender's role, term and log. The rules are Candidates.1, Candidates.3,
+//! Leaders.1 (§5.2), RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4 (§5.3, §5.4.1).
+//!
+//! A server that asks for votes is a candidate in that term, and one that sends entries leads it. By the time the
+//! message leaves this may have changed, but it was true when the message was made. And a server that replies the
+//! leader of its term is no candidate in it.
+//!
+//! A server that gives a vote, or accepts an AppendEntries, was in the term of the request at some
+//! moment. A vote belongs to the term of its request, even if the reply leaves in a later one.
+//!
+//! A candidate describes its own log correctly, and a leader sends entries of its own log.
+//!
+//! A server that gives a vote claims that the candidate's log is at least as up to date as its own.
+//! A server that accepts an AppendEntries claims that it has the entry before the new ones, and
+//! each of the new ones, not another entry in its place. That must have been true at some moment
+//! between the request and the reply.
+
+use raft_interface::{EntryId, RoleName};
+
+use super::AboutEntry;
+use super::watcher::Watcher;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, of_term};
+use testbed::check::{Code, Finding};
+
+/// The watcher that checks a message against its sender's role, log and term.
+#[derive(Debug, Default)]
+pub(super) struct Senders;
+
+impl Watcher for Senders {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        roles(model, event)?;
+        own_log(model, event)?;
+        terms(model, event)
+    }
+}
+
+/// The watcher that checks a granted vote or an accepted AppendEntries against the log of the server that replies.
+#[derive(Debug, Default)]
+pub(super) struct Replies;
+
+impl Watcher for Replies {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        logs(model, event)
+    }
+}
+
+/// Reports a message that needs a role that its sender never had in that term. Also reports a candidate that answers
+/// the leader of its term and stays a candidate.
+fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    let (me, term, server) = (event.from, event.term(), model.server(event.from));
+    let Some(last_view) = server.last_view.filter(|_| event.leaves) else { return Ok(()) };
+    let finding = |code| Finding::of(code, me, event.at).peer(event.to).term(term).evidence([last_view.at, event.at]);
+    let (role, code) = match event.payload {
+        RaftMessage::RequestVote(_) => (RoleName::Candidate, Code::VoteRequestOfFollower),
+        RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
+            (RoleName::Leader, Code::LeaderMessageOfNonLeader)
+        }
+        RaftMessage::Appended(_) | RaftMessage::Installed(_) => {
+            let asked = model.asked(event.call).map(|asked| asked.term());
+            if asked == Some(term) && (last_view.role, last_view.term) == (RoleName::Candidate, term) {
+                return Err(finding(Code::CandidateIgnoresLeader));
+            }
+            return Ok(());
+        }
+        RaftMessage::Vote(_) => return Ok(()),
+    };
+    if !server.has_missed(role, term) {
+        return Ok(());
+    }
+    let vote =
+        last_view.voted_for.map_or("no vote given".to_owned(), |candidate| format!("its vote given to {candidate}"));
+    let own = last_view.term;
+    let advice = if role == RoleName::Candidate {
+        "only a candidate sends RequestVote: make it in the critical section that begins the election, and give a pre-vote \
+         an RPC of its own"
+    } else {
+        "make a message in the critical section that checks the role and the term"
+    };
+    let finding = finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}"));
+    Err(finding.notes(vec![advice.to_owned()]))
+}
+
+/// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
+/// skipped if the sender's last published role or term is not that of the request.
+fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
+    let is_present = |last_view: &LastView| last_view.term == term && event.leaves;
+    let Some(last_view) = server.last_view.filter(is_present) else { return Ok(()) };
+    let differs = |id: &EntryId| server.log.term_at(id.index).is_some_and(|own| own != id.term);
+    let finding = |code, id| Finding::of(code, me, event.at).peer(to).term(term).seen_entry(id);
+    let (code, id) = match (event.payload, last_view.role) {
+        (RaftMessage::RequestVote(args), RoleName::Candidate) if args.last != server.log.last() => {
+            let own = server.log.last();
+            let code = if args.last > own { Code::LastEntryOverstated } else { Code::LastEntryUnderstated };
+            return Err(finding(code, args.last).subject(of_term(own)).evidence([last_view.at, event.at]));
+        }
+        (RaftMessage::AppendEntries(args), RoleName::Leader) => {
+            let new = (args.prev.index + 1..).zip(&args.entries);
+            let new = new.map(|(index, entry)| EntryId { term: entry.term, index });
+            let Some(id) = std::iter::once(args.prev).chain(new).find(differs) else { return Ok(()) };
+            (Code::EntryDiffersFromOwn, id)
+        }
+        (RaftMessage::InstallSnapshot(args), RoleName::Leader) if differs(&args.last_included) => {
+            (Code::SnapshotSentWithOtherTerm, args.last_included)
+        }
+        _ => return Ok(()),
+    };
+    Err(finding(code, id).expected(server.log.term_at(id.index).unwrap_or_default()).evidence([event.at]))
+}
+
+/// Reports a server that grants a vote or accepts entries for a request from a term below its own.
+fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    let (me, to) = (event.from, event.to);
+    let Some(open) = model.open(me, event.call).filter(|_| event.leaves) else { return Ok(()) };
+    let (asked, own) = (open.asked.term(), open.term_before);
+    if asked >= own {
+        return Ok(());
+    }
+    let code = match event.payload {
+        RaftMessage::Vote(reply) if reply.granted => Code::StaleVoteGranted,
+        RaftMessage::Appended(reply) if reply.success => Code::StaleAppendAccepted,
+        _ => return Ok(()),
+    };
+    Err(Finding::of(code, me, event.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, event.at]))
+}
+
+/// Reports a server that grants a vote or accepts an AppendEntries against its own log: the candidate's log is less up
+/// to date, or the server lacks `prev` or the new entries. Any state of the log between the request and the reply may
+/// justify the reply.
+fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    let (me, to, server) = (event.from, event.to, model.server(event.from));
+    let Some(open) = model.open(me, event.call).filter(|_| event.leaves && server.last_view.is_some()) else {
+        return Ok(());
+    };
+    let log = &server.log;
+    let finding =
+        |code| Finding::of(code, me, event.at).peer(to).term(open.asked.term()).evidence([open.since, event.at]);
+    Err(match (event.payload, open.asked) {
+        (RaftMessage::Vote(reply), RequestSummary::Vote { last, .. }) if reply.granted && !open.could_accept => {
+            finding(Code::VoteForShorterLog).seen_entry(last).subject(of_term(log.last()))
+        }
+        (RaftMessage::Appended(reply), RequestSummary::Append { prev, .. }) if reply.success && !open.could_accept => {
+            let finding = finding(Code::GapAccepted).due_entry(prev);
+            match log.term_at(prev.index) {
+                Some(term) => finding.actual(term).subject(format!("it has one of term {term} there")),
+                None => finding.subject(format!("its log ends at {}", log.last().index)),
+            }
+        }
+        (RaftMessage::Appended(reply), RequestSummary::Append { last, .. })
+            if reply.success && open.had_last.is_none() =>
+        {
+            let lacks = open.lacks(log).unwrap_or(last);
+            match log.term_at(lacks.index) {
+                Some(term) => finding(Code::ConflictKept).due_entry(lacks).actual(term),
+                None => finding(Code::EntriesNotAppended).due_entry(lacks).actual(log.last().index),
+            }
+        }
+        (RaftMessage::Appended(reply), RequestSummary::Append { .. }) if reply.success => {
+            let is_other = |id: &EntryId| {
+                let own = log.at(id.index).filter(|own| own.term == id.term);
+                model.written.get(id).zip(own).is_some_and(|(written, own)| *written != own)
+            };
+            let Some(other) = open.brought().find(is_other) else { return Ok(()) };
+            finding(Code::CommandStoredDiffers).due_entry(other)
+        }
+        _ => return Ok(()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raft_interface::View;
+
+    use crate::watch::test_fixtures::{
+        Cluster, S0, S1, ViewExt, append, id, install, request_vote, rule_id, view, vote, yes,
+    };
+
+    /// Returns the rule that is broken, if any, when S1 receives the request `asked` and sends the reply `answered`. S1
+    /// starts with entries of terms 1, 2, and publishes each log in `then` before it replies.
+    fn judged(asked: RaftMessage<'_>, then: &[&[u64]], answered: RaftMessage<'_>) -> Option<&'static str> {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&view(S1, 2, &[1, 2]));
+        let call = cluster.ask(S0, S1, asked);
+        for log in then {
+            cluster.publish(&view(S1, 3, log));
+        }
+        let answer = cluster.message_event(call, S1, S0, true, answered);
+        terms(&cluster.model, &answer).and_then(|()| logs(&cluster.model, &answer)).err().and_then(rule_id)
+    }
+
+    /// Returns the rule that is broken, if any, when S0 publishes the states in `shown` and then sends the message
+    /// `said` to S1 in term 3.
+    fn sends(shown: &[View], payload: RaftMessage<'_>) -> Option<&'static str> {
+        let mut cluster = Cluster::new(2);
+        for view in shown {
+            cluster.publish(view);
+        }
+        roles(&cluster.model, &cluster.message_event(1, S0, S1, true, payload)).err().and_then(rule_id)
+    }
+
+    #[test]
+    fn only_candidates_ask_for_votes_and_only_leaders_send_entries_2a() {
+        let follows = |term| view(S0, term, &[]);
+        let campaigns = |term| View { role: RoleName::Candidate, ..follows(term) };
+        let leads = |term| follows(term).leads();
+        let (asks, heartbeat) = (request_vote(3, S0, id(0, 0)), append(3, S0, id(0, 0), &[]));
+        let (asks, heartbeat) = (RaftMessage::RequestVote(&asks), RaftMessage::AppendEntries(&heartbeat));
+        assert_eq!(sends(&[campaigns(3)], asks), None);
+        assert_eq!(sends(&[campaigns(3), follows(4)], asks), None, "it was one when the message was made");
+        assert_eq!(sends(&[leads(3), follows(3)], asks), None, "it won alone");
+        assert_eq!(sends(&[follows(2)], asks), None, "it is not shown yet");
+        assert_eq!(sends(&[follows(3)], asks), Some("Candidates.1"));
+        assert_eq!(sends(&[campaigns(2), follows(4)], asks), Some("Candidates.1"));
+        assert_eq!(sends(&[leads(3), follows(4)], heartbeat), None);
+        assert_eq!(sends(&[campaigns(3)], heartbeat), None, "it has just won");
+        assert_eq!(sends(&[campaigns(3), follows(3)], heartbeat), Some("Leaders.1"));
+        assert_eq!(sends(&[campaigns(2), campaigns(4)], heartbeat), Some("Leaders.1"));
+    }
+
+    #[test]
+    fn a_sender_describes_its_own_log_correctly_2b() {
+        fn says(shown: &View, payload: RaftMessage<'_>) -> Option<&'static str> {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(shown);
+            own_log(&cluster.model, &cluster.message_event(1, S0, S1, true, payload)).err().and_then(rule_id)
+        }
+        let log = [1, 1, 3];
+        let campaigns = |term| View { role: RoleName::Candidate, ..view(S0, term, &log) };
+        let leads = |term| view(S0, term, &log).leads();
+        let asks = |shown: View, last| says(&shown, RaftMessage::RequestVote(&request_vote(4, S0, last)));
+        assert_eq!((asks(campaigns(4), id(3, 3)), asks(campaigns(5), id(1, 2))), (None, None));
+        assert_eq!(
+            (asks(campaigns(4), id(3, 4)), asks(campaigns(4), id(1, 2))),
+            (Some("Candidates.1"), Some("Candidates.1"))
+        );
+        let sends =
+            |shown: View, prev, terms: &[u64]| says(&shown, RaftMessage::AppendEntries(&append(4, S0, prev, terms)));
+        assert_eq!((sends(leads(4), id(1, 1), &[1, 3]), sends(leads(5), id(2, 2), &[])), (None, None));
+        assert_eq!(sends(leads(4), id(3, 3), &[4]), None, "it is not shown yet");
+        assert_eq!(
+            (sends(leads(4), id(1, 1), &[1, 4]), sends(leads(4), id(3, 2), &[])),
+            (Some("Leaders.3"), Some("Leaders.3"))
+        );
+        let installs = |shown: View, last| says(&shown, RaftMessage::InstallSnapshot(&install(4, S0, last)));
+        let short = || leads(4).with_snapshot(id(1, 2));
+        assert_eq!((installs(short(), id(1, 2)), installs(short(), id(1, 1))), (None, None));
+        assert_eq!(installs(short(), id(4, 2)), Some("SnapshotMatches"));
+    }
+
+    #[test]
+    fn a_server_that_answers_a_leader_is_no_candidate_2a() {
+        for (then, rule) in [(3, Some("Candidates.3")), (4, None)] {
+            let mut cluster = Cluster::new(2);
+            let campaigns = |term| View { role: RoleName::Candidate, ..view(S1, term, &[]) };
+            cluster.publish(&campaigns(3));
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[])));
+            cluster.publish(&campaigns(then));
+            let says_yes = yes(3);
+            let answer = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&says_yes));
+            assert_eq!(roles(&cluster.model, &answer).err().and_then(rule_id), rule);
+        }
+    }
+
+    #[test]
+    fn a_vote_is_for_an_up_to_date_log_2b() {
+        let asked =
+            |last| judged(RaftMessage::RequestVote(&request_vote(3, S0, last)), &[], RaftMessage::Vote(&vote(3)));
+        assert_eq!((asked(id(2, 2)), asked(id(2, 3)), asked(id(3, 1))), (None, None, None));
+        assert_eq!(asked(id(2, 1)), Some("RequestVote.2"), "shorter");
+        assert_eq!(asked(id(1, 9)), Some("RequestVote.2"), "longer, and older");
+        // Its log was shorter for a moment, and may have been compared then.
+        let args = request_vote(3, S0, id(1, 1));
+        assert_eq!(judged(RaftMessage::RequestVote(&args), &[&[1], &[1, 3]], RaftMessage::Vote(&vote(3))), None);
+    }
+
+    #[test]
+    fn a_request_of_an_earlier_term_is_not_granted_2a() {
+        let vote_in = |asked, says| {
+            judged(RaftMessage::RequestVote(&request_vote(asked, S0, id(2, 2))), &[], RaftMessage::Vote(&vote(says)))
+        };
+        assert_eq!((vote_in(2, 2), vote_in(3, 3)), (None, None));
+        assert_eq!(vote_in(1, 1), Some("RequestVote.1"), "it was in term 2 when that came");
+        assert_eq!(vote_in(1, 2), Some("RequestVote.1"), "and its answer shows that");
+        assert_eq!(vote_in(3, 4), None, "it has heard of term 4 since");
+        let yes_in = |asked, then: &[&[u64]], says| {
+            judged(
+                RaftMessage::AppendEntries(&append(asked, S0, id(1, 1), &[])),
+                then,
+                RaftMessage::Appended(&yes(says)),
+            )
+        };
+        assert_eq!((yes_in(2, &[], 2), yes_in(2, &[&[1, 2]], 3)), (None, None), "it was in term 2 for a moment");
+        assert_eq!(yes_in(1, &[], 2), Some("AppendEntries.1"));
+    }
+
+    #[test]
+    fn an_accepted_entry_has_the_command_that_was_sent_2b() {
+        for (digest, rule) in [(None, None), (Some(77), Some("Figure3.LogMatching"))] {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&view(S0, 3, &[1, 3]).leads());
+            cluster.publish(&view(S1, 3, &[1]));
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(1, 1), &[3])));
+            let mut after = view(S1, 3, &[1, 3]);
+            after.changed[1].digest = digest.unwrap_or(after.changed[1].digest);
+            cluster.publish(&after);
+            let says_yes = yes(3);
+            let answer = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&says_yes));
+            assert_eq!(logs(&cluster.model, &answer).err().and_then(rule_id), rule);
+        }
+        // Entries that a leader has in another term do not count.
+        let mut cluster = Cluster::new(2);
+        let mut leads = view(S0, 3, &[1, 3]).leads();
+        leads.changed[0].digest = 77;
+        cluster.publish(&leads);
+        cluster.publish(&view(S1, 3, &[]));
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[1, 3])));
+        cluster.publish(&view(S1, 3, &[1, 3]));
+        let says_yes = yes(3);
+        logs(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&says_yes))).unwrap();
+    }
+
+    #[test]
+    fn accepted_entries_are_in_the_log_2b() {
+        let asked = |prev, terms: &[u64], then: &[&[u64]]| {
+            judged(RaftMessage::AppendEntries(&append(3, S0, prev, terms)), then, RaftMessage::Appended(&yes(3)))
+        };
+        assert_eq!(asked(id(2, 2), &[], &[]), None);
+        assert_eq!(asked(id(2, 2), &[3], &[&[1, 2, 3]]), None);
+        assert_eq!(asked(id(1, 2), &[], &[]), Some("AppendEntries.2"), "another term is there");
+        assert_eq!(asked(id(2, 3), &[], &[]), Some("AppendEntries.2"), "nothing is there");
+        assert_eq!(asked(id(2, 2), &[3], &[&[1, 2]]), Some("AppendEntries.4"));
+        assert_eq!(asked(id(1, 1), &[3, 3], &[&[1, 3, 3]]), None);
+        assert_eq!(asked(id(1, 1), &[3, 3], &[&[1, 2, 3]]), Some("AppendEntries.3"), "it keeps what conflicts");
+        assert_eq!(asked(id(1, 1), &[3], &[]), Some("AppendEntries.3"));
+        assert_eq!(asked(id(2, 2), &[3], &[&[1, 2, 3], &[1, 2]]), None, "it was there for a moment");
+    }
+}

@@ -1,0 +1,198 @@
+//! Checks that a leader steps down only for a valid reason: Figure4 (§5.1).
+//!
+//! A leader becomes a follower when it discovers a server with a higher term, and in no other way:
+//! not when a follower refuses its entries, and not by its own election timer. One exception is
+//! allowed, because real systems have it: a leader that has not heard from a majority for a while
+//! may step down. And one whose removal is committed has to (Membership.5).
+//!
+//! Followers and candidates are judged elsewhere: `election_timeout.rs` judges when they start an
+//! election, and `vote_majority.rs` whether they may win it.
+
+use std::time::Duration;
+
+use raft_interface::{RoleName, ServerId, Term, View};
+
+use super::server_map::ServerMap;
+use super::watcher::Watcher;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
+use testbed::check::{Code, Finding};
+
+/// How long a leader must be without replies from a majority before it may step down. This is longer than a heartbeat
+/// interval, so a leader whose followers answer never reaches it.
+const QUIET: Duration = Duration::from_millis(125);
+
+/// The time that a leader is given to handle a reply; a newer reply does not yet count as contact with that peer. A
+/// refusal counts at once, because it may be the reason why the leader steps down.
+const UNNOTICED: Duration = Duration::from_millis(10);
+
+/// The watcher that reports a leader that steps down without a reason.
+#[derive(Debug, Default)]
+pub(super) struct RoleTransitions {
+    servers: ServerMap<Heard>,
+}
+
+#[derive(Debug, Default)]
+struct Heard {
+    /// When the server was last elected.
+    since: Duration,
+    /// Two arrival times for each peer: that of its latest reply, and that of the latest reply that the leader has
+    /// surely handled.
+    answers: ServerMap<(Duration, Option<Duration>)>,
+    /// The highest term in any message that the server has received.
+    term: Term,
+}
+
+impl Heard {
+    /// Returns when the leader last had replies from a majority, itself included.
+    fn had_majority(&self, model: &ClusterModel, me: ServerId, moment: Duration) -> Duration {
+        let noticed = |(last, before): &(Duration, Option<Duration>)| {
+            if *last + UNNOTICED > moment { *before } else { Some(*last) }
+        };
+        let answered = |server| if server == me { Some(moment) } else { self.answers.get(server).and_then(noticed) };
+        let last = model.in_force(me).by_majority(answered);
+        last.unwrap_or(self.since).max(self.since)
+    }
+}
+
+impl Watcher for RoleTransitions {
+    fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
+        self.servers.remove(server);
+    }
+
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let View { server: me, role, term, .. } = *view;
+        let heard = self.servers.or_default(me);
+        let Some(LastView { term: led, .. }) = diff.before.filter(|before| before.role == RoleName::Leader) else {
+            if role == RoleName::Leader {
+                heard.since = moment;
+                heard.answers = ServerMap::default();
+            }
+            return Ok(());
+        };
+        let becomes = match role {
+            RoleName::Candidate if term == led + 1 => format!("a candidate of term {term}"),
+            RoleName::Follower if term == led => "a follower in it".to_owned(),
+            _ => return Ok(()),
+        };
+        let last = heard.had_majority(model, me, moment);
+        // If it has discovered a higher term, it may show that in two steps.
+        if heard.term > led || moment >= last + QUIET {
+            return Ok(());
+        }
+        let own = model.in_force(me);
+        if !own.is_voter(me) {
+            let removal = model.configurations(me).take_while(|step| !step.is_voter(me)).last();
+            if removal.is_some_and(|removal| removal.index <= view.commit_index) {
+                return Ok(());
+            }
+            let finding = Finding::of(Code::RemovedLeaderLeavesEarly, me, moment).term(led).index(own.index);
+            return Err(finding.subject(&own.configuration).evidence([moment]));
+        }
+        let finding = Finding::of(Code::NeedlessStepDown, me, moment).term(led).subject(becomes).since(last);
+        Err(finding.detail(format!(", and a majority answered it up to {}", at(last))).evidence([moment]))
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if event.leaves {
+            return Ok(());
+        }
+        let heard = self.servers.or_default(event.to);
+        heard.term = heard.term.max(event.term());
+        // A reply to a request of an earlier term is no evidence about its followers.
+        let term = model.server(event.to).last_view.map(|last_view| last_view.term);
+        let is_of_its_term = model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
+        if event.answers_a_leader() && is_of_its_term {
+            let is_refusal = matches!(event.payload, RaftMessage::Appended(reply) if !reply.success);
+            let before = heard.answers.get(event.from).map(|(last, _)| *last);
+            heard.answers.insert(event.from, (event.at, if is_refusal { Some(event.at) } else { before }));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::Watcher;
+    use raft_interface::RequestVoteReply;
+
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
+
+    /// Plays a scenario in which S0, the leader of term 3 among three servers, changes to the state `then`, and returns
+    /// the rule that this breaks. If `answered` is `(delay, term)`, S1 first refuses a request with that term, after
+    /// that delay in ms. The change comes `later` ms after that.
+    fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        if let Some((millis, term)) = answered {
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[])));
+            cluster.moment += Duration::from_millis(millis);
+            watcher
+                .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&no(term))))
+                .unwrap();
+        }
+        cluster.moment += Duration::from_millis(later);
+        cluster.show(&mut watcher, then).err().and_then(|broken| broken.rule)
+    }
+
+    #[test]
+    fn a_leader_is_deposed_by_a_higher_term_only_2b() {
+        let campaigns = |term| View { role: RoleName::Candidate, ..view(S0, term, &[]) }.votes_for(S0);
+        let follows = |term| view(S0, term, &[]);
+        let broken = Some("Figure4");
+        assert_eq!(judged(Some((500, 3)), 1, &follows(3)), broken, "it was refused");
+        assert_eq!(judged(Some((500, 3)), 1, &campaigns(4)), broken, "its own timer rang");
+        assert_eq!(judged(None, 1, &follows(3)), broken, "it was elected just now");
+        assert_eq!(judged(Some((500, 4)), 1, &follows(4)), None, "it has received term 4");
+        assert_eq!(judged(Some((500, 4)), 1, &follows(3)), None, "it publishes its role before its term");
+        assert_eq!(judged(None, 1, &campaigns(7)), None, "it has learned of term 6 somehow");
+        assert_eq!(judged(None, 1, &view(S0, 3, &[]).leads()), None);
+    }
+
+    /// A leader that gets no replies from a majority may step down, which real systems call check-quorum.
+    #[test]
+    fn a_leader_without_answers_from_a_majority_may_step_down_2b() {
+        assert_eq!(judged(Some((500, 3)), 400, &view(S0, 3, &[])), None);
+        assert_eq!(judged(None, 400, &view(S0, 3, &[])), None);
+        // Votes that come late are no replies to a leader.
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        cluster.moment += Duration::from_secs(1);
+        let vote = RequestVoteReply { term: 3, granted: true };
+        watcher.hear(&cluster.model, &cluster.message_event(1, S1, S0, false, RaftMessage::Vote(&vote))).unwrap();
+        // Nor are answers to requests of an earlier term.
+        let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        watcher
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&no(1))))
+            .unwrap();
+        cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap();
+        // A reply that has just come may wait for the lock.
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        let follows = view(S0, 3, &[]);
+        for (after, rule) in [(1, None), (50, Some("Figure4"))] {
+            cluster.moment += Duration::from_secs(1);
+            let granted = yes(3);
+            watcher
+                .hear(&cluster.model, &cluster.message_event(1, S1, S0, false, RaftMessage::Appended(&granted)))
+                .unwrap();
+            let diff = ViewDiff { before: cluster.model.server(S0).last_view, ..ViewDiff::default() };
+            let broken =
+                watcher.observe(&cluster.model, &diff, &follows, cluster.moment + Duration::from_millis(after));
+            assert_eq!(broken.err().and_then(|broken| broken.rule), rule, "{after} ms after an answer");
+        }
+        // Of five servers, one that replies is not enough.
+        let (mut cluster, mut watcher) = (Cluster::new(5), RoleTransitions::default());
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        cluster.moment += Duration::from_secs(1);
+        for (peer, rule) in [(S1, None), (S2, Some("Figure4"))] {
+            let refusal = no(3);
+            watcher
+                .hear(&cluster.model, &cluster.message_event(1, peer, S0, false, RaftMessage::Appended(&refusal)))
+                .unwrap();
+            let diff = ViewDiff { before: cluster.model.server(S0).last_view, ..ViewDiff::default() };
+            let broken = watcher.observe(&cluster.model, &diff, &view(S0, 3, &[]), cluster.moment).err();
+            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{peer} answers");
+        }
+    }
+}

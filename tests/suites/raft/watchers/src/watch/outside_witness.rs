@@ -1,0 +1,59 @@
+//! Judges a run that goes on past a violation from its messages alone.
+//!
+//! The other watchers mix views with messages, and most of them stop after a violation. The watchers here have a model
+//! of their own that never gets a view. So no slip in a view can cause their findings, or hide any but a second vote.
+
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+use super::configuration_tracker::Members;
+use super::watcher::Watcher;
+use super::{ClusterModel, ElectionSafety, LogMatching, MessageEvent, OneVotePerTerm, Quorum};
+use testbed::check::{Class, Finding};
+
+/// The watchers that need only messages, with a model that knows only messages.
+#[derive(Debug)]
+pub(super) struct OutsideWitness {
+    model: ClusterModel,
+    votes: OneVotePerTerm,
+    majorities: Quorum,
+    entries: LogMatching,
+    leaders: ElectionSafety,
+}
+
+impl OutsideWitness {
+    /// Creates the witness of a group whose first `first_members` servers are its initial members.
+    pub(super) fn new(servers: usize, first_members: usize) -> Self {
+        let mut model = ClusterModel::new(servers);
+        model.members = Members::new(first_members);
+        Self {
+            model,
+            votes: OneVotePerTerm::default(),
+            majorities: Quorum::default(),
+            entries: LogMatching::default(),
+            leaders: ElectionSafety::default(),
+        }
+    }
+
+    pub(super) fn begin_life(&mut self, server: ServerId, moment: Duration) {
+        self.votes.begin_life(&self.model, server, moment);
+        self.model.begin_life(server);
+    }
+
+    /// Returns the safety violations that a message shows. Harm comes last, since it ends the run.
+    ///
+    /// `may_be_no_vote` is true if the views suggest that the message belongs to a pre-vote. That can only excuse a server:
+    /// the message still counts towards a majority, but is no second vote.
+    pub(super) fn hear(&mut self, event: &MessageEvent<'_>, may_be_no_vote: bool) -> Vec<Finding> {
+        self.model.hear(event);
+        let watchers: [&mut dyn Watcher; 4] =
+            [&mut self.votes, &mut self.majorities, &mut self.entries, &mut self.leaders];
+        let asked = watchers.into_iter().skip(usize::from(may_be_no_vote));
+        let findings = asked.filter_map(|watcher| watcher.hear(&self.model, event).err());
+        let violations = findings.filter(|finding| finding.class() == Class::Safety);
+        let violations = violations.map(|finding| finding.seen_from_outside(true)).collect();
+        self.model.close(event);
+        violations
+    }
+}

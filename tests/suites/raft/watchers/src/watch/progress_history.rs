@@ -1,0 +1,159 @@
+//! Records a cluster's progress, so that a test's timeout can be explained. It keeps who has led, what each leader has
+//! sent to each peer, and since when each server's indexes have not moved.
+//!
+//! `timeout_diagnosis.rs` makes the explanation.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, ServerId, Term, View};
+
+use super::election_history::Candidacies;
+use super::server_map::{PairMap, ServerMap};
+use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
+
+/// The number of recent non-empty AppendEntries requests that are remembered for each leader and peer.
+const CARRIERS_KEPT: usize = 64;
+
+/// The history of a cluster's elections and replication, from which a lack of progress is explained.
+#[derive(Debug, Default)]
+pub struct Liveness {
+    /// For each term, the time and the sender of the first message from its leader.
+    pub(super) led: BTreeMap<Term, (Duration, ServerId)>,
+    pub(super) candidacies: Candidacies,
+    /// When each leader last sent each peer something.
+    pub(super) sent: PairMap<Duration>,
+    /// The latest non-empty AppendEntries requests from each leader to each peer, newest first.
+    pub(super) carriers: PairMap<VecDeque<Carrier>>,
+    /// For each leader and each peer that lacks some of its log, how far the peer has caught up.
+    pub(super) catch_ups: PairMap<CatchUp>,
+    /// Each server's last, commit and applied index, with the time since which each is unchanged.
+    pub(super) indexes: ServerMap<Indexes>,
+}
+
+/// A summary of a non-empty AppendEntries request that a leader has sent, and whether it was answered.
+#[derive(Debug)]
+pub(super) struct Carrier {
+    pub(super) call: u64,
+    pub(super) at: Duration,
+    pub(super) term: Term,
+    pub(super) indexes: Range<Index>,
+    pub(super) is_answered: bool,
+}
+
+/// A server's last, commit and applied log index, each with the time since which it is unchanged.
+#[derive(Default, Debug)]
+pub(super) struct Indexes {
+    pub(super) last: (Index, Duration),
+    pub(super) commit: (Index, Duration),
+    /// If the server has committed entries that it has not applied: its last applied index, and the time since which
+    /// that index has not moved. Otherwise `None`.
+    pub(super) lagging: Option<(Index, Duration)>,
+}
+
+/// A summary of consecutive AppendEntries of one term to a lagging follower, all of them refused or all accepted.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct CatchUp {
+    pub(super) term: Term,
+    /// True if the lagging follower has refused these consecutive AppendEntries, as it does while the leader backs up,
+    /// and false if it has accepted them.
+    pub(super) refused: bool,
+    pub(super) times: u32,
+    /// The `prev` entry of the first of these consecutive AppendEntries, which is where the follower's catching up
+    /// began.
+    pub(super) first: EntryId,
+    pub(super) last: EntryId,
+    /// The time at which the leader received the reply to the first of these consecutive AppendEntries.
+    pub(super) since: Duration,
+    pub(super) until: Duration,
+    /// The longest time that the leader has let pass between a reply of this lagging follower and its next request to
+    /// it.
+    pub(super) pause: Duration,
+}
+
+impl Liveness {
+    /// Forgets a server's sent messages and its indexes when it starts or restarts.
+    pub fn begin_life(&mut self, server: ServerId) {
+        self.catch_ups.remove_if(|(leader, _)| leader == server);
+        self.sent.remove_if(|(leader, _)| leader == server);
+        self.carriers.remove_if(|(leader, _)| leader == server);
+        self.indexes.remove(server);
+        self.candidacies.begin_life(server);
+    }
+
+    /// Updates the history of a server's indexes from a view that it has published.
+    pub fn observe(&mut self, moment: Duration, view: &View) {
+        let indexes = self.indexes.or_default(view.server);
+        let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
+        indexes.last = since(indexes.last, view.last.index);
+        indexes.commit = since(indexes.commit, view.commit_index);
+        let applied = since(indexes.lagging.unwrap_or((view.last_applied, moment)), view.last_applied);
+        indexes.lagging = (view.last_applied < view.commit_index).then_some(applied);
+    }
+
+    /// Updates the history of elections and replication from a message that is sent or delivered.
+    pub fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let MessageEvent { at, from, to, call, .. } = *event;
+        self.candidacies.hear(model, event);
+        match event.payload {
+            RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if event.leaves => {
+                self.led.entry(event.term()).or_insert((at, from));
+                self.sent.insert((from, to), at);
+                if let Some(catch_up) = self.catch_ups.get_mut((from, to)) {
+                    catch_up.pause = catch_up.pause.max(at.saturating_sub(catch_up.until));
+                }
+                if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
+                    && last.index > prev.index
+                {
+                    let carriers = self.carriers.or_default((from, to));
+                    carriers.truncate(CARRIERS_KEPT - 1);
+                    carriers.push_front(Carrier {
+                        call,
+                        at,
+                        term,
+                        indexes: prev.index + 1..last.index + 1,
+                        is_answered: false,
+                    });
+                }
+            }
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) if !event.leaves => {
+                let mut carriers = self.carriers.get_mut((to, from)).into_iter().flatten();
+                if let Some(carrier) = carriers.find(|carrier| carrier.call <= call) {
+                    carrier.is_answered |= carrier.call == call;
+                }
+                self.note_reply(model, event);
+            }
+            _ => {}
+        }
+    }
+
+    /// Updates a follower's catch-up progress from a reply that has reached the leader.
+    fn note_reply(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let (both, at) = ((event.to, event.from), event.at);
+        let (RaftMessage::Appended(reply), Some(RequestSummary::Append { term, prev, last })) =
+            (event.payload, model.asked(event.call))
+        else {
+            self.catch_ups.remove(both);
+            return;
+        };
+        let refused = !reply.success;
+        if refused && reply.term > term {
+            return; // Its receiver is asked to step down.
+        }
+        if !refused && last.index >= model.server(event.to).log.last().index {
+            self.catch_ups.remove(both);
+            return;
+        }
+        let new =
+            CatchUp { term, refused, times: 0, first: prev, last: prev, since: at, until: at, pause: Duration::ZERO };
+        let catch_up = self.catch_ups.or_insert_with(both, || new);
+        if catch_up.term < term || (catch_up.term == term && catch_up.refused != refused) {
+            *catch_up = new;
+        }
+        if catch_up.term == term {
+            catch_up.times += 1;
+            (catch_up.last, catch_up.until) = (if refused { prev } else { last }, at);
+        }
+    }
+}

@@ -1,0 +1,307 @@
+//! Checks what a server has really saved, by starting a second server from a copy of its disk.
+//!
+//! Only a server can read the bytes on its disk. So a new server is started on a copy, in a simulation of its own,
+//! until a view shows what it has restored (`startup_views.rs`). It reaches no other server. Whatever it does not know then,
+//! it would not know after a crash either. So this finds a field that is never saved, or never read again, without any
+//! crash.
+//!
+//! When a failed run is repeated, every promise and every sync is checked as long as that is cheap, and then one in a
+//! few. In any other run a few random promises are checked, and one sync: a start costs about as much as twenty calls,
+//! and more if there is a long log to read.
+//!
+//! `persist_before_send.rs` defines what a restarted server must know.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::Network;
+use labsim::disk::{self, Image};
+use labsim::node::Node;
+use labsim::rand::Stream;
+use labsim::{Config, Failure, FailureKind, simulate};
+use parking_lot::Mutex;
+use raft_interface::{ServerId, Settings};
+
+use super::persist_before_send::{is_asked_to_store, is_excused, lacks, would_know};
+use super::server_map::ServerMap;
+use super::startup_views::StartupViews;
+use super::view_repair;
+use super::watcher::Watcher;
+use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};
+use crate::student::{Start, student};
+use testbed::check::{Code, Finding};
+
+/// The interval at which a server's messages are checked by restarting a copy of it from its disk: one message in this
+/// many. It applies to the vote requests, granted votes and acknowledgements of the one server that an ordinary run
+/// samples.
+const ONE_IN: u64 = 256;
+/// The limit on the work that a run in thorough mode spends on starting servers from copies of their disks, to check
+/// what they saved. Beyond it, only a sample of the messages and syncs is checked. A start from an almost empty disk
+/// costs 1.
+const THOROUGH_COST: u64 = 1000;
+/// The disk size in bytes that counts as one more unit of work when a server is started from a copy of its disk.
+/// `THOROUGH_COST` limits the total of that work in a run.
+const BYTES_A_START: u64 = 1000;
+/// The sampling interval for checking saved state once a run in thorough mode has used up its work limit,
+/// `THOROUGH_COST`. From then on, only one in this many messages and syncs is checked by starting a server from a copy
+/// of its disk.
+const ONE_LATER: u64 = 32;
+/// Limits which disk sync an ordinary run checks by restarting from a copy of the disk: a random one of the first
+/// `2^SYNCS_LOG2_MAX`, and more likely an early one. One of the first few syncs that truncate a file is checked instead
+/// if it comes earlier, because log and snapshot must fit together then.
+const SYNCS_LOG2_MAX: u64 = 10;
+const TRIMS_MAX: u64 = 8;
+/// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The limit on simulator steps for a server started from a disk copy to publish its first view.
+const STEPS_MAX: u64 = 200_000;
+/// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
+const RESTORE_TIME: Duration = Duration::from_millis(20);
+
+/// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
+#[derive(Debug, Default)]
+pub struct RecoveryCheck {
+    servers: usize,
+    settings: Settings,
+    /// True if a server is started from a copy of its disk at every message and sync, until that work reaches
+    /// `THOROUGH_COST`. If false, only a small sample is checked.
+    is_thorough: bool,
+    /// The total cost of the trial restarts so far, where a start from an almost empty disk costs 1.
+    cost: u64,
+    /// The one server, chosen by the seed, whose messages are spot-checked by starting a server from a copy of its
+    /// disk. Thorough mode checks all servers instead.
+    chosen: Option<ServerId>,
+    /// One bit for each kind of message (vote request, granted vote, the two acknowledgements) that the spot-checked
+    /// server has sent. The first message of each kind is always checked against its disk.
+    seen: u8,
+    count: u64,
+    /// The countdown to the one disk sync that an ordinary run checks: the syncs left to skip, and the file-truncating
+    /// syncs left to skip, whichever runs out first. `None` after that check.
+    sync_due: Option<(u64, u64)>,
+    /// For each server, the version of its disk at the last trial restart, and the state that was recovered from it.
+    cache: ServerMap<(u64, Arc<RecoveredState>)>,
+    /// For each server, the terms, votes and entries that were already checked against its disk. They are not checked
+    /// again until the disk changes.
+    asked: ServerMap<Vec<Promise>>,
+}
+
+/// The state that a server has recovered when it was started from a copy of a disk.
+#[derive(Debug)]
+struct RecoveredState {
+    /// The state that the server has read from its disk. Only the term is known if the server publishes nothing.
+    disk: OnDisk,
+    is_shown: bool,
+}
+
+impl Watcher for RecoveryCheck {
+    fn thorough(&mut self) {
+        self.is_thorough = true;
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves || model.is_volatile || !labsim::is_simulated() || !self.is_drawn(event) {
+            return Ok(());
+        }
+        let server = event.from;
+        let promises: Vec<Promise> =
+            Promise::made_by(model, event).filter(|promise| !is_excused(model, event, *promise)).collect();
+        let version = disk::version_of(model.group.node(server));
+        let is_known = self.cache.get(server).is_some_and(|(model, _)| *model == version);
+        let asked = self.asked.or_default(server);
+        if !is_known {
+            asked.clear();
+        }
+        let new: Vec<Promise> = promises.into_iter().filter(|promise| !asked.contains(promise)).collect();
+        if new.is_empty() {
+            return Ok(());
+        }
+        asked.extend(&new);
+        let knows = self.ask(model, server, event.at)?;
+        for promise in new {
+            let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
+            if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
+                return Err(would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk"));
+            }
+        }
+        Ok(())
+    }
+
+    /// At sampled syncs, checks that the entries that a restart would recover match the server's current log.
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Finding> {
+        if model.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(model.server(server)) {
+            return Ok(());
+        }
+        let (knows, live) = (self.ask(model, server, moment)?, model.server(server));
+        if !can_compare(live) {
+            return Ok(());
+        }
+        for (index, entry) in live.log.entries() {
+            let Some(stored) = knows.disk.at(index).filter(|stored| *stored != entry) else { continue };
+            let finding =
+                Finding::of(Code::DiskInconsistent, server, moment).index(index).subject(knows.disk.base.index);
+            return Err(finding.actual(stored.term).expected(entry.term).evidence([moment]));
+        }
+        Ok(())
+    }
+}
+
+impl RecoveryCheck {
+    /// Creates the watcher for this number of servers with these settings. `seed` chooses the server to check.
+    pub fn new(servers: usize, settings: Settings, seed: u64) -> Self {
+        let mut draws = Stream::new(seed, "shadow", 0, 0);
+        let scale = draws.below(SYNCS_LOG2_MAX);
+        Self {
+            servers,
+            settings,
+            chosen: seed.checked_rem(servers as u64).map(|server| ServerId(server as u32)),
+            sync_due: Some((draws.below(1 << scale), draws.below(TRIMS_MAX))),
+            ..Self::default()
+        }
+    }
+
+    /// Returns true if this disk sync is one of those that are checked by starting a server from a copy of the disk.
+    /// `live` is what is known about the running server.
+    fn is_sync_drawn(&mut self, live: &Server) -> bool {
+        if self.is_thorough {
+            return self.is_affordable();
+        }
+        let Some((syncs, trims)) = &mut self.sync_due else { return false };
+        if *syncs > 0 && !(live.has_trimmed && *trims == 0) {
+            *syncs -= 1;
+            *trims = trims.saturating_sub(u64::from(live.has_trimmed));
+            return false;
+        }
+        // If it can't be compared now, the next sync is checked.
+        let can_compare = can_compare(live);
+        if can_compare {
+            self.sync_due = None;
+        }
+        can_compare
+    }
+
+    /// Returns true if this outgoing message is one of those that are checked by starting a server from a copy of the
+    /// sender's disk.
+    fn is_drawn(&mut self, event: &MessageEvent<'_>) -> bool {
+        if self.is_thorough {
+            return self.is_affordable();
+        }
+        if Some(event.from) != self.chosen {
+            return false;
+        }
+        let kind = match event.payload {
+            RaftMessage::RequestVote(_) => 0,
+            RaftMessage::Vote(reply) if reply.granted => 1,
+            RaftMessage::Appended(reply) if reply.success => 2,
+            RaftMessage::Installed(_) => 3,
+            _ => return false,
+        };
+        let is_first = self.seen & 1 << kind == 0;
+        self.seen |= 1 << kind;
+        self.count += 1;
+        is_first || self.count.is_multiple_of(ONE_IN)
+    }
+
+    /// Returns whether a run in thorough mode may start another server from a copy of a disk. It always may until that
+    /// work reaches `THOROUGH_COST`, and then once in `ONE_LATER` times.
+    fn is_affordable(&mut self) -> bool {
+        self.count += 1;
+        self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
+    }
+
+    fn ask(
+        &mut self,
+        model: &ClusterModel,
+        server: ServerId,
+        moment: Duration,
+    ) -> Result<Arc<RecoveredState>, Finding> {
+        let node = model.group.node(server);
+        let version = disk::version_of(node);
+        if let Some((model, knows)) = self.cache.get(server)
+            && *model == version
+        {
+            return Ok(Arc::clone(knows));
+        }
+        let image = disk::image_of(node);
+        self.cost += 1 + image.files().map(|(_, bytes)| bytes.len() as u64).sum::<u64>() / BYTES_A_START;
+        let knows =
+            start(self.servers, model.members.first_count(), server, self.settings, image).map_err(|failure| {
+                let finding = Finding::of(Code::RestartFails, server, moment).detail(format!(": {failure}"));
+                // The line of a panic says more than the critical section whose sync was sampled.
+                let is_own = |place: &String| Path::new(place).is_relative() && !course_config::layout::is_given(place);
+                let place = failure.place.filter(|place| failure.kind == FailureKind::Panic && is_own(place));
+                let mut finding = finding.evidence([moment]);
+                finding.place = place;
+                finding
+            })?;
+        let knows = Arc::new(knows);
+        self.cache.insert(server, (version, Arc::clone(&knows)));
+        Ok(knows)
+    }
+}
+
+/// Returns true if a server's disk should match the log that it last published. That is not so while it handles a
+/// leader's request or installs a snapshot, because the disk may then be newer.
+fn can_compare(live: &Server) -> bool {
+    live.last_view.is_some() && !is_asked_to_store(live)
+}
+
+/// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.
+fn start(
+    servers: usize,
+    first_members: usize,
+    me: ServerId,
+    settings: Settings,
+    image: Image,
+) -> Result<RecoveredState, Failure> {
+    let has_past = super::has_past(&image);
+    let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
+    let views = Arc::clone(&shown);
+    let limits = Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) };
+    let outcome = simulate(limits.time_limit(PATIENCE), move || {
+        labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
+        let nodes: Vec<Node> = (0..servers).map(|server| Node::new(format!("S{server}"))).collect();
+        let (network, node) = (Network::new(), nodes[me.0 as usize]);
+        let disk = node.disk();
+        disk.restore(&image);
+        let published = Arc::clone(&views);
+        student().subscribe(Box::new(move |_, _, view| {
+            let repaired = view_repair::repair(view, Some(me), servers).and_then(|repair| repair.view);
+            let view = repaired.as_ref().unwrap_or(view);
+            let mut views = published.lock();
+            let is_over = !views.hold_first(view) || views.is_restored();
+            drop(views);
+            end_if_restored(is_over);
+        }));
+        let ends = nodes[..first_members].iter().map(|peer| network.end(node, *peer)).collect();
+        let (unstarted, _applied) = student().raft(Start { ends, me, disk, settings }, true);
+        let Ok(raft) = node.spawn("start", unstarted).join() else { return 0 };
+        views.lock().end_construction();
+        let is_restored = has_past && views.lock().is_restored();
+        end_if_restored(is_restored);
+        let term = raft.status().0;
+        if term > 0 || !has_past {
+            return term;
+        }
+        labsim::thread::sleep(RESTORE_TIME);
+        raft.status().0
+    });
+    let mut views = shown.lock();
+    views.end_construction();
+    let is_restored = views.is_restored();
+    match (outcome.result, views.release().as_ref().map(OnDisk::read_in)) {
+        (Ok(_), Some(disk)) => Ok(RecoveredState { disk, is_shown: true }),
+        (Ok(term), None) => Ok(RecoveredState { disk: OnDisk { term, ..OnDisk::default() }, is_shown: false }),
+        (Err(failure), Some(disk)) if is_restored || failure.kind == FailureKind::Raised => {
+            Ok(RecoveredState { disk, is_shown: true })
+        }
+        (Err(failure), _) => Err(failure),
+    }
+}
+
+/// Ends the simulation of a trial restart once a view shows the restored state, since nothing else is needed.
+fn end_if_restored(is_restored: bool) {
+    if is_restored {
+        labsim::fail("it has published its state", ());
+    }
+}

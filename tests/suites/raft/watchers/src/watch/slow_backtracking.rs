@@ -1,0 +1,99 @@
+//! Checks that a leader goes back by more than one entry for each refusal (rule Economy, end of §5.3).
+//!
+//! Only steps within one term of the leader's log and one term of the follower's log count. A leader that skips a term
+//! at each refusal is thus never reported, however short the terms are. The handouts ask for skipping from 2C on, so a
+//! run without disks is not judged. Neither is a follower that does not publish its log.
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Term};
+
+use super::server_map::PairMap;
+use super::watcher::Watcher;
+use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
+use testbed::check::{Code, Finding};
+
+/// A leader is reported when a follower has refused this many neighbouring entries in a row.
+const REFUSALS_MAX: u64 = 50;
+
+/// The watcher that reports a leader that searches a follower's log entry by entry.
+#[derive(Debug, Default)]
+pub(super) struct Backtracking {
+    /// The latest search of each leader in the log of each follower.
+    searches: PairMap<Search>,
+}
+
+/// A series of refused requests, each of which begins one entry before the last.
+#[derive(Clone, Copy, Debug, Default)]
+struct Search {
+    /// The term in which the leader sends the requests.
+    term: Term,
+    /// The `prev` of the last refused request.
+    prev: EntryId,
+    /// The term of the follower's entry at that index, or `None` if its log is shorter.
+    conflict: Option<Term>,
+    refusals: u64,
+    since: Duration,
+}
+
+impl Watcher for Backtracking {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves || !matches!(event.payload, RaftMessage::Appended(reply) if !reply.success) {
+            return Ok(());
+        }
+        let Some(RequestSummary::Append { term, prev, .. }) = model.asked(event.call) else { return Ok(()) };
+        let follower = model.server(event.from);
+        if model.is_volatile || follower.last_view.is_none() || prev.index < follower.log.base.index {
+            return Ok(());
+        }
+        let (search, conflict) = (self.searches.or_default((event.to, event.from)), follower.log.term_at(prev.index));
+        if search.term == term && prev.index >= search.prev.index {
+            return Ok(()); // The request was repeated, or came late.
+        }
+        let is_neighbour = search.prev == EntryId { index: prev.index + 1, ..prev };
+        *search = if is_neighbour && (search.term, search.conflict) == (term, conflict) {
+            Search { prev, refusals: search.refusals + 1, ..*search }
+        } else {
+            Search { term, prev, conflict, refusals: 1, since: event.at }
+        };
+        if search.refusals != REFUSALS_MAX {
+            return Ok(());
+        }
+        let finding = Finding::of(Code::SlowBacktracking, event.to, event.at).peer(event.from).term(term);
+        let finding = finding.actual(REFUSALS_MAX).since(search.since).evidence([search.since, event.at]);
+        Err(finding.by_omission().detail(": a refusal should skip the whole conflicting term"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, no, view};
+
+    /// Returns true if S0 is reported when S1, whose entries have the terms `log`, refuses requests with these `prevs`.
+    fn is_reported(log: &[Term], prevs: impl Iterator<Item = EntryId>, is_volatile: bool) -> bool {
+        let (mut cluster, mut watcher) = (Cluster::new(2), Backtracking::default());
+        cluster.model.is_volatile = is_volatile;
+        cluster.publish(&view(S1, 200, log));
+        prevs.into_iter().any(|prev| {
+            let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(200, S0, prev, &[])));
+            let refusal = no(200);
+            let event = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&refusal));
+            watcher.hear(&cluster.model, &event).is_err()
+        })
+    }
+
+    #[test]
+    fn only_a_long_search_entry_by_entry_within_one_term_is_reported() {
+        let back = |count: u64| (1..=count).rev().map(|index| id(1, index));
+        assert!(is_reported(&[2; 120], back(REFUSALS_MAX), false));
+        assert!(is_reported(&[], back(REFUSALS_MAX), false), "the follower's log is short");
+        assert!(is_reported(&[2; 120], back(60).flat_map(|prev| [prev, prev]), false), "each request comes twice");
+        assert!(!is_reported(&[2; 120], back(REFUSALS_MAX - 1), false));
+        assert!(!is_reported(&[2; 120], back(120).step_by(2), false));
+        assert!(!is_reported(&[2; 120], back(120), true), "part 2B allows it");
+        assert!(!is_reported(&Vec::from_iter(2..122), back(120), false), "the follower's terms have one entry each");
+        let short_terms = back(120).map(|prev| id(prev.index + 2, prev.index));
+        assert!(!is_reported(&[2; 120], short_terms, false), "the leader's terms have one entry each");
+    }
+}

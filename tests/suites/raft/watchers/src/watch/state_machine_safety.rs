@@ -1,0 +1,297 @@
+//! Checks that all services receive the same commands in order, and snapshots that match them. The rules are
+//! ApplyOrder, Figure3.StateMachineSafety and SnapshotMatches (§5.3, §5.4.3, §7).
+//!
+//! The first server that applies an index decides, as far as can be seen from outside, what is
+//! committed there. Every other server must apply the same command, always, restarts included. Each
+//! must apply in order, and a snapshot must be the result of exactly those commands.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use raft_interface::{Bytes, Index, ServerId};
+
+use super::{FindingLog, at};
+use crate::model::item_after;
+use testbed::check::{Code, Finding};
+
+/// The commands that each server's service has received, and those on which all servers agree.
+#[derive(Debug, Default)]
+pub struct Applies {
+    /// For each server, the last log index that its service has received since the server last started, in a command or
+    /// in a snapshot.
+    last: Vec<Index>,
+    /// For each index from 1 on, the command that was first applied there, the server that applied it, and the time.
+    agreed: Vec<(Bytes, ServerId, Duration)>,
+    /// The log indexes at which leaders have accepted clients' commands.
+    offered: BTreeSet<Index>,
+    /// The last indexes of the snapshots that services have made.
+    snapshots: BTreeSet<Index>,
+    /// The servers whose service was restored from its own snapshot, and has received nothing since.
+    restored: BTreeSet<ServerId>,
+}
+
+impl Applies {
+    /// Creates an empty history of applied commands for `count` servers.
+    pub fn new(count: usize) -> Self {
+        Self { last: vec![0; count], ..Self::default() }
+    }
+
+    /// Resets the last applied index of a server when it starts, because its service has forgotten everything.
+    pub fn begin_life(&mut self, server: ServerId) {
+        self.last[slot(server)] = 0;
+        self.restored.remove(&server);
+    }
+
+    /// Notes that a leader has accepted a client's command at `index`.
+    pub fn offer(&mut self, index: Index) {
+        self.offered.insert(index);
+    }
+
+    /// Returns a hint to append to a failure message if no client's command was accepted at `index`, and otherwise an
+    /// empty string. The hint says that a leader has added an entry of its own there, such as a no-op, which these labs
+    /// do not allow.
+    pub fn explain(&self, index: Index) -> String {
+        if self.offered.contains(&index) {
+            return String::new();
+        }
+        format!(
+            "; no client has offered what is at index {index}, so it is an entry that a leader has appended by itself: \
+             here indexes count commands, and a new leader adds none"
+        )
+    }
+
+    /// Records that a service receives `command`, and checks that `index` is the next one and that other services got
+    /// the same command there.
+    pub fn receive(
+        &mut self,
+        moment: Duration,
+        server: ServerId,
+        index: Index,
+        command: &Bytes,
+    ) -> Result<(), Finding> {
+        let due = self.last(server) + 1;
+        if index != due {
+            let own = if index > due { self.explain(due) } else { String::new() };
+            return Err(Finding::of(Code::ApplyOutOfOrder, server, moment)
+                .index(index)
+                .actual(index)
+                .expected(due)
+                .detail(own));
+        }
+        self.last[slot(server)] = index;
+        self.restored.remove(&server);
+        self.agree(moment, server, index, command)
+    }
+
+    /// Treats a restarted server's service as having loaded its snapshot up to `index`, although Raft did not deliver
+    /// it. The services of the Go labs load it by themselves in this way. Returns false if the service has already
+    /// received something, or if no service took such a snapshot.
+    pub fn restore(&mut self, server: ServerId, index: Index) -> bool {
+        let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
+        if can_restore {
+            self.last[slot(server)] = index;
+            self.restored.insert(server);
+        }
+        can_restore
+    }
+
+    /// Notes that a server's service has taken a snapshot at its last applied index.
+    pub fn note_snapshot(&mut self, server: ServerId) {
+        self.snapshots.insert(self.last(server));
+    }
+
+    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Finding> {
+        let Some((first, by, since)) = item_after(&self.agreed, 0, index) else {
+            // A copy: the code that started the command uses the original to see which servers
+            // still hold it.
+            self.agreed.push((Bytes::copy_from_slice(command), server, moment));
+            return Ok(());
+        };
+        if first == command {
+            return Ok(());
+        }
+        let (first, then, second, now) = (show(first), at(*since), show(command), at(moment));
+        let finding = Finding::of(Code::CommandsAppliedDiffer, server, moment).peer(*by).index(index).since(*since);
+        Err(finding.detail(format!(": {by} applied {first} at {then}, and {server} {second} at {now}")))
+    }
+
+    /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
+    /// forward, and that the snapshot holds the commands applied up to there.
+    pub fn install(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
+        let last = self.last(server);
+        let is_its_own = self.restored.remove(&server) && index == last;
+        if index <= last && !is_its_own {
+            let finding = Finding::of(Code::SnapshotBehindService, server, moment).index(index).expected(last);
+            let Some(log) = FindingLog::installed() else { return Err(finding) };
+            log.admit(finding)?;
+        }
+        let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
+        let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
+            return wrong("is none that a service wrote".to_owned());
+        };
+        if payload != index || commands.len() as Index != index {
+            return wrong(format!("is one up to index {payload}, with {} commands", commands.len()));
+        }
+        for (at_index, (command, agreed)) in (1..).zip(commands.iter().zip(&self.agreed)) {
+            let (first, by, since) = agreed;
+            if command != first {
+                let (has, was) = (show(command), show(first));
+                return wrong(format!("has {has} at index {at_index}, where {by} applied {was} at {}", at(*since)));
+            }
+        }
+        if commands.len() > self.agreed.len() {
+            return wrong(format!("has more than the {} commands that anybody applied", self.agreed.len()));
+        }
+        self.last[slot(server)] = index;
+        Ok(())
+    }
+
+    /// Encodes a snapshot of a server's service, which holds every command that it has received.
+    pub fn write_snapshot(&self, server: ServerId) -> Vec<u8> {
+        let last = self.last(server);
+        let count = usize::try_from(last).expect("a log fits in memory");
+        let commands: Vec<&Bytes> = self.agreed[..count].iter().map(|(command, ..)| command).collect();
+        labrpc::encode(&(last, commands))
+    }
+
+    /// How many servers have applied `index`, and which command.
+    pub fn at(&self, index: Index) -> (usize, Option<&Bytes>) {
+        let count = self.last.iter().filter(|last| **last >= index).count();
+        match item_after(&self.agreed, 0, index) {
+            Some((command, ..)) if count > 0 => (count, Some(command)),
+            _ => (0, None),
+        }
+    }
+
+    /// Returns the last index that a server has applied since it last started.
+    pub fn last(&self, server: ServerId) -> Index {
+        self.last[slot(server)]
+    }
+
+    /// The last index that any server has ever applied.
+    pub fn highest(&self) -> Index {
+        self.agreed.len() as Index
+    }
+
+    /// All commands that any server has applied, in order.
+    pub fn agreed(&self) -> impl Iterator<Item = &Bytes> {
+        self.agreed.iter().map(|(command, ..)| command)
+    }
+}
+
+fn slot(server: ServerId) -> usize {
+    server.0 as usize
+}
+
+/// Formats a command for a report: short text in backticks, or else its length and first bytes.
+pub fn show(command: &Bytes) -> String {
+    const CHARS_MAX: usize = 24;
+    const BYTES_MAX: usize = 8;
+    if let Some(configuration) = raft_config::Configuration::from_command(command) {
+        return configuration.to_string();
+    }
+    match std::str::from_utf8(command) {
+        Ok(text) if text.len() <= CHARS_MAX && !text.is_empty() => format!("`{text}`"),
+        // The first few bytes, and the length: a command may have thousands.
+        _ => format!("{} bytes {:02x?}", command.len(), &command[..command.len().min(BYTES_MAX)]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use testbed::check::{Harm, Violation};
+
+    const A: ServerId = ServerId(0);
+    const B: ServerId = ServerId(1);
+
+    fn command(text: &str) -> Bytes {
+        Bytes::copy_from_slice(text.as_bytes())
+    }
+
+    /// Returns the history of two servers, of which the first has applied `x` and `y`.
+    fn applied() -> Applies {
+        let mut applies = Applies::new(2);
+        for (index, text) in [(1, "x"), (2, "y")] {
+            applies.command(Duration::from_millis(100 * index), A, index, &command(text)).unwrap();
+        }
+        applies
+    }
+
+    fn rule(result: Result<(), Violation>) -> Option<&'static str> {
+        result.err().and_then(|broken| broken.rule)
+    }
+
+    #[test]
+    fn every_server_applies_the_same_commands_2b() {
+        let mut applies = applied();
+        assert_eq!(applies.at(1), (1, Some(&command("x"))));
+        applies.command(Duration::ZERO, B, 1, &command("x")).unwrap();
+        assert_eq!((applies.at(1).0, applies.at(2).0, applies.at(3)), (2, 1, (0, None)));
+        // After a restart it receives everything again.
+        applies.begin_life(A);
+        assert_eq!(applies.at(2), (0, None));
+        applies.command(Duration::ZERO, A, 1, &command("x")).unwrap();
+    }
+
+    #[test]
+    fn two_commands_at_one_index_are_reported_2b() {
+        let mut applies = applied();
+        let broken = applies.command(Duration::from_millis(250), B, 1, &command("z")).unwrap_err();
+        assert_eq!(broken.rule, Some("Figure3.StateMachineSafety"));
+        let expected = "two commands at index 1: S0 applied `x` at 0.100s, and S1 `z` at 0.250s";
+        assert_eq!(broken.message, expected);
+    }
+
+    #[test]
+    fn a_gap_or_a_repetition_is_reported_2b() {
+        for index in [1, 2, 4] {
+            let broken = rule(applied().command(Duration::ZERO, A, index, &command("y")));
+            assert_eq!(broken, Some("ApplyOrder"), "index {index}");
+        }
+    }
+
+    /// Shows that when a service skips an index at which no client offered a command, the report blames a leader's own
+    /// entry.
+    #[test]
+    fn a_gap_at_an_entry_that_a_leader_added_is_explained_2b() {
+        let message = |offered: &[Index]| {
+            let mut applies = Applies::new(2);
+            offered.iter().for_each(|index| applies.offer(*index));
+            applies.command(Duration::ZERO, A, 2, &command("x")).unwrap_err().message
+        };
+        assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, and 1 comes next");
+        assert!(message(&[2]).contains("what is at index 1, so it is an entry that a leader has appended by itself"));
+    }
+
+    #[test]
+    fn a_service_is_harmed_only_if_it_loses_a_clients_command_2d() {
+        let (mut applies, at) = (applied(), Duration::ZERO);
+        let (snapshot, harm) =
+            (applies.write_snapshot(A), |judged: Result<(), Finding>| Harm::of(&judged.unwrap_err()));
+        assert_eq!(harm(applies.install(at, A, 2, &snapshot)), None);
+        assert_eq!(harm(applies.install(at, A, 1, &snapshot)), Some(Harm::LostCommand));
+        assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), None, "no client has offered entry 3");
+        applies.offer(3);
+        assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), Some(Harm::LostCommand));
+    }
+
+    #[test]
+    fn a_snapshot_has_the_applied_commands_2d() {
+        let snapshot = applied().write_snapshot(A);
+        let take = |index, data: &[u8]| {
+            let mut applies = applied();
+            let judged = rule(applies.snapshot(Duration::ZERO, B, index, data));
+            (judged, applies.last(B))
+        };
+        assert_eq!(take(2, &snapshot), (None, 2));
+        assert_eq!(take(1, &snapshot), (Some("SnapshotMatches"), 0), "it is of another index");
+        assert_eq!(take(2, b"?"), (Some("SnapshotMatches"), 0));
+        let forged = labrpc::encode(&(2u64, vec![command("x"), command("z")]));
+        assert_eq!(take(2, &forged), (Some("SnapshotMatches"), 0));
+        let longer = labrpc::encode(&(3u64, vec![command("x"), command("y"), command("z")]));
+        assert_eq!(take(3, &longer), (Some("SnapshotMatches"), 0), "nobody has applied index 3");
+        let mut applies = applied();
+        assert_eq!(rule(applies.snapshot(Duration::ZERO, A, 2, &snapshot)), Some("ApplyOrder"), "it has applied that");
+    }
+}

@@ -1,0 +1,96 @@
+//! Checks that a server's term, commit index, applied index and snapshot never go back between restarts (Monotone;
+//! Figure 2, State). `persist_before_send.rs` checks them after a restart, and `message_terms.rs` checks the terms in messages.
+//!
+//! A server may go back because it installs a snapshot that ends before its last committed entry.
+//! That breaks InstallSnapshot.5 (Figure 13), which discards the snapshot with the "smaller index".
+
+use std::time::Duration;
+
+use raft_interface::View;
+
+use super::watcher::Watcher;
+use super::{ClusterModel, RequestSummary, ViewDiff};
+use testbed::check::{Class, Code, Finding, Rule};
+
+/// Reports a server whose term or one of whose indexes falls, or that applies more than is committed.
+#[derive(Debug, Default)]
+pub(super) struct Monotone;
+
+impl Watcher for Monotone {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        let Some(before) = diff.before else { return Ok(()) };
+        let View { server: me, commit_index, last_applied, base, .. } = *view;
+        let server = model.server(me);
+        // The violations of safety come first.
+        let pairs = [
+            (Code::TermFalls, "current term", before.term, view.term),
+            (Code::AppliedIndexFalls, "last applied index", before.last_applied, last_applied),
+            (Code::SnapshotIndexFalls, "snapshot's last index", diff.base_before.index, base.index),
+            (Code::CommitIndexFalls, "commit index", before.commit_index, commit_index),
+        ];
+        let fall = pairs.into_iter().find(|(_, _, was, is)| is < was).map(|(code, what, was, is)| {
+            let known_already = before.commit_index.max(before.last_applied);
+            let old = server.open.iter().filter_map(|open| match open.asked {
+                RequestSummary::Install { last, .. } if last.index <= known_already => Some(last.index),
+                _ => None,
+            });
+            let finding = |code| Finding::of(code, me, moment).term(view.term).figure(what).expected(was).actual(is);
+            let Some(index) = old.max().filter(|_| code != Code::TermFalls) else {
+                return finding(code).evidence([before.at, moment]);
+            };
+            // A snapshot that the service has not reached yet takes nothing back but the commit index.
+            let is_harmless = code == Code::CommitIndexFalls && index >= before.last_applied;
+            let finding =
+                finding(if is_harmless { code } else { Code::OldSnapshotInstalled }).rule(Rule::InstallSnapshot5);
+            let why = format!(": it is installing a snapshot up to {index}, and knows {known_already} to be committed");
+            finding.index(index).detail(why).evidence([before.at, moment])
+        });
+        // The entries in its snapshot were committed, even if its commit index starts lower.
+        let committed = server.highest_commit.max(commit_index);
+        if last_applied > committed.max(base.index) && fall.as_ref().is_none_or(|fall| fall.class() == Class::Warning) {
+            let finding = Finding::of(Code::AppliedPastCommit, me, moment).term(view.term).index(last_applied);
+            return Err(finding.actual(last_applied).expected(committed).evidence([moment]));
+        }
+        fall.map_or(Ok(()), Err)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::message_event::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, install, view};
+
+    fn judged(asked: Option<u64>, before: &View, after: &View) -> Option<&'static str> {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(before);
+        if let Some(index) = asked {
+            cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, id(1, index))));
+        }
+        let diff = cluster.publish(after);
+        Monotone.observe(&cluster.model, &diff, after, cluster.moment).err().and_then(|broken| broken.rule)
+    }
+
+    #[test]
+    fn nothing_goes_back_between_restarts_2b() {
+        let now = view(S1, 5, &[1, 1, 1]).commits(3).applied(2);
+        assert_eq!(judged(None, &now, &now), None);
+        for (after, rule) in [
+            (now.clone().in_term(4), "Monotone"),
+            (now.clone().commits(2), "Monotone"),
+            (now.clone().applied(1), "Monotone"),
+            (now.clone().applied(4), "AllServers.1"),
+        ] {
+            assert_eq!(judged(None, &now, &after), Some(rule));
+        }
+    }
+
+    #[test]
+    fn an_old_snapshot_takes_no_server_back_2d() {
+        let now = view(S1, 5, &[1, 1, 1, 1]).commits(4).applied(4);
+        let back = now.clone().applied(2);
+        assert_eq!(judged(Some(2), &now, &back), Some("InstallSnapshot.5"));
+        assert_eq!(judged(Some(9), &now, &back), Some("Monotone"), "it is a newer one");
+    }
+}

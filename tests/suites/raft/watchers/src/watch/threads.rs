@@ -1,0 +1,37 @@
+//! Lists the blocked threads of a server's Raft, so that a failure report can show which one may be stuck.
+
+use labsim::node::NodeId;
+use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
+use raft_interface::ServerId;
+
+/// The name of the thread that hands committed entries to the service.
+pub const SERVICE: &str = "service";
+
+/// The names of the threads that a report never lists as stuck: the service's thread and the RPC handlers. The former
+/// waits for entries by design, and a handler that waits is only serving a request that came late.
+const NOT_RAFTS: [&str; 4] = [SERVICE, "RequestVote", "AppendEntries", "InstallSnapshot"];
+
+/// Returns the threads of a server's Raft that are blocked on something other than a timer.
+pub fn of_raft(node: NodeId) -> impl Iterator<Item = WaitingThread> {
+    waiting_thread_infos(node).into_iter().filter(|thread| !NOT_RAFTS.contains(&&*thread.name))
+}
+
+/// Returns a description of each thread of this server's Raft that is blocked on something other than a timer. If a
+/// test has several Raft groups, `server` is in the first.
+pub fn waiting(server: ServerId) -> Vec<String> {
+    of_raft(NodeId(server.0)).map(|thread| thread.to_string()).collect()
+}
+
+/// Lists a server's blocked Raft threads as lines for a failure report. Those that only wait for a lock are left out.
+pub(crate) fn notes(node: NodeId) -> Vec<String> {
+    let mut lines =
+        of_raft(node).filter(|thread| thread.reason != WaitReason::Lock).map(|thread| format!("  {thread}")).peekable();
+    let heading = lines.peek().map(|_| "its threads that wait:".to_owned());
+    heading.into_iter().chain(lines).collect()
+}
+
+/// Lists the blocked threads of this server's Raft, as text to append to a failure message. If a test has several Raft
+/// groups, `server` is in the first.
+pub fn listed(server: ServerId) -> String {
+    notes(NodeId(server.0)).iter().flat_map(|line| ["\n", line]).collect()
+}

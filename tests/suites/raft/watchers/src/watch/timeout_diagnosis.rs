@@ -1,0 +1,638 @@
+//! Explains what a cluster was doing while a test's wait timed out, for the failures NoLeader and NoProgress.
+//!
+//! This is the only diagnosis of such a wait, and needs no record. It has only facts that views and messages prove. A
+//! recorded run adds a table of the servers, and the steps to which the diagnosis points.
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term};
+
+use super::progress_history::{CatchUp, Indexes, Liveness};
+use super::{ClusterModel, LastView, at, of_term};
+use testbed::check::Rule;
+
+/// If this many leaders are elected while a test waits in vain, the diagnosis blames unstable elections.
+const LEADERS_MANY: usize = 3;
+/// How long a leader must have led before a timeout is blamed on it, and not on the elections. It should also commit
+/// something within this time.
+const LASTING: Duration = Duration::from_secs(3);
+/// If a follower refuses this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
+/// elections.
+const REFUSALS_MANY: u32 = 5;
+/// The time after which a leader that has sent a server nothing counts as silent. It is two missed heartbeats.
+const SILENT: Duration = Duration::from_millis(250);
+/// The time after which an applied index that does not advance, or a request without a reply, counts as stalled.
+const STALLED: Duration = Duration::from_secs(1);
+
+/// An explanation of why a cluster made no progress while a test waited.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Reason {
+    /// The id of the broken rule, such as `NoLeader`, `NoProgress` or `Stuck`.
+    pub rule: &'static str,
+    /// The facts that explain the lack of progress, one per line.
+    pub text: String,
+    /// The times of the events that prove the facts in `text`.
+    pub moments: Vec<Duration>,
+    /// True if no server has done anything while the test waited.
+    pub is_idle: bool,
+}
+
+/// An explanation of why a cluster made no progress, with the servers involved. [`Reason`] is its public form.
+#[derive(Default, Debug)]
+pub struct Diagnosis {
+    /// The broken rule. `None` stands for `NoProgress`.
+    pub rule: Option<Rule>,
+    /// What was seen, one fact for each line.
+    pub facts: Vec<String>,
+    /// The times of the events that show the facts.
+    pub moments: Vec<Duration>,
+    /// The server that the diagnosis is about: a stable leader, a server that does not apply, or the first of two
+    /// candidates that keep colliding.
+    pub server: Option<ServerId>,
+    /// The other server involved: a follower that is behind, or the second of two candidates that keep colliding.
+    pub peer: Option<ServerId>,
+    /// The term of the stable leader, if there is one.
+    pub term: Option<Term>,
+    /// The index of a log entry that seems lost: the leader sent it to the follower `peer`, got no reply, and has not
+    /// sent it again.
+    pub index: Option<Index>,
+    /// The time between the elections of two candidates that keep splitting the vote, because both time out at the same
+    /// interval.
+    pub interval: Option<Duration>,
+    /// True if no server has done anything while the test waited.
+    pub is_idle: bool,
+    /// True if the leader has committed its whole log, or has committed something recently.
+    pub is_committing: bool,
+}
+
+impl From<Diagnosis> for Reason {
+    fn from(Diagnosis { rule, facts, moments, is_idle, .. }: Diagnosis) -> Self {
+        Self { rule: rule.unwrap_or(Rule::NoProgress).id(), text: facts.join("\n"), moments, is_idle }
+    }
+}
+
+impl Liveness {
+    /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
+    pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
+        let last = self.sent.iter().filter(|((from, _), _)| *from == leader).map(|(_, when)| *when).max()?;
+        (now >= last + SILENT)
+            .then(|| format!("it has sent no message since {}, and heartbeats wait for nothing", at(last)))
+    }
+
+    /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
+    /// the last index that each service has received.
+    pub fn skipped_entry(model: &ClusterModel, among: &[ServerId], received: &[Index]) -> Option<Reason> {
+        Self::find_skipped_entry(model, among, received).map(Reason::from)
+    }
+
+    pub(super) fn find_skipped_entry(
+        model: &ClusterModel,
+        among: &[ServerId],
+        received: &[Index],
+    ) -> Option<Diagnosis> {
+        let mut services = model.servers().zip(received).filter(|((name, _), _)| among.contains(name));
+        services.find_map(|((name, server), received)| {
+            let LastView { last_applied, at, .. } = server.last_view.filter(|view| view.last_applied > *received)?;
+            let text = format!(
+                "{name} shows that it has applied entries up to index {last_applied}, and its service was given nothing after \
+                 index {received}"
+            );
+            Some(Diagnosis { rule: Some(Rule::AllServers1), facts: vec![text], moments: vec![at], server: Some(name), ..Diagnosis::default() })
+        })
+    }
+
+    /// Explains why the servers in `among` have reached no agreement between the times `since` and `now`.
+    pub fn why(&self, model: &ClusterModel, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
+        self.diagnose(model, since, now, among).into()
+    }
+
+    pub(super) fn diagnose(
+        &self,
+        model: &ClusterModel,
+        since: Duration,
+        now: Duration,
+        among: &[ServerId],
+    ) -> Diagnosis {
+        let led = self.led.iter().filter(|(_, (when, by))| *when >= since && among.contains(by));
+        let led: Vec<(Term, Duration)> = led.map(|(term, (when, _))| (*term, *when)).collect();
+        match self.leads_now(model, among) {
+            Some(leader) if led.len() < LEADERS_MANY || self.has_had_time(leader, now) => {
+                self.about_leader(model, leader, now, among)
+            }
+            leader => self.about_elections(model, &led, leader.is_some(), (since, now), among),
+        }
+    }
+
+    /// Returns true if a test's timeout should be blamed on the current leader, and not on earlier elections. That is
+    /// so if it has led long enough to make progress, or if a follower keeps refusing its entries.
+    fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
+        let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
+            (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
+        };
+        self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_refused)
+    }
+
+    /// Returns the server in `among` that leads the highest term, and that term. It judges by the states that the
+    /// servers publish, or by their messages if none publishes any.
+    fn leads_now(&self, model: &ClusterModel, among: &[ServerId]) -> Option<(ServerId, Term)> {
+        if model.servers().all(|(_, server)| server.last_view.is_none()) {
+            let (term, (_, by)) = self.led.last_key_value()?;
+            return among.contains(by).then_some((*by, *term));
+        }
+        let leads = |server: &ServerId| model.server(*server).last_view.filter(|view| view.role == RoleName::Leader);
+        let leaders = among.iter().filter_map(|server| Some((*server, leads(server)?.term)));
+        leaders.max_by_key(|(_, term)| *term)
+    }
+
+    /// Explains a test's timeout when no server leads, or when the leaders keep changing.
+    fn about_elections(
+        &self,
+        model: &ClusterModel,
+        led: &[(Term, Duration)],
+        leads_now: bool,
+        (since, now): (Duration, Duration),
+        among: &[ServerId],
+    ) -> Diagnosis {
+        let mut diagnosis = self.candidacies.diagnose((since, now), among, !led.is_empty());
+        if let [.., (term, when)] = led {
+            let leaders =
+                if led.len() == 1 { "1 leader was".to_owned() } else { format!("{} leaders were", led.len()) };
+            let now = if leads_now { "" } else { ", and none leads now" };
+            diagnosis.facts.insert(1, format!("{leaders} elected, the last at {} for term {term}{now}", at(*when)));
+        }
+        let silent = silent_timers(model, now, among);
+        diagnosis.is_idle &= silent.is_empty();
+        diagnosis.facts.extend(silent);
+        Diagnosis { rule: led.is_empty().then_some(Rule::NoLeader), ..diagnosis }
+    }
+
+    /// Explains a test's timeout when one server leads, but its commands are not committed everywhere.
+    fn about_leader(
+        &self,
+        model: &ClusterModel,
+        leads: (ServerId, Term),
+        now: Duration,
+        among: &[ServerId],
+    ) -> Diagnosis {
+        let (leader, term) = leads;
+        let server = model.server(leader);
+        let facts = vec![format!("{leader} leads term {term}")];
+        let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
+        let followers = || among.iter().copied().filter(|peer| *peer != leader && !model.server(*peer).is_down);
+        let followers = || followers().filter(|peer| model.peers(leader).any(|member| member == *peer));
+        for peer in followers() {
+            let last = self.sent.get((leader, peer)).max(model.other_calls.get((leader, peer)));
+            if let Some(last) = last.filter(|last| now >= **last + SILENT) {
+                found.add(peer, format!("it has sent {peer} nothing since {}", at(*last)), Some(*last));
+            }
+        }
+        let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(leader)) else {
+            return found;
+        };
+        if let Some(stuck) = among.iter().find_map(|server| self.not_applying(model, *server, now)) {
+            return stuck;
+        }
+
+        let end = server.log.last();
+        found.is_committing = commit_index == end.index || now < own.commit.1 + LASTING;
+        let has = |peer: ServerId| if peer == leader { end.index } else { server.confirmed(term, peer) };
+        for peer in followers().filter(|peer| has(*peer) < end.index) {
+            let catch_up = self.catch_ups.get((leader, peer)).filter(|catch_up| catch_up.term == term);
+            if let Some((index, sent)) = self.not_sent_again(model, leads, peer, now) {
+                let lost =
+                    format!("the AppendEntries that carried entry {index} to {peer} at {} got no reply", at(sent));
+                found.add(peer, format!("{lost}, and {leader} has not sent that entry again"), Some(sent));
+                (found.peer, found.index) = (Some(peer), Some(index));
+            } else if let Some(catch_up) = catch_up {
+                found.add(peer, catch_up.words(model, leader, peer), Some(catch_up.until));
+            } else {
+                found.add(
+                    peer,
+                    format!("{peer} has confirmed {} of {leader}'s {} entries", has(peer), end.index),
+                    None,
+                );
+            }
+        }
+        let majority = model.in_force(leader).by_majority(has);
+        if majority > commit_index {
+            let of = server.log.term_at(majority).unwrap_or_default();
+            found.facts.push(if of == term {
+                format!("a majority has entry {majority}, of this term, and it is not committed (Leaders.4)")
+            } else if end.term < term {
+                format!(
+                    "a majority has entry {majority}, of term {of}: it is committed with the first entry of term {term} \
+                     (Leaders.4), and {leader} has appended no entry in that term"
+                )
+            } else {
+                format!("a majority has entry {majority}, of term {of}, but no entry of term {term} (Leaders.4)")
+            });
+        } else if commit_index == end.index && found.facts.len() == 1 {
+            let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
+            if let Some((peer, commits)) = followers().filter_map(commits).find(|(_, commits)| *commits < end.index) {
+                let fact = format!(
+                    "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
+                );
+                found.add(peer, fact, self.sent.get((leader, peer)).copied());
+            } else if let Some(peer) = followers().find(|peer| model.server(*peer).log.last().index > end.index) {
+                let lost = of_term(model.server(peer).log.last());
+                found.facts.push(format!(
+                    "it lacks entry {lost}, which {peer} has from an earlier leader; that entry was never committed"
+                ));
+            } else {
+                let since = at(own.last.1);
+                found.facts.push(format!(
+                    "all of its log is committed everywhere, and it has appended no entry since {since}"
+                ));
+                found.moments.push(own.last.1);
+            }
+        }
+        found
+    }
+
+    /// Returns a diagnosis if the server has long known of a committed entry and has not applied it.
+    fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
+        let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
+        let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
+        let fact = format!(
+            "{server} knows that index {commit} is committed, and its service was given nothing after index {applied}"
+        );
+        Some(Diagnosis {
+            rule: Some(Rule::Stuck),
+            facts: vec![fact],
+            moments: vec![since],
+            server: Some(server),
+            ..Diagnosis::default()
+        })
+    }
+
+    /// Finds an entry that a leader sent to `peer` long ago, got no reply for, and has not resent. Returns its index,
+    /// which is the next one that the peer needs, and when it was last sent.
+    fn not_sent_again(
+        &self,
+        model: &ClusterModel,
+        (leader, term): (ServerId, Term),
+        peer: ServerId,
+        now: Duration,
+    ) -> Option<(Index, Duration)> {
+        let (own, confirmed) = (&model.server(leader).log, model.server(leader).confirmed(term, peer));
+        let lacks = |(index, entry): &(Index, Shown)| {
+            !model.server(peer).log.contains(EntryId { index: *index, term: entry.term })
+        };
+        let lacking = own.entries().filter(|(index, _)| *index > confirmed).find(lacks);
+        // Only the reply may have been lost. An entry in the leader's snapshot is sent in another way.
+        let index = Some(lacking.map_or(confirmed + 1, |(index, _)| index)).filter(|index| *index > own.base.index)?;
+        let mut carriers = self.carriers.get((leader, peer))?.iter();
+        let last = carriers.find(|carrier| carrier.term == term && carrier.indexes.contains(&index))?;
+        (!last.is_answered && now >= last.at + STALLED).then_some((index, last.at))
+    }
+}
+
+impl Diagnosis {
+    /// Adds a sentence about the follower `peer` to the diagnosis, with the time of the event that proves it.
+    fn add(&mut self, peer: ServerId, fact: String, moment: Option<Duration>) {
+        self.peer.get_or_insert(peer);
+        self.facts.push(fact);
+        self.moments.extend(moment);
+    }
+}
+
+/// Describes each non-leader whose election timer is off, or has expired without starting an election.
+fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec<String> {
+    let one = |name: &ServerId| {
+        let server = model.server(*name);
+        let timer = server.timer.filter(|_| server.last_view.is_some_and(|view| view.role != RoleName::Leader))?;
+        let Some(due) = timer else { return Some(format!("{name} does not lead, and its election timer is off")) };
+        let due = at(due.since_start().filter(|due| *due + SILENT < now)?);
+        Some(format!("{name} has not become a candidate since its election timer was to ring, at {due}"))
+    };
+    among.iter().filter_map(one).collect()
+}
+
+impl CatchUp {
+    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
+        let Self { refused, times, first, last, since, pause, .. } = *self;
+        let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
+        let next = format!("the next request follows up to {} ms after an answer", pause.as_millis());
+        if !refused {
+            let (taken, left) = (last.index - first.index, log.last().index - last.index);
+            return format!(
+                "{peer} has taken {taken} entries from {times} AppendEntries since {since}, and {left} are left: {next}"
+            );
+        }
+        if times == 1 {
+            let last = of_term(last);
+            return format!("{peer} refused an AppendEntries at {since}, which had entry {last} before the new ones");
+        }
+        let back = if first.index.saturating_sub(last.index) + 1 == Index::from(times) {
+            // By the logs that both servers have shown.
+            let is_common = |index: &Index| log.term_at(*index).is_some_and(|term| other.term_at(*index) == Some(term));
+            let common = (0..last.index).rev().find(is_common);
+            let left = common.map_or(String::new(), |common| format!(", and {} more to go", last.index - common));
+            format!("each one entry further back, from {} to {}{left}", first.index, last.index)
+        } else if first == last {
+            format!("each with entry {} before the new ones", of_term(last))
+        } else {
+            let (first, last) = (of_term(first), of_term(last));
+            format!("the first with entry {first} before the new ones, the last with entry {last}")
+        };
+        // The leader no longer has any entry before that one.
+        let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
+        let helps = if lacks_snapshot {
+            format!("{peer} lacks what only {leader}'s snapshot has, and has to be sent that (InstallSnapshot)")
+        } else {
+            format!("{next} (Leaders.3)")
+        };
+        format!("{peer} has refused {times} AppendEntries since {since}, {back}: {helps}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::time::Instant;
+    use raft_interface::View;
+
+    use super::*;
+    use crate::watch::RaftMessage;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, request_vote, view, yes};
+
+    const ALL: [ServerId; 3] = [S0, S1, S2];
+
+    /// A test fixture that feeds views and messages to the diagnosis, with 50 ms between messages.
+    struct Run {
+        cluster: Cluster,
+        liveness: Liveness,
+    }
+
+    impl Run {
+        fn new() -> Self {
+            Self { cluster: Cluster::new(3), liveness: Liveness::default() }
+        }
+
+        fn shows(&mut self, view: &View) {
+            self.cluster.model.is_repeated(view);
+            self.cluster.publish(view);
+            self.liveness.observe(self.cluster.moment, view);
+        }
+
+        fn says(&mut self, call: u64, from: ServerId, to: ServerId, leaves: bool, payload: RaftMessage<'_>) {
+            self.cluster.moment += Duration::from_millis(50);
+            let event = self.cluster.message_event(call, from, to, leaves, payload);
+            self.cluster.model.hear(&event);
+            self.liveness.hear(&self.cluster.model, &event);
+        }
+
+        /// Makes `server` ask S2 for its vote in `term`.
+        fn campaigns(&mut self, server: ServerId, term: Term) {
+            self.says(term, server, S2, true, RaftMessage::RequestVote(&request_vote(term, server, id(1, 1))));
+        }
+
+        /// Makes S0 send S2 entries after `prev` and receive the reply, which is a success if `takes` is true.
+        fn replicates(&mut self, call: u64, prev: EntryId, terms: &[Term], takes: bool) {
+            let (asked, answer) = (append(1, S0, prev, terms), if takes { yes(1) } else { no(1) });
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| self.says(call, S0, S2, leaves, RaftMessage::AppendEntries(&asked)));
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| self.says(call, S2, S0, leaves, RaftMessage::Appended(&answer)));
+        }
+
+        fn why(&self) -> (&'static str, String) {
+            let reason = self.liveness.why(&self.cluster.model, Duration::ZERO, self.cluster.moment, &ALL);
+            (reason.rule, reason.text)
+        }
+
+        #[track_caller]
+        fn expect_reason(&self, rule: &str, facts: &[&str]) {
+            let (found, text) = self.why();
+            assert_eq!((found, text.lines().collect::<Vec<_>>()), (rule, facts.to_vec()));
+        }
+    }
+
+    #[test]
+    fn candidates_are_counted_2a() {
+        let mut run = Run::new();
+        run.expect_reason("NoLeader", &["no server has ever asked for votes"]);
+        (1..=3).for_each(|term| [S0, S1].into_iter().for_each(|server| run.campaigns(server, term)));
+        run.campaigns(S1, 3);
+        let (count, last) = (
+            "servers became candidates 6 times, in terms 1 to 3",
+            "S1 asked for votes in term 1: no vote has reached it, and no server has refused",
+        );
+        run.expect_reason("NoLeader", &[count, last, "S0 and S1 both ask for votes every 100 ms"]);
+        let reason = run.liveness.why(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
+        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has asked for votes since 0.303s", true));
+    }
+
+    /// Shows that the diagnosis names a follower whose election timer is off, or has expired without effect.
+    #[test]
+    fn an_election_timer_that_is_off_is_reported_2a() {
+        let outcome = labsim::simulate(labsim::Config::seed(1), || {
+            let mut run = Run::new();
+            let due = |ms| Some(Instant::now() + Duration::from_millis(ms));
+            let shows = |server, due| View { election_deadline: due, ..view(server, 1, &[]) };
+            run.shows(&shows(S0, due(200)));
+            run.shows(&shows(S1, due(200)));
+            run.shows(&shows(S0, None));
+            run.campaigns(S2, 2);
+            assert!(!run.why().1.contains("S1"), "its timer has not expired: {}", run.why().1);
+            run.shows(&shows(S2, due(200)));
+            run.shows(&View { role: RoleName::Leader, ..shows(S2, None) });
+            run.cluster.moment += Duration::from_secs(1);
+            let silent = silent_timers(&run.cluster.model, run.cluster.moment, &ALL);
+            run.cluster.model.begin_life(S0);
+            run.cluster.model.begin_life(S1);
+            assert_eq!(silent_timers(&run.cluster.model, run.cluster.moment, &ALL), Vec::<String>::new());
+            silent
+        });
+        let expected = [
+            "S0 does not lead, and its election timer is off",
+            "S1 has not become a candidate since its election timer was to ring, at 0.200s",
+        ];
+        assert_eq!(outcome.result.unwrap(), expected);
+    }
+
+    #[test]
+    fn leaders_that_do_not_last_are_counted_2b() {
+        let mut run = Run::new();
+        for term in 1..=3 {
+            let leader = ALL[usize::try_from(term % 3).unwrap()];
+            run.campaigns(leader, term);
+            let heartbeat = append(term, leader, id(0, 0), &[]);
+            for peer in ALL.into_iter().filter(|peer| *peer != leader) {
+                let call = 10 * term + u64::from(peer.0);
+                [true, false]
+                    .into_iter()
+                    .for_each(|leaves| run.says(call, leader, peer, leaves, RaftMessage::AppendEntries(&heartbeat)));
+            }
+        }
+        run.expect_reason(
+            "NoProgress",
+            &[
+                "servers became candidates 3 times, in terms 1 to 3",
+                "3 leaders were elected, the last at 0.603s for term 3, and none leads now",
+                "candidates had heard no leader for 50 to 150 ms",
+            ],
+        );
+        run.shows(&view(S0, 3, &[]).leads());
+        assert!(
+            run.why().1.contains("the last at 0.603s for term 3\n"),
+            "one of many leaders explains little: {}",
+            run.why().1
+        );
+        run.cluster.moment += LASTING;
+        assert!(run.why().1.starts_with("S0 leads term 3"), "the last one has lasted: {}", run.why().1);
+    }
+
+    #[test]
+    fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1; 9]).leads().commits(1).applied(1));
+        run.shows(&view(S2, 1, &[1, 1]));
+        [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 1, id(0, 0)));
+        run.replicates(10, id(1, 8), &[1], false);
+        let [leads, other] = ["S0 leads term 1", "S1 has confirmed 0 of S0's 9 entries"];
+        let once = "S2 refused an AppendEntries at 0.205s, which had entry 8 of term 1 before the new ones";
+        run.expect_reason("NoProgress", &[leads, other, once]);
+        (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
+        let back = "S2 has refused 4 AppendEntries since 0.205s, each one entry further back, from 8 to 5, and 3 more to go: \
+                    the next request follows up to 50 ms after an answer (Leaders.3)";
+        run.expect_reason("NoProgress", &[leads, other, back]);
+        run.replicates(20, id(1, 5), &[1], false);
+        assert!(run.why().1.contains("the first with entry 8 of term 1 before the new ones, the last with entry 5 of"));
+        run.replicates(21, id(1, 2), &[1, 1], true);
+        run.replicates(22, id(1, 4), &[1, 1], true);
+        let taken = "S2 has taken 4 entries from 2 AppendEntries since 1.205s, and 3 are left: the next request follows up \
+                     to 50 ms after an answer";
+        let most = |index| format!("a majority has entry {index}, of this term, and it is not committed (Leaders.4)");
+        run.expect_reason("NoProgress", &[leads, other, taken, &most(6)]);
+        run.replicates(23, id(1, 6), &[1, 1, 1], true);
+        run.expect_reason(
+            "NoProgress",
+            &[leads, other, "a majority has entry 9, of this term, and it is not committed (Leaders.4)"],
+        );
+        run.liveness.begin_life(S0);
+        assert_eq!(run.liveness.catch_ups.iter().count(), 0);
+    }
+
+    /// Shows that the diagnosis names a follower that needs a snapshot, because the leader has discarded the entries
+    /// that it lacks.
+    #[test]
+    fn a_follower_that_needs_the_snapshot_is_named_2d() {
+        for (base, helps) in [(8, "S2 lacks what only S0's snapshot has"), (7, "the next request follows up to")] {
+            let mut run = Run::new();
+            run.shows(&view(S0, 1, &[1; 9]).leads().commits(9).applied(9).with_snapshot(id(1, base)));
+            run.shows(&view(S2, 1, &[1, 1]));
+            [10, 11].into_iter().for_each(|call| run.replicates(call, id(1, 8), &[1], false));
+            let payload = format!(
+                "S2 has refused 2 AppendEntries since 0.205s, each with entry 8 of term 1 before the new ones: {helps}"
+            );
+            assert!(run.why().1.contains(&payload), "{}", run.why().1);
+        }
+    }
+
+    /// Shows that the diagnosis explains a correct leader that cannot commit an older term's entry until it gets a new
+    /// command. That happens when all clients wait at other servers.
+    #[test]
+    fn an_entry_of_an_earlier_term_waits_for_a_new_entry_3a() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 3, &[1, 1]).leads().commits(1).applied(1));
+        [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 3, id(1, 2)));
+        let waits = "a majority has entry 2, of term 1: it is committed with the first entry of term 3 (Leaders.4), and S0 \
+                     has appended no entry in that term";
+        run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
+        run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
+        run.expect_reason(
+            "NoProgress",
+            &["S0 leads term 3", "S1 has all of its log, and commits up to 0, where S0 commits 2"],
+        );
+        [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
+        let idle = "all of its log is committed everywhere, and it has appended no entry since 0.004s";
+        run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
+        run.shows(&view(S2, 3, &[1, 1, 2]).commits(2).applied(2));
+        let lost = "it lacks entry 3 of term 2, which S2 has from an earlier leader; that entry was never committed";
+        run.expect_reason("NoProgress", &["S0 leads term 3", lost]);
+        run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
+        assert_eq!(run.why().0, "NoProgress", "its applier may be at work");
+        run.cluster.moment += STALLED;
+        run.expect_reason(
+            "Stuck",
+            &["S1 knows that index 2 is committed, and its service was given nothing after index 1"],
+        );
+    }
+
+    #[test]
+    fn a_request_without_a_reply_that_is_never_sent_again_is_named_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1, 1, 1]).leads());
+        run.cluster.confirm(S0, S1, 1, id(1, 3));
+        run.shows(&view(S2, 1, &[1]));
+        run.replicates(10, id(0, 0), &[1], true);
+        let lost = append(1, S0, id(1, 1), &[1, 1]);
+        run.says(11, S0, S2, true, RaftMessage::AppendEntries(&lost));
+        let is_named = |run: &Run| run.why().1.contains("carried entry 2 to S2 at 0.25");
+        assert!(!is_named(&run), "its reply may yet come");
+        run.cluster.moment += STALLED;
+        run.replicates(12, id(1, 1), &[], true);
+        assert!(is_named(&run) && run.why().1.contains("S0 has not sent that entry again"), "{}", run.why().1);
+        let found = run.liveness.diagnose(&run.cluster.model, Duration::ZERO, run.cluster.moment, &ALL);
+        assert_eq!((found.server, found.peer, found.index), (Some(S0), Some(S2), Some(2)));
+        run.says(13, S0, S2, true, RaftMessage::AppendEntries(&lost));
+        assert!(!run.why().1.contains("again"), "{}", run.why().1);
+    }
+
+    #[test]
+    fn the_last_election_has_its_votes_and_refusals_2a() {
+        let mut run = Run::new();
+        run.shows(&view(S2, 2, &[1, 1]));
+        for (call, voter) in [(1, S1), (2, S2)] {
+            let (asked, reply) =
+                (request_vote(2, S0, id(1, 1)), raft_interface::RequestVoteReply { term: 2, granted: voter == S1 });
+            [true, false]
+                .into_iter()
+                .for_each(|leaves| run.says(call, S0, voter, leaves, RaftMessage::RequestVote(&asked)));
+            [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, RaftMessage::Vote(&reply)));
+        }
+        let last = "S0 asked for votes in term 2: S1 votes for it; S2 refuses it, having a more up-to-date log";
+        run.expect_reason("NoLeader", &["a server became a candidate once, in term 2", last]);
+    }
+
+    #[test]
+    fn a_silent_leader_is_reported_2a() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[]).leads());
+        run.says(1, S0, S1, true, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None);
+        run.cluster.moment += Duration::from_secs(1);
+        let silent = run.liveness.why_silent(S0, run.cluster.moment);
+        assert_eq!(silent.as_deref(), Some("it has sent no message since 0.054s, and heartbeats wait for nothing"));
+        assert!(run.why().1.starts_with("S0 leads term 1\nit has sent S1 nothing since 0.054s"), "{}", run.why().1);
+        run.liveness.begin_life(S0);
+        assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None, "it has restarted");
+    }
+
+    #[test]
+    fn an_applied_entry_that_the_service_did_not_receive_is_reported_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S1, 1, &[1, 1]).commits(2).applied(2));
+        let reason = |received: &[Index]| Liveness::skipped_entry(&run.cluster.model, &[S0, S1], received);
+        assert_eq!(reason(&[0, 2, 0]), None);
+        let reason = reason(&[0, 1, 0]).expect("index 2 was skipped");
+        assert_eq!(reason.rule, "AllServers.1");
+        assert!(
+            reason.text.ends_with("up to index 2, and its service was given nothing after index 1"),
+            "{}",
+            reason.text
+        );
+    }
+
+    #[test]
+    fn a_request_may_have_an_earlier_time_than_the_reply_before_it() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1; 9]).leads());
+        run.replicates(10, id(1, 8), &[1], false);
+        run.cluster.moment -= Duration::from_millis(51); // As on OS threads.
+        run.replicates(11, id(1, 7), &[1], false);
+        assert!(run.why().1.contains("follows up to 0 ms after an answer"), "{}", run.why().1);
+    }
+}

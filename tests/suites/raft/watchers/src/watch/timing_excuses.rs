@@ -1,0 +1,40 @@
+//! Decides which findings do not count because their server was paused, or because its clock has drifted.
+//!
+//! A paused server misses every deadline, and afterwards finds its timers expired and its messages old. It must stay safe
+//! all the same, so safety violations always count.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+use crate::student::student;
+use testbed::check::{Class, Finding};
+
+/// The servers whose timing the rule checks do not judge, or did not judge for a while.
+#[derive(Debug, Default)]
+pub(super) struct TimingExcuses {
+    /// For each server that was paused, the time at which its last pause ended. `Duration::MAX` while it lasts.
+    pub(super) resumed: BTreeMap<ServerId, Duration>,
+    /// The servers whose clocks have drifted.
+    pub(super) drifted: BTreeSet<ServerId>,
+}
+
+impl TimingExcuses {
+    /// Returns true if the server was paused at some time from `since` on.
+    pub(super) fn was_paused(&self, server: ServerId, since: Duration) -> bool {
+        self.resumed.get(&server).is_some_and(|resumed| *resumed >= since)
+    }
+
+    /// Returns true if the finding is no safety violation, and is about a time in which its server could not be punctual.
+    /// That time lasts for one election timeout after a pause, since a timer that was set before may expire until then.
+    pub(super) fn cover(&self, finding: &Finding) -> bool {
+        let Some(server) = finding.node.map(ServerId).filter(|_| finding.class() != Class::Safety) else {
+            return false;
+        };
+        let is_near = |resumed: &Duration| {
+            finding.since.unwrap_or(finding.at) <= resumed.saturating_add(student().election_timeout().end)
+        };
+        self.drifted.contains(&server) || self.resumed.get(&server).is_some_and(is_near)
+    }
+}

@@ -1,0 +1,326 @@
+//! Checks that the leader of a term was granted the votes of a majority in that term (Candidates.2 and StaleReply,
+//! §5.2).
+//!
+//! A vote counts as given when it leaves. If it is lost, the candidate does not have it. So this
+//! check finds leaders for which too few servers voted, but not those that led without having
+//! received enough votes. If the votes of another term that arrived while it was a candidate would
+//! complete the majority, then the leader has counted those: StaleReply.
+//!
+//! A candidate with the votes of a majority must also lead. If it starts another election after a timeout, it demands
+//! more votes than it needs. Only the votes that it has certainly seen count for that (`late_replies.rs`).
+//!
+//! `one_vote_per_term.rs` checks that a server votes only once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raft_interface::{RoleName, ServerId, Term, View};
+
+use super::late_replies::Receipt;
+use super::server_map::ServerMap;
+use super::watcher::Watcher;
+use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
+use testbed::check::{Code, Finding};
+
+/// How long a candidate may take to count a vote that has arrived, since it may tally its votes only periodically. It
+/// is not blamed for ignoring a newer vote.
+const LATELY: Duration = Duration::from_millis(200);
+
+/// The watcher that counts the votes of each term, and reports a leader with too few or a candidate that ignores its
+/// majority.
+#[derive(Debug, Default)]
+pub struct Quorum {
+    /// For each term and candidate, the servers that have sent it their vote, whether or not the vote has arrived.
+    votes: BTreeMap<(Term, ServerId), BTreeSet<ServerId>>,
+    /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first
+    /// arrived.
+    received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
+    /// The late votes that are not in `received` yet, because their candidates may have given up those calls.
+    doubtful: Vec<DoubtfulVote>,
+    /// For each server, the term of its latest election, and the servers whose votes for another term have reached it
+    /// since. They show whether a leader has won by counting stale votes.
+    late: ServerMap<(Term, BTreeSet<ServerId>)>,
+    /// The term and id of each leader whose votes were already checked, so that each is checked only once.
+    leaders: BTreeSet<(Term, ServerId)>,
+}
+
+#[derive(Debug)]
+struct DoubtfulVote {
+    /// The term and the candidate.
+    election: (Term, ServerId),
+    voter: ServerId,
+    at: Duration,
+    receipt: Receipt,
+}
+
+impl Watcher for Quorum {
+    #[inline]
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+        if !self.doubtful.is_empty() {
+            self.note_view(view);
+        }
+        Ok(())
+    }
+
+    /// Checks that a server has a majority of votes as soon as its published state shows it as the leader. That may be
+    /// before it sends anything.
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        self.note_view(view);
+        if view.role == RoleName::Leader {
+            self.judge(model, view.term, view.server, moment)?;
+        }
+        if model.slack.is_some() { self.campaigns_again(model, diff, view, moment) } else { Ok(()) }
+    }
+
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves {
+            self.arrives(model, event);
+            return Ok(());
+        }
+        if let RaftMessage::RequestVote(args) = event.payload
+            && self.late.get(event.from).is_none_or(|(election, _)| *election < args.term)
+        {
+            self.late.insert(event.from, (args.term, BTreeSet::new()));
+        }
+        if let Some(vote) = model.vote(event) {
+            self.votes.entry(vote).or_default().insert(event.from);
+        }
+        if !event.is_a_leaders() {
+            return Ok(());
+        }
+        // This rests on the views too, since they decide which requests are pre-votes, and who is a member.
+        self.judge(model, event.term(), event.from, event.at)
+    }
+}
+
+impl Quorum {
+    /// Counts the late votes whose threads have now taken their candidate's lock, and forgets those of past elections.
+    fn note_view(&mut self, view: &View) {
+        self.doubtful.retain_mut(|DoubtfulVote { election, voter, at, receipt }| {
+            receipt.note_view(view.server);
+            if *receipt == Receipt::Seen {
+                self.received.entry(*election).or_default().entry(*voter).or_insert(*at);
+                return false;
+            }
+            election.1 != view.server || election.0 == view.term
+        });
+    }
+
+    fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
+        if !self.leaders.insert((term, leader)) {
+            return Ok(());
+        }
+        // It may have given its own vote, and not sent it to any server yet.
+        let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
+        voters.insert(leader);
+        let votes = voters.len();
+        let own = model.in_force_before(leader);
+        let is_hidden = model.has_changes() && model.server(leader).last_view.is_none();
+        if is_hidden || own.by_majority(|server| voters.contains(&server)) {
+            return Ok(());
+        }
+        let finding = |code| Finding::of(code, leader, moment).term(term).actual(votes as u64).evidence([moment]);
+        if let Some((rule, how)) = model.miscount(leader, own, |server| voters.contains(&server)) {
+            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("wins term {term} {how}")));
+        }
+        if let Some((_, late)) = self.late.get(leader).filter(|(election, _)| *election == term) {
+            voters.extend(late);
+        }
+        let count = own.configuration.members().count();
+        let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
+        Err(if own.by_majority(|server| voters.contains(&server)) {
+            finding(Code::StaleVotesCounted)
+                .detail("; with votes of another term, which came while it was a candidate, it would be a majority")
+        } else {
+            finding(Code::TooFewVotes)
+        })
+    }
+
+    /// Checks a server that starts an election. Reports it if it already had a majority of votes in its previous
+    /// election, or if it has not incremented its term.
+    fn campaigns_again(
+        &self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Finding> {
+        let View { server: me, role, term: next, .. } = *view;
+        let Some(LastView { role: before, term, .. }) = diff.before else { return Ok(()) };
+        let is_its_own = |vote: Option<ServerId>| vote == Some(me) && !self.leaders.contains(&(next, me));
+        if (before, role, next) == (RoleName::Follower, RoleName::Candidate, term) && !is_its_own(view.voted_for) {
+            return Err(Finding::of(Code::CandidateInOldTerm, me, moment).term(term).evidence([moment]));
+        }
+        let has_led = self.leaders.contains(&(term, me));
+        if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 || has_led {
+            return Ok(());
+        }
+        let mut in_time = self.received.get(&(term, me)).cloned().unwrap_or_default();
+        in_time.retain(|_, when| *when + LATELY <= moment);
+        let count = in_time.len() + 1;
+        let has_won = model.in_force(me).by_majority(|server| server == me || in_time.contains_key(&server));
+        let Some(last) = in_time.into_values().max().filter(|_| has_won) else { return Ok(()) };
+        if model.has_changes() {
+            let (rule, why) = model.other_configuration(me);
+            let finding = Finding::of(Code::MemberNeglected, me, moment).rule(rule).term(next).evidence([last, moment]);
+            let subject = format!("begins another election, and had a majority in term {term}");
+            return Err(finding.subject(subject).detail(format!("; {why}")));
+        }
+        let subject = format!("{count} of {} votes in term {term}, its own included", model.count());
+        let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
+        let why = format!(", the last at {}: a candidate with a majority becomes the leader", at(last));
+        Err(finding.since(last).detail(why).evidence([last, moment]))
+    }
+
+    /// Records a granted vote when its reply reaches the candidate. A vote for another term than that of the
+    /// candidate's latest election is noted as stale.
+    fn arrives(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        let RaftMessage::Vote(reply) = event.payload else { return };
+        let Some(asked) = model.asked(event.call).map(|asked| asked.term()).filter(|_| reply.granted) else { return };
+        let is_candidate = |last_view: LastView| (last_view.role, last_view.term) == (RoleName::Candidate, reply.term);
+        if asked == reply.term && model.server(event.to).last_view.is_some_and(is_candidate) {
+            let election = (asked, event.to);
+            match Receipt::of(model, event) {
+                Receipt::Seen => _ = self.received.entry(election).or_default().entry(event.from).or_insert(event.at),
+                receipt => self.doubtful.push(DoubtfulVote { election, voter: event.from, at: event.at, receipt }),
+            }
+        }
+        if let Some((election, late)) = self.late.get_mut(event.to)
+            && asked != *election
+        {
+            late.insert(event.from);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::Watcher;
+    use crate::watch::test_fixtures::message_event;
+    use crate::watch::test_fixtures::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
+    use raft_interface::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
+    use testbed::check::Violation;
+
+    /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
+    fn led_with(voters: &[u32]) -> Result<(), Violation> {
+        let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
+        let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
+        let vote = RequestVoteReply { term: 3, granted: true };
+        watcher.hear(&model, &message_event(0, 1, true, RaftMessage::RequestVote(&asks)))?;
+        for voter in voters {
+            watcher.hear(&model, &message_event(*voter, 0, true, RaftMessage::Vote(&vote)))?;
+        }
+        let heartbeat = AppendEntriesArgs {
+            term: 3,
+            leader: ServerId(0),
+            prev: EntryId::default(),
+            entries: Vec::new(),
+            leader_commit: 0,
+        };
+        watcher.hear(&model, &message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat)))
+    }
+
+    /// Plays an election of the candidate S0 in term 3, and returns the error message if S0 ignores a majority of
+    /// votes. `voters` has each voter, and the time in ms at which its vote arrives. S0 then publishes the state
+    /// `then`, and one second after the election began the state `last`.
+    fn goes_on(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
+        let mut cluster = Cluster::new(servers);
+        cluster.publish(&campaigns(3));
+        let (mut watcher, begun) = (Quorum::default(), cluster.moment);
+        for (voter, millis) in voters {
+            let call = cluster.ask(S0, *voter, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+            cluster.moment = begun + Duration::from_millis(*millis);
+            watcher
+                .hear(
+                    &cluster.model,
+                    &cluster.message_event(call, *voter, S0, false, RaftMessage::Vote(&test_fixtures::vote(3))),
+                )
+                .unwrap();
+        }
+        cluster.publish(then);
+        cluster.moment = begun + Duration::from_secs(1);
+        let diff = cluster.publish(last);
+        let finding = watcher.campaigns_again(&cluster.model, &diff, last, cluster.moment).err()?;
+        assert_eq!(finding.code, Code::MajorityNotUsed);
+        Some(finding.message())
+    }
+
+    fn campaigns(term: Term) -> View {
+        View { role: RoleName::Candidate, ..view(S0, term, &[]) }
+    }
+
+    #[test]
+    fn a_candidate_with_a_majority_leads_2a() {
+        let again = |servers, voters: &[(ServerId, u64)]| goes_on(servers, voters, &campaigns(3), &campaigns(4));
+        let message = again(3, &[(S1, 5)]).expect("two of three are a majority");
+        assert!(message.contains("and was given 2 of 3 votes in term 3, its own included, the last at "), "{message}");
+        assert!(again(3, &[(S1, 5), (S2, 5), (S1, 9)]).unwrap().contains("3 of 3 votes"));
+        assert_eq!(again(3, &[]), None, "it has its own");
+        assert_eq!(again(5, &[(S1, 5)]), None, "it takes three of five");
+        assert_eq!(again(3, &[(S1, 900)]), None, "it came too late");
+        assert!(again(3, &[(S1, 5), (S1, 900)]).is_some(), "it came twice");
+        let one = [(S1, 5)];
+        assert_eq!(goes_on(3, &one, &view(S0, 4, &[]), &campaigns(5)), None, "it has heard of a later term meanwhile");
+        assert_eq!(goes_on(3, &one, &campaigns(3), &campaigns(5)), None, "term 4 was won or lost meanwhile");
+        assert_eq!(goes_on(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
+    }
+
+    /// A leader's votes are checked as soon as it publishes its new role, before it sends anything. A vote counts even
+    /// if the voter's reply carries a later term.
+    #[test]
+    fn a_leader_is_judged_by_its_first_view_2a() {
+        for (voters, rule) in [(&[][..], Some("Candidates.2")), (&[S1], None)] {
+            let mut cluster = Cluster::new(3);
+            let mut watcher = Quorum::default();
+            for voter in voters {
+                let call = cluster.ask(S0, *voter, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+                watcher
+                    .hear(
+                        &cluster.model,
+                        &cluster.message_event(call, *voter, S0, true, RaftMessage::Vote(&test_fixtures::vote(4))),
+                    )
+                    .unwrap();
+            }
+            let leads = view(S0, 3, &[]).leads();
+            assert_eq!(cluster.show(&mut watcher, &leads).err().and_then(|broken| broken.rule), rule);
+            cluster.show(&mut watcher, &leads).unwrap(); // Each leader is judged once.
+        }
+    }
+
+    #[test]
+    fn a_leader_has_the_votes_of_a_majority_2a() {
+        led_with(&[1, 2]).unwrap();
+        led_with(&[1, 2, 3, 4]).unwrap();
+        for voters in [&[][..], &[1], &[1, 1, 1]] {
+            let broken = led_with(voters).unwrap_err();
+            assert_eq!(broken.rule, Some("Candidates.2"), "{voters:?}");
+        }
+        let expected = "S0 leads term 3 at 0.000s, and was given 2 of 5 votes in it, its own included";
+        assert_eq!(led_with(&[1]).unwrap_err().message, expected);
+    }
+
+    #[test]
+    fn a_late_vote_counts_only_if_its_thread_takes_the_lock_2a() {
+        let is_reported = |takes_lock: bool| {
+            let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+                let mut cluster = Cluster::new(3);
+                let mut watcher = Quorum::default();
+                cluster.publish(&campaigns(3));
+                let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+                cluster.moment += Duration::from_millis(250);
+                let vote = test_fixtures::vote(3);
+                let reply = cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&vote));
+                watcher.hear(&cluster.model, &reply).unwrap();
+                if takes_lock {
+                    watcher.repeats(&cluster.model, &campaigns(3), cluster.moment).unwrap();
+                }
+                cluster.moment += Duration::from_millis(240);
+                let diff = cluster.publish(&campaigns(4));
+                watcher.campaigns_again(&cluster.model, &diff, &campaigns(4), cluster.moment).is_err()
+            });
+            outcome.result.unwrap()
+        };
+        assert!(is_reported(true) && !is_reported(false));
+    }
+}

@@ -1,0 +1,170 @@
+//! Defines `Watcher`, the trait of the checkers that each follow a run's events and check one rule of the paper.
+//!
+//! A watcher keeps the table that it needs and implements the events that it judges by; the others do nothing.
+//! `all_watchers!` lists the watchers. If one event breaks several rules, the order of that list decides which is
+//! reported: the one that explains the others.
+//!
+//! Knowledge about the servers, without judgement, is in `cluster_model.rs`.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, ServerId, Settings, View};
+
+use super::{
+    ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
+    Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
+    commit_durability, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership,
+    message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking, term_and_index_regression,
+    unjustified_refusals,
+};
+use testbed::check::Finding;
+
+/// A checker that receives each event of a run, and returns a `Finding` if the event breaks its rule.
+///
+/// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
+/// finding of another class first if the event has both.
+///
+/// `model` has what the servers have shown so far, this event included, unless a method's comment
+/// differs.
+pub(crate) trait Watcher: Debug + Send {
+    /// Turns on this watcher's more thorough checks. They compare everything that a server tells other servers with
+    /// what it would find on its disk after a restart.
+    fn thorough(&mut self) {}
+
+    /// Called just before a server crashes.
+    fn crashes(&mut self, _server: ServerId) {}
+
+    /// Called when a server starts or restarts. `model` still describes the server as it was before.
+    fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
+
+    /// Called when a server first publishes its state after a start. `model` still has the log from before the restart.
+    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Finding> {
+        Ok(())
+    }
+
+    /// Called as time passes, so that the watcher can report a server that has missed a deadline before the time
+    /// `moment`.
+    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
+        Ok(())
+    }
+
+    /// Called when a server publishes the same state again, as most critical sections do. Only its election deadline
+    /// may differ.
+    #[inline]
+    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
+        self.check_due(model, moment)
+    }
+
+    /// Called when a server publishes a view of its state that differs from its last one.
+    fn observe(
+        &mut self,
+        _model: &ClusterModel,
+        _diff: &ViewDiff,
+        _view: &View,
+        _moment: Duration,
+    ) -> Result<(), Finding> {
+        Ok(())
+    }
+
+    /// Called when a Raft message leaves its sender, and again when it arrives.
+    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Finding> {
+        Ok(())
+    }
+
+    /// Called when a server sends or receives a message of an RPC that is not in the paper, such as a pre-vote.
+    fn other_call(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
+
+    /// Called when a leader that transfers leadership tells `server` to start an election at once (§3.10 of the
+    /// thesis).
+    fn timeout_now(&mut self, _server: ServerId) {}
+
+    /// Called after a server's disk was synced.
+    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
+        Ok(())
+    }
+
+    /// Called when a service has passed its snapshot up to `index` to `server`, and that call has returned.
+    fn given_snapshot(&mut self, _model: &ClusterModel, _server: ServerId, _index: Index, _moment: Duration) {}
+
+    /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
+    fn applies(
+        &mut self,
+        _model: &ClusterModel,
+        _server: ServerId,
+        _id: EntryId,
+        _moment: Duration,
+    ) -> Result<(), Finding> {
+        Ok(())
+    }
+}
+
+/// Generates the struct `AllWatchers` from a list of watchers, and the macro `for_each_watcher!`, which runs a
+/// statement for each. Unlike a loop over trait objects, this costs nothing for the many watchers that ignore an event.
+macro_rules! all_watchers {
+    ($($field:ident: $watcher:ty $(where $is_asked:ident)?,)*) => {
+        /// All watchers of one Raft group.
+        #[derive(Debug, Default)]
+        pub(super) struct AllWatchers {
+            $(pub(super) $field: $watcher,)*
+        }
+
+        macro_rules! for_each_watcher {
+            ($watchers:expr, |$each:ident| $statement:expr) => {
+                if let Some(all) = &mut $watchers.watchers {
+                    $(if true $(&& $watchers.model.$is_asked())? {
+                        let $each = &mut all.$field;
+                        $statement;
+                    })*
+                }
+            };
+        }
+        pub(super) use for_each_watcher;
+    };
+}
+
+// The watchers are asked in this order. They judge a server's role, what it forgot, its log, its messages, its beliefs
+// about others, and the commits that follow from them; and at the end, what came too late. A watcher without a
+// condition is also asked in a run that goes on past a violation, where it tells how near the run comes to harm. The
+// harm itself is left to `outside_witness.rs`.
+all_watchers! {
+    senders: message_rules::Senders where is_intact,
+    monotone: term_and_index_regression::Monotone where is_intact,
+    applied_terms: applied_terms::AppliedTerms where is_intact,
+    one_vote_per_term: OneVotePerTerm where is_intact,
+    membership: membership::Membership where is_intact,
+    election_safety: ElectionSafety where is_intact,
+    quorum: Quorum,
+    log_rules: log_rules::LogRules where is_intact,
+    replies: message_rules::Replies where is_intact,
+    persisted: Persisted where is_intact,
+    restored_log: restored_log::RestoredLog where is_intact,
+    recovery_check: RecoveryCheck where is_intact,
+    log_matching: LogMatching where is_intact,
+    leader_completeness: leader_completeness::LeaderCompleteness,
+    match_index: match_index::MatchIndex where is_intact,
+    committed: Committed where is_intact,
+    commit_safety: commit_durability::Electable,
+    refusals: unjustified_refusals::Refusals where is_intact,
+    role_transitions: needless_step_down::RoleTransitions where judges_time,
+    heartbeats: heartbeats::Heartbeats where judges_time,
+    step_down: StepDown where judges_time,
+    send_deadline: SendDeadline where judges_time,
+    terms: Terms where judges_time,
+    election_timeout: ElectionTimeout where judges_time,
+    timers: overdue_elections::Timers where judges_time,
+    apply_progress: ApplyProgress where judges_time,
+    batch_limit: batch_limit::BatchLimit where is_intact,
+    backtracking: slow_backtracking::Backtracking where judges_script,
+    ignored_snapshots: ignored_snapshots::IgnoredSnapshots where judges_script,
+}
+
+impl AllWatchers {
+    pub(super) fn new(servers: usize, settings: Settings) -> Self {
+        Self {
+            recovery_check: RecoveryCheck::new(servers, settings, labsim::seed().unwrap_or_default()),
+            batch_limit: batch_limit::BatchLimit(settings.batch_entries),
+            ..Self::default()
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Adapts a server, a clerk and a lock to the traits through which the tests call them. The parent module says whose
+//! programs these are.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use labrpc::{ClientEnd, Service};
+use single_tests::student::{Answer, Clerk, Lock, Programs};
+
+use super::programs::{self, KeyValue, PutError, Version, Versioned};
+
+pub(super) struct Adapter;
+
+/// The student's clerk or lock, adapted for the tests.
+struct ForTests<T>(T);
+
+/// A clerk of the tests, which records its calls, adapted for the student's lock.
+struct ForLock(Box<dyn Clerk>);
+
+impl Programs for Adapter {
+    fn server(&self) -> (Arc<dyn Debug + Send + Sync>, Service) {
+        let server = programs::Server::new();
+        let service = server.service();
+        (server, service)
+    }
+
+    fn clerk(&self, server: ClientEnd) -> Box<dyn Clerk> {
+        Box::new(ForTests(programs::Clerk::new(server)))
+    }
+
+    fn lock(&self, clerk: Box<dyn Clerk>, name: &str) -> Box<dyn Lock> {
+        Box::new(ForTests(programs::Lock::new(Box::new(ForLock(clerk)), name)))
+    }
+}
+
+impl Clerk for ForTests<programs::Clerk> {
+    fn get(&mut self, key: &str) -> Answer {
+        KeyValue::get(&mut self.0, key).map_or(Answer::Missing, |found| Answer::Found(found.value, found.version))
+    }
+
+    fn put(&mut self, key: &str, value: &str, version: u64) -> Answer {
+        match KeyValue::put(&mut self.0, key, value, version) {
+            Ok(()) => Answer::Stored,
+            Err(PutError::NoKey) => Answer::NoKey,
+            Err(PutError::WrongVersion) => Answer::WrongVersion,
+            Err(PutError::Maybe) => Answer::Maybe,
+        }
+    }
+}
+
+impl KeyValue for ForLock {
+    fn get(&mut self, key: &str) -> Option<Versioned> {
+        let Answer::Found(value, version) = self.0.get(key) else { return None };
+        Some(Versioned { value, version })
+    }
+
+    fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), PutError> {
+        match self.0.put(key, value, version) {
+            Answer::Stored => Ok(()),
+            Answer::NoKey => Err(PutError::NoKey),
+            Answer::WrongVersion => Err(PutError::WrongVersion),
+            Answer::Maybe => Err(PutError::Maybe),
+            Answer::Found(..) | Answer::Missing => unreachable!("only a get has this answer"),
+        }
+    }
+}
+
+impl Lock for ForTests<programs::Lock> {
+    fn acquire(&mut self) {
+        self.0.acquire();
+    }
+
+    fn release(&mut self) {
+        self.0.release();
+    }
+}

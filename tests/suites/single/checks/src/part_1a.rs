@@ -1,0 +1,270 @@
+//! Tests lab part 1A: one server with versioned puts, and a clerk that calls it over a network that loses messages.
+
+use std::collections::BTreeMap;
+
+use labsim::rand::Stream;
+use labsim::time::Duration;
+use linear::versioned::Answer::{Found, Maybe, NoKey, Stored, WrongVersion};
+
+use grading::harness::Lab;
+use grading::suites::{LabTest, PART_1A, Setup, test};
+use testbed::Leg;
+use testbed::check::{Code, Finding};
+
+use crate::server::{Client, RecordedClerk, SingleServer, lose_first};
+use crate::student::Clerk;
+
+/// The setup of a test that starts the single server itself, on a network that loses nothing.
+pub(crate) const RELIABLE: Setup = Setup::TESTBED;
+/// The same setup on the course's unreliable network.
+pub(crate) const UNRELIABLE: Setup = Setup::UNRELIABLE_TESTBED;
+/// The setup of an adversary, which gets as many seeds as those of the other parts.
+pub(crate) const ADVERSARY: Setup = Setup::ADVERSARY_TESTBED;
+
+/// The most bytes by which the server's `Debug` text may grow while its keys stay the same. A few counters fit in.
+const GROWTH_BYTES_MAX: usize = 200;
+
+/// The tests of lab part 1A (one server).
+pub(crate) const TESTS: &[LabTest] = &[
+    test(PART_1A, "reliable_put_1a", RELIABLE, versions).shows("a put takes effect only at the version of its key"),
+    test(PART_1A, "racing_puts_1a", RELIABLE, |lab| race(lab, 10, 25))
+        .shows("of the clients that put at one version, exactly one succeeds"),
+    test(PART_1A, "memory_1a", RELIABLE, memory).shows("the server remembers nothing about its clients"),
+    test(PART_1A, "lossy_put_1a", UNRELIABLE, lossy_put)
+        .shows("a put takes effect at most once, and says Maybe only in doubt"),
+    test(PART_1A, "adversary_1a", ADVERSARY, |lab| against_adversary(lab, random_calls))
+        .shows("clients against an adversary that loses, delays and duplicates"),
+];
+
+/// Starts the server, and runs `task` with a clerk of its only client.
+pub(crate) fn with_clerk(lab: &Lab, task: fn(&Client, &mut RecordedClerk)) {
+    SingleServer::start(lab).client().run(move |client| task(client, &mut client.clerk()));
+}
+
+pub(crate) fn create(clerk: &mut RecordedClerk, key: &str, value: &str) {
+    clerk.expect_put(key, value, 0, &Stored, "version 0 creates a missing key");
+}
+
+/// Shows each row of the handout's table. The course calls this test ReliablePut.
+pub(crate) fn versions(lab: &Lab) {
+    with_clerk(lab, |_, clerk| {
+        create(clerk, "k", "one");
+        clerk.expect_get("k", Some(("one", 1)));
+        clerk.expect_put("k", "again", 0, &WrongVersion, "the key has version 1");
+        clerk.expect_put("k", "early", 2, &WrongVersion, "the key has version 1");
+        clerk.expect_get("k", Some(("one", 1)));
+
+        // An empty value is a value like any other.
+        clerk.expect_put("k", "", 1, &Stored, "the key has version 1");
+        clerk.expect_put("k", "", 1, &WrongVersion, "the key has version 2");
+        clerk.expect_get("k", Some(("", 2)));
+
+        clerk.expect_put("other", "one", 1, &NoKey, "the key does not exist");
+        clerk.expect_get("other", None);
+        create(clerk, "other", "one");
+        clerk.expect_get("other", Some(("one", 1)));
+    });
+}
+
+/// Shows that each version of a key has one successful put, although all clients put at the version that they have seen
+/// last. The course calls this test PutConcurrentReliable.
+pub(crate) fn race(lab: &Lab, clients: usize, turns: u64) {
+    let server = SingleServer::start(lab);
+    let racer = move |client: &Client| {
+        let (mut clerk, mut version) = (client.clerk(), 0);
+        for turn in (0..turns).filter(|turn| client.keeps_turn(*turn, "puts and gets")) {
+            clerk.put("k", &format!("C{}.{turn}", client.number()), version);
+            if let Found(_, found) = clerk.get("k") {
+                version = found;
+            }
+        }
+    };
+    let clients = Vec::from_iter((0..clients).map(|_| server.client()));
+    let racers = Vec::from_iter(clients.iter().filter(|client| client.takes_part()).map(|client| client.spawn(racer)));
+    racers.into_iter().for_each(|racer| server.finish(racer));
+    clients[0].run(|client| client.clerk().get("k"));
+    server.judge_history();
+}
+
+/// Shows that the server does not grow while many clerks write to one key. The course calls this test
+/// MemPutManyClientsReliable, and needs 20,000 clerks for it because it measures the heap. This measure is exact.
+fn memory(lab: &Lab) {
+    const CLERKS: u64 = 500;
+    const VALUE_BYTES: usize = 100;
+
+    let server = SingleServer::start(lab);
+    let (client, empty) = (server.client(), server.state_size());
+    let value = |version: u64| format!("{version:x>VALUE_BYTES$}");
+    client.run(move |client| create(&mut client.clerk(), "k", &value(0)));
+    let before = server.state_size();
+    if before < empty + VALUE_BYTES {
+        let message =
+            format!("the `Debug` text of the server does not grow when it stores a value of {VALUE_BYTES} bytes");
+        server.end(Finding::quoting(Code::ServerStateHidden, message));
+    }
+
+    for version in 1..=CLERKS {
+        client.run(move |client| {
+            let mut clerk = client.clerk();
+            clerk.expect_put("k", "refused", 0, &WrongVersion, "the key exists");
+            clerk.expect_put("k", &value(version), version, &Stored, "the key has that version");
+            clerk.expect_get("k", Some((&value(version), version + 1)));
+        });
+        let growth = server.state_size().saturating_sub(before);
+        if growth > GROWTH_BYTES_MAX {
+            let message = format!(
+                "the server has grown by {growth} bytes while {version} clerks replaced the value of one key; \
+                 {GROWTH_BYTES_MAX} are allowed"
+            );
+            server.end(Finding::quoting(Code::ServerGrows, message));
+        }
+    }
+}
+
+/// Shows that a put which has ended in doubt has taken effect exactly once if no other client writes. The course calls
+/// this test UnreliableNet. Scripted losses come first, so that no seed misses them.
+fn lossy_put(lab: &Lab) {
+    const PUTS: u64 = 100;
+
+    let server = SingleServer::start(lab);
+    let [client, rival] = [server.client(), server.client()];
+    server.network().set_reliable(true);
+    let script = |round, what: &str, script: fn(&Client, &mut RecordedClerk)| {
+        if server.plays(round, || format!("the test loses {what}")) {
+            client.run(move |client| script(client, &mut client.clerk()));
+        }
+    };
+    script(0, "requests", lost_requests);
+    script(1, "the reply to a successful put", lost_replies);
+    script(2, "the reply to a refused put", certain_refusals);
+    if server.plays(3, || "a rival writes the same value".to_owned()) {
+        same_value(&client, &rival);
+    }
+
+    server.network().set_reliable(false);
+    client.run(|client| {
+        let (mut clerk, mut version) = (client.clerk(), 0);
+        for turn in (0..PUTS).filter(|turn| client.keeps_turn(*turn, "puts and gets")) {
+            let value = format!("value {turn}");
+            if clerk.put("k", &value, version) == Maybe {
+                // The put has taken effect, so no other value may take its place.
+                clerk.put("k", "too late", version);
+            }
+            version += 1;
+            if clerk.get("k") != Found(value.clone(), version) {
+                client.server().judge_history();
+                client
+                    .server()
+                    .blame_last_call(Code::WrongAnswer, &format!("and has to return {}", Found(value, version)));
+            }
+        }
+    });
+    server.judge_history();
+}
+
+/// Shows that a clerk repeats a call whose requests are lost, and is then certain of its success.
+pub(crate) fn lost_requests(client: &Client, clerk: &mut RecordedClerk) {
+    let loss = lose_first(Leg::Request).lasting(Duration::from_secs(2));
+    client.disturb_next_put(loss.clone());
+    clerk.expect_put("a", "one", 0, &Stored, "only requests were lost, and the server has accepted the last try");
+    for loss in [loss, lose_first(Leg::Reply)] {
+        client.disturb_next_get(loss.clone());
+        clerk.expect_get("a", Some(("one", 1)));
+    }
+}
+
+/// Shows that a put whose reply is lost takes effect once, and returns `Maybe`.
+pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
+    // A clerk may need several RPCs for a put, so it may be a later reply that matters. A report is about the last put.
+    const REPLIES_BEFORE_THE_LOSS: [u32; 5] = [0, 1, 2, 3, 0];
+
+    for (version, after) in (0..).zip(REPLIES_BEFORE_THE_LOSS) {
+        client.disturb_next_put(lose_first(Leg::Reply).skip(after.into()));
+        let value = format!("value {}", version + 1);
+        let answer = clerk.put("b", &value, version);
+        client.server().judge_history();
+        if answer == Maybe {
+            return clerk.expect_get("b", Some((&value, version + 1)));
+        }
+    }
+    let reason = "although the reply to its first try was lost; the server has to refuse the second try, and the clerk \
+                  has to return Maybe";
+    client.server().blame_last_call(Code::MaybeMissing, reason);
+}
+
+/// Shows that a clerk reports a refusal where there is no doubt, also after a call that was in doubt.
+pub(crate) fn certain_refusals(client: &Client, clerk: &mut RecordedClerk) {
+    client.disturb_next_put(lose_first(Leg::Reply));
+    clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no try has taken effect");
+    create(clerk, "c", "one");
+    clerk.expect_put("c", "two", 0, &WrongVersion, "the key has version 1");
+}
+
+/// Shows that a clerk does not take another client's write of the same value for its own.
+fn same_value(client: &Client, rival: &Client) {
+    let server = client.server();
+    client.disturb_next_put(lose_first(Leg::Request).lasting(Duration::from_millis(200)));
+    let puts = [client, rival].map(|client| client.spawn(|client| client.clerk().put("d", "same", 0)));
+    puts.into_iter().for_each(|put| _ = server.finish(put));
+    server.judge_history();
+}
+
+/// Runs `work` on a few clients while their links get random faults, in several rounds. The faults end with each round,
+/// and all clients then have to finish. `work` gets the number of its round, and a random stream.
+pub(crate) fn against_adversary(lab: &Lab, work: fn(&Client, u64, Stream)) {
+    const ROUNDS: u32 = 4;
+    const FAULT_STEPS: u32 = 8;
+
+    let server = SingleServer::start(lab);
+    let clients = Vec::from_iter((0..2 + server.below(3)).map(|_| server.client()));
+    let takers = Vec::from_iter(clients.iter().filter(|client| client.takes_part()));
+    for round in server.rounds(ROUNDS).map(u64::from) {
+        let start = |client: &&Client| {
+            let draws = Stream::new(labsim::seed().unwrap_or_default(), "work", client.number(), round);
+            client.spawn(move |client| work(client, round, draws))
+        };
+        clients.iter().for_each(Client::add_random_fault);
+        let tasks = Vec::from_iter(takers.iter().map(start));
+        for _ in 0..FAULT_STEPS {
+            server.run_for(Duration::from_millis(10 + server.below(200)));
+            clients.iter().for_each(Client::add_random_fault);
+        }
+
+        clients.iter().for_each(Client::repair_links);
+        tasks.into_iter().for_each(|task| server.finish(task));
+        server.judge_history();
+    }
+}
+
+/// Makes random calls on two keys. Each put names a version that this client has seen, since a late copy of a put with
+/// a higher version could take effect after its refusal.
+fn random_calls(client: &Client, round: u64, mut draws: Stream) {
+    const TURNS: u64 = 20;
+
+    let (mut clerk, mut seen) = (client.clerk(), BTreeMap::<&str, u64>::new());
+    // Every other round begins with keys that do not exist.
+    let keys = ["x", "y"].map(|letter| format!("{letter}{}", round / 2));
+    for turn in (0..TURNS).map(|turn| round * TURNS + turn) {
+        let (key, kind) = (&keys[usize::from(draws.chance(0.25))], draws.below(8));
+        let pause = Duration::from_millis(20 * draws.below(4));
+        if !client.keeps_turn(turn, &format!("{} {key}", if kind < 3 { "gets" } else { "puts" })) {
+            continue;
+        }
+        let version = seen.entry(key).or_default();
+        let own = format!("C{}.{turn}", client.number());
+        let answer = match kind {
+            0..3 => clerk.get(key),
+            3 => clerk.put(key, &own, version.saturating_sub(1)),
+            4 => clerk.put(key, "same", *version),
+            _ => clerk.put(key, &own, *version),
+        };
+        match answer {
+            Found(_, found) => *version = found,
+            Stored => *version += 1,
+            _ => {}
+        }
+        client.server().run_for(pause);
+    }
+    client.server().run_for(Client::STRAGGLER_TIME);
+    keys.iter().for_each(|key| _ = clerk.get(key));
+}

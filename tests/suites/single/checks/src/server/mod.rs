@@ -1,0 +1,159 @@
+//! Runs a student's single key-value server with its clerks and locks (parts 1A and 1B), and judges their calls.
+//!
+//! Students design the messages, so the tests never look into one. They see what each call of a clerk or a lock
+//! returns, and which of its requests got a reply.
+//!
+//! | file | has |
+//! |---|---|
+//! | `ledger.rs` | what the tests know of a run: unanswered requests, and the holders of locks |
+//! | `history.rs` | searches in the history of the calls |
+//! | `clerks.rs` | clients, and clerks whose calls are recorded and checked |
+//! | `locks.rs` | locks whose holders are watched |
+//! | `faults.rs` | lost, late and duplicated messages, and cut links |
+//!
+//! Boundary: knows the testbed and the student's interface. Knows no Raft and no particular test.
+
+mod clerks;
+mod faults;
+mod history;
+mod ledger;
+mod locks;
+
+use std::fmt::Debug;
+use std::ops::Deref;
+use std::sync::{Arc, OnceLock};
+
+use labrpc::{CallPhase, ObservedMessage};
+use labsim::time::Duration;
+use linear::versioned::{self, Answer, Call};
+use parking_lot::Mutex;
+
+pub(crate) use self::clerks::{Client, RecordedClerk};
+pub(crate) use self::faults::lose_first;
+use self::history::{for_checker, last_puts, may_write};
+use self::ledger::Ledger;
+pub(crate) use self::locks::WatchedLock;
+use crate::student::{Programs, programs};
+use testbed::check::{Code, Finding};
+use testbed::events;
+use testbed::{ClientHandle, Clients, Group, Testbed};
+
+/// How long a call of a clerk or a lock may go without progress while the network works. The handouts state it.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// A student's server on a testbed. Clones refer to the same server.
+#[derive(Clone)]
+pub(crate) struct SingleServer {
+    group: Group,
+    programs: &'static dyn Programs,
+    state: Arc<dyn Debug + Send + Sync>,
+    ledger: Arc<Mutex<Ledger>>,
+    /// The calls of all clerks.
+    clerks: Clients<Call, Answer>,
+    /// The calls of all locks, such as `acquire("a")`.
+    locks: Clients<String, &'static str>,
+}
+
+impl Deref for SingleServer {
+    type Target = Group;
+
+    fn deref(&self) -> &Group {
+        &self.group
+    }
+}
+
+impl SingleServer {
+    /// Starts the server, as `S0`, on a testbed that has no other servers.
+    pub(crate) fn start(testbed: &Testbed) -> Self {
+        let Some(programs) = programs() else {
+            let advice = "this workspace lacks the crate of this part; commit, and then add it: lab starter . --update";
+            testbed.end(Finding::quoting(Code::HarnessFault, advice))
+        };
+        let started = Arc::new(OnceLock::new());
+        let slot = Arc::clone(&started);
+        let group = testbed.only_group(1, move |_| {
+            let (state, service) = programs.server();
+            slot.get_or_init(|| (state, Vec::from_iter(service.names())));
+            service
+        });
+        let (state, methods) = started.get().cloned().expect("the server has started");
+        let ledger = Arc::<Mutex<Ledger>>::default();
+        let (weak, observed) = (testbed.weak(), Arc::clone(&ledger));
+        testbed.network().set_long_delays(false);
+        testbed.network().observe(move |message| {
+            if message.moment == CallPhase::RequestArrives {
+                return faults::gather_requests();
+            }
+            let Some(testbed) = weak.get() else { return };
+            check_method(&testbed, message, &methods);
+            if let Some(client) = testbed.client_number(message.caller) {
+                let diversion = {
+                    let state = &mut observed.lock().clients[client];
+                    state.tries.note(message);
+                    state.faults.diversion(client as u64, message)
+                };
+                if let Some(diversion) = diversion {
+                    testbed.network().divert(message.call, message.moment, diversion);
+                }
+            }
+        });
+        Self { clerks: Clients::new(testbed), locks: Clients::new(testbed), group, programs, state, ledger }
+    }
+
+    /// Returns the length of the server's `Debug` text, which stands for its memory.
+    pub(crate) fn state_size(&self) -> usize {
+        let state = Arc::clone(&self.state);
+        self.node(0).visit(move || format!("{state:?}").len()).expect("the server never crashes")
+    }
+
+    /// Waits for a client's task, and returns its result. The network must work by now, since a call that makes no
+    /// progress for [`PATIENCE`] fails the run.
+    pub(crate) fn finish<T>(&self, task: ClientHandle<T>) -> T {
+        let begun = labsim::elapsed();
+        self.wait_for(task, || {
+            if labsim::elapsed() >= begun + PATIENCE {
+                self.check_clerks_return();
+                self.check_locks_progress();
+            }
+        })
+    }
+
+    /// Ends the run unless the calls so far are linearizable.
+    pub(crate) fn judge_history(&self) {
+        let history = Vec::from_iter(self.clerks.history().iter().map(for_checker));
+        let Some(breach) = versioned::check(&history) else {
+            return events::checks(|| format!("{} calls are linearizable", history.len()));
+        };
+        let concealed =
+            breach.refused_writers.iter().copied().find(|put| self.ledger.lock().repeated_calls.contains(put));
+        let finding = match concealed {
+            Some(put) => {
+                let message = format!("{}, although an earlier try of that put has taken effect", history[put]);
+                Finding::quoting(Code::RefusedPutTookEffect, message)
+            }
+            None => Finding::quoting(Code::NotLinearizable, breach.message),
+        };
+        let cited = [Some(breach.bad), concealed.or(breach.other)].into_iter().flatten();
+        self.end_in_any_case(finding.evidence(cited.map(|call| self.clerks.history()[call].moment())));
+    }
+
+    /// Ends the run with a finding about the last call of a clerk, in a test that makes one call at a time.
+    pub(crate) fn blame_last_call(&self, code: Code, reason: &str) -> ! {
+        let history = self.clerks.history();
+        let last = history.last().expect("a clerk has made a call");
+        let finding = Finding::quoting(code, format!("{}, {reason}", for_checker(last)));
+        let finding = finding.evidence(last_puts(&history, last, 2, may_write).into_iter().chain([last.moment()]));
+        drop(history);
+        self.end_in_any_case(finding)
+    }
+}
+
+/// Ends the run if a request names a method that the server lacks. A clerk would otherwise repeat it for ever.
+fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&str]) {
+    if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
+        let known =
+            if methods.is_empty() { "no methods".to_owned() } else { format!("only `{}`", methods.join("`, `")) };
+        let message = format!("the clerk calls the method `{}`, and the server's service has {known}", message.method);
+        testbed.end_in_any_case(Finding::quoting(Code::UnknownMethod, message));
+    }
+}

@@ -1,0 +1,45 @@
+//! Lets one object on a node, such as a student's clerk, do a test's jobs one after the other.
+
+use labsim::channel::{self, Receiver, Sender};
+use labsim::node::Node;
+
+use crate::ClientHandle;
+
+type Job<S> = Box<dyn FnOnce(&mut S) + Send>;
+
+/// A thread that keeps an object of type `S` between the jobs of a test.
+pub struct Actor<S> {
+    node: Node,
+    jobs: Sender<Job<S>>,
+}
+
+/// The jobs that an [`Actor`] is given.
+pub struct Inbox<S>(Receiver<Job<S>>);
+
+impl<S> Actor<S> {
+    /// Creates an actor. `spawn` starts a thread that [serves](Inbox::serve) the inbox, and returns the thread's node.
+    pub fn new(spawn: impl FnOnce(Inbox<S>) -> Node) -> Self {
+        let (jobs, due) = channel::unbounded();
+        Self { node: spawn(Inbox(due)), jobs }
+    }
+
+    /// The node on which the actor runs.
+    pub fn node(&self) -> Node {
+        self.node
+    }
+
+    /// Gives the actor a job, which it begins when its earlier jobs are done.
+    pub fn start<T: Send + 'static>(&self, job: impl FnOnce(&mut S) -> T + Send + 'static) -> ClientHandle<T> {
+        let (result_tx, result) = channel::bounded(1);
+        // Neither channel has a receiver left if the actor has crashed, or if the test does not wait for it.
+        let _ = self.jobs.send(Box::new(move |own| _ = result_tx.send(job(own))));
+        ClientHandle::new(self.node, result)
+    }
+}
+
+impl<S> Inbox<S> {
+    /// Does each job with `object`, until the test drops the actor.
+    pub fn serve(&self, object: &mut S) {
+        self.0.iter().for_each(|job| job(object));
+    }
+}

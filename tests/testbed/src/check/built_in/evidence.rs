@@ -1,0 +1,156 @@
+//! Says which findings rest on the view that a Raft publishes, and what the interface demands of that view.
+//!
+//! The tests see messages, disks and applied commands for themselves. A view is the program's own account of its state,
+//! and may have a slip that the program has not. So a report names this evidence, and such a finding is never harm.
+
+use crate::check::{Code, Finding};
+
+const ROLE: &str = "`role`, `term` and `voted_for` belong together, and change in one critical section";
+const LOG: &str = "`last`, `base` and `changed` show each change of the log, for one message at a time";
+const COMMIT: &str = "`commit_index` and `changed` are current at each unlock, and a digest is equal on all servers";
+const APPLIED: &str = "a commit is published before its entries are handed out, and `last_applied` begins at 0";
+const PROGRESS: &str = "`progress` has each peer's own `next` and `matched`, or is empty";
+const DISK: &str = "term, vote and log are shown as they are at each unlock, and whole after a start";
+const TIMER: &str = "`role`, `term` and `election_deadline` are current at each unlock";
+
+impl Code {
+    /// Returns what the interface demands of the fields of a view that this check reads, or `None` if it needs no view.
+    pub(crate) fn demand_on_view(self) -> Option<&'static str> {
+        use Code::*;
+        Some(match self {
+            StaleAppendAccepted
+            | AppendAcceptedInLowerTerm
+            | StaleVoteGranted
+            | VoteRefused
+            | StaleSnapshotInstalled
+            | HigherTermIgnored
+            | RoleKeptInNewTerm
+            | CandidateWithoutOwnVote
+            | VoteRequestOfFollower
+            | VoteRequestWithoutCandidacy
+            | CandidateInOldTerm
+            | TooFewVotes
+            | MajorityNotUsed
+            | CandidateIgnoresLeader
+            | LeaderMessageOfNonLeader
+            | StaleVotesCounted
+            | TwoLeaders
+            | NeedlessStepDown
+            | SecondVote
+            | SpareVoteChanged
+            | VoteTakenBack
+            | VoteLeftOver
+            | TermFalls
+            | NonMemberCampaigns
+            | RemovedLeaderLeavesEarly
+            | RemovedLeaderStays => ROLE,
+
+            GapAccepted
+            | AppendRefused
+            | ConflictKept
+            | EntriesRemoved
+            | EntriesNotAppended
+            | EntryNotSent
+            | VoteForShorterLog
+            | SuffixDropped
+            | SuffixKept
+            | LastEntryOverstated
+            | LastEntryUnderstated
+            | EntryNotOfLeader
+            | EntryDiffersFromOwn
+            | LeaderRemovesEntries
+            | LeaderLacksCommittedEntry
+            | SnapshotIndexFalls
+            | SnapshotSentWithOtherTerm
+            | SnapshotHasOtherTerm
+            | SnapshotIgnored
+            | WrongMajority
+            | NewcomerBehind
+            | ChangeOutOfTurn
+            | SnapshotHasOtherConfiguration => LOG,
+
+            CommitAfterGap
+            | CommitOfConflict
+            | CommitPastLog
+            | CommitOfOtherEntry
+            | FollowerCommitsFirst
+            | CommitByNextIndex
+            | CommitWithoutMajority
+            | CommitOfOldTerm
+            | CommitByStaleReplies
+            | CommandStoredDiffers
+            | CommandCommittedDiffers
+            | ElectableWithoutEntry
+            | LeaderCommitsOtherEntry
+            | CommitIndexFalls
+            | OwnUnsavedEntryCounted
+            | CommitNotDurable => COMMIT,
+
+            OldSnapshotInstalled | AppliedPastCommit | AppliedWithOtherTerm | AppliedIndexFalls | ApplyLate => APPLIED,
+
+            MatchIndexTooHigh
+            | UnstoredSnapshotCounted
+            | CommittedEntriesCounted
+            | StaleMatchIndex
+            | MatchIndexFalls => PROGRESS,
+
+            DiskInconsistent | TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | TermForgotten
+            | VoteForgotten | EntryForgotten | RestartWithOtherLog => DISK,
+
+            ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => TIMER,
+            _ => return None,
+        })
+    }
+
+    /// Returns true if the check holds only under the faults that its own test makes, such as a partition. Faults that are
+    /// added to the test can make such a finding untrue.
+    #[doc(hidden)]
+    pub fn relies_on_own_faults(self) -> bool {
+        matches!(self, Self::MinorityAnswers | Self::AppliedWithoutMajority | Self::LeaderWithoutQuorum)
+    }
+}
+
+impl Finding {
+    /// Returns the demand of the interface that the view may have missed, if this finding rests on a view.
+    pub fn demand_on_view(&self) -> Option<&'static str> {
+        self.code.demand_on_view().filter(|_| self.rests_on_view)
+    }
+
+    /// Marks the finding as one that messages, disks or `status` show without a view, if `is_so` is true.
+    #[doc(hidden)]
+    pub fn seen_from_outside(self, is_so: bool) -> Self {
+        Self { rests_on_view: self.rests_on_view && !is_so, ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::Harm;
+
+    /// A new check that is missing from the table would count a later panic as harm, on the word of a view.
+    #[test]
+    fn only_the_known_violations_of_raft_need_no_view() {
+        let needs_no_view = |finding: &Finding| Harm::is_needed_for(finding) && !finding.rests_on_view;
+        let findings = Code::ALL.iter().copied().map(Finding::new).filter(needs_no_view);
+        assert_eq!(
+            Vec::from_iter(findings.map(|finding| finding.code.name())),
+            [
+                "leader-without-quorum",
+                "applied-without-majority",
+                "entries-sent-differ",
+                "accepts-in-past-term",
+                "snapshot-behind-service",
+            ]
+        );
+    }
+
+    #[test]
+    fn no_finding_that_rests_on_a_view_is_harm() {
+        for finding in Code::ALL.iter().copied().map(Finding::new).filter(|finding| finding.rests_on_view) {
+            assert!(Harm::of(&finding).is_none() && finding.demand_on_view().is_some(), "{}", finding.code);
+        }
+        let of_messages = Finding::new(Code::TwoLeaders).seen_from_outside(true);
+        assert_eq!((Harm::of(&of_messages), of_messages.demand_on_view()), (Some(Harm::TwoLeaders), None));
+    }
+}

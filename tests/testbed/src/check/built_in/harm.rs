@@ -1,0 +1,92 @@
+//! Tells the findings that are harm, which a user of the cluster would see, from violations that can only lead to harm.
+//!
+//! Harm is judged without any view: from what services apply, what clients are answered, `status`, messages and disks.
+
+use course_config::layout;
+use serde::{Deserialize, Serialize};
+
+use crate::check::{Class, Code, Finding, Rule};
+
+/// Damage that is visible from outside of Raft. Each safety rule exists to prevent one of these kinds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Harm {
+    /// Two servers lead one term.
+    TwoLeaders,
+    /// A service executes another command at an index than a service has executed there before.
+    ReplacedCommand,
+    /// A service lacks a committed command, or executes it twice.
+    LostCommand,
+    /// A client gets an answer that no single store could give.
+    WrongAnswer,
+    /// A server panics or hangs after a violation that was seen without a view.
+    StoppedServer,
+}
+
+impl Harm {
+    /// Returns the harm that `finding` reports, or `None` if the finding only shows that harm is possible.
+    pub fn of(finding: &Finding) -> Option<Self> {
+        match finding.code {
+            _ if finding.rests_on_view => None,
+            Code::TwoLeaders => Some(Self::TwoLeaders),
+            Code::CommandsAppliedDiffer | Code::IndexReused => Some(Self::ReplacedCommand),
+            Code::CommittedCommandLost | Code::SnapshotDiffers => Some(Self::LostCommand),
+            // The finding has a detail if the skipped entry is a leader's own, such as a no-op, which no client misses.
+            Code::ApplyOutOfOrder if finding.detail.is_empty() => Some(Self::LostCommand),
+            // A snapshot of the state that the service already has takes nothing back.
+            Code::SnapshotBehindService if finding.index < finding.expected => Some(Self::LostCommand),
+            Code::NotLinearizable | Code::ExecutedTwice | Code::MinorityAnswers => Some(Self::WrongAnswer),
+            Code::WrongAnswer | Code::RefusedPutTookEffect | Code::TwoHolders => Some(Self::WrongAnswer),
+            _ => None,
+        }
+    }
+
+    /// Returns the harm of a run that has gone on past `violation`, and has ended with `end`.
+    ///
+    /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang is harm if the
+    /// violation is certain, which means that it rests on no view.
+    pub fn after(violation: &Finding, end: &Finding) -> Option<Self> {
+        use Code::*;
+        let stops = matches!(
+            end.code,
+            Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit | MachineLimit
+        );
+        let is_of_tests = end.code == Panic && end.place.as_deref().is_some_and(layout::is_of_checks);
+        let is_certain = Self::is_needed_for(violation) && !violation.rests_on_view;
+        Self::of(end).or((stops && !is_of_tests && is_certain).then_some(Self::StoppedServer))
+    }
+
+    /// Returns true if `finding` breaks a safety rule of Raft, and is no harm itself. Such a finding limits the points of
+    /// its part only when harm is found too. The rules of other labs, and those of a test's own, limit them at once.
+    pub fn is_needed_for(finding: &Finding) -> bool {
+        let is_of_raft = finding.code.rule().is_some_and(Rule::is_of_raft);
+        finding.class() == Class::Safety && is_of_raft && Self::of(finding).is_none()
+    }
+
+    /// True if `finding` shows that only a few faults are missing for harm, such as the loss of the servers that have a
+    /// committed entry.
+    pub fn is_near(finding: &Finding) -> bool {
+        use Code::*;
+        matches!(
+            finding.code,
+            ElectableWithoutEntry
+                | CommitNotDurable
+                | LeaderLacksCommittedEntry
+                | SecondVote
+                | TooFewVotes
+                | StaleVotesCounted
+        )
+    }
+
+    /// Describes the harm as a clause with a lower-case start and no full stop.
+    pub fn clause(self) -> &'static str {
+        match self {
+            Self::TwoLeaders => "two servers lead one term",
+            Self::ReplacedCommand => "a committed command is replaced by another command",
+            Self::LostCommand => "a service loses committed commands, or executes them twice",
+            Self::WrongAnswer => "a client gets a wrong answer",
+            Self::StoppedServer => "a server panics or hangs after the violation",
+        }
+    }
+}

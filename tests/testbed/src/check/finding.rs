@@ -1,0 +1,338 @@
+//! The `Finding` type, which describes as data a problem that a check or a test has detected.
+//!
+//! `finding_formatter.rs` turns a finding into a message. No code parses that message.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use course_config::layout;
+use labsim::node::NodeId;
+use labsim::watch::{Hazard, HazardKind};
+use labsim::{Failure, FailureKind};
+use serde::{Deserialize, Serialize};
+
+use super::{Class, Code, CodeDefinition, Kind, Rule, RuleId, Violation};
+use crate::topology::Topology;
+
+/// A violation of a rule, a missed goal or a warning.
+///
+/// Which of the optional fields are set, and what `actual` and `expected` count, depends on the code.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The check that reported the finding. [`definition`](Self::definition) also knows the codes that labs register.
+    pub code: Code,
+    /// The lab's own code, if `code` is [`Code::Registered`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) registered_code: Option<CodeDefinition>,
+    /// The rule that is violated. [`rule_id`](Self::rule_id) also knows the rules that labs register.
+    pub rule: Option<Rule>,
+    /// The lab's own rule, if `rule` is [`Rule::Registered`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) registered_rule: Option<RuleId>,
+    /// The kind of failure, which decides the exit code if the finding ends the run.
+    pub kind: Kind,
+    /// The name of the group of servers that the finding is about, if that group has a name. The servers in all other
+    /// fields, and in the finding's text, are those of this group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The number of the server at fault in its group; for a client, the number of its node.
+    pub node: Option<u32>,
+    /// The number of the other server that the finding is about.
+    pub peer: Option<u32>,
+    /// The term in which the mistake happened.
+    pub term: Option<u64>,
+    /// The index of the entry that the finding is about.
+    pub index: Option<u64>,
+    /// The value that the check observed.
+    pub actual: Option<u64>,
+    /// The value that the check expected, or the limit that was exceeded.
+    pub expected: Option<u64>,
+    /// A label that says what the number in `actual` measures, such as `bytes written to one disk for each command`. It
+    /// is set if the same check covers several quantities.
+    pub figure: Option<String>,
+    /// The simulated time at which the finding was reported.
+    pub at: Duration,
+    /// The time of the earlier event that the finding contradicts, or the time at which a wait began.
+    pub since: Option<Duration>,
+    /// The name of the thread at fault.
+    pub thread: Option<String>,
+    /// The source line at fault, as `file:line:column`: where a thread waits, or where its critical section began.
+    pub place: Option<String>,
+    /// The times of the recorded events that are the evidence for the finding.
+    pub moments: Vec<Duration>,
+    /// The time from which too many messages were sent, if the finding blames the traffic and no single message.
+    pub sent_since: Option<Duration>,
+    /// The time at which the test began to wait for something that never happened.
+    pub waited_since: Option<Duration>,
+    /// True if the finding is that something was not done in time. The thread that noticed it is then not blamed.
+    pub is_omission: bool,
+    /// True if the evidence includes a view that a server has published, which may have a slip of its own.
+    #[serde(default)]
+    pub rests_on_view: bool,
+    /// The text that fills the `{subject}` placeholder in the message template of the code.
+    pub subject: String,
+    /// Extra text that is appended to the first line of the finding's message.
+    pub detail: String,
+    /// Further facts for the reader, one per line.
+    pub notes: Vec<String>,
+    /// One status line for each server, as the test saw it. A run whose events were recorded reports a fuller table.
+    pub servers: Vec<String>,
+    /// A message from another component, such as labsim, that is shown in place of the code's message template.
+    pub quoted: Option<String>,
+}
+
+/// A key for grouping findings of the same mistake. It ignores which servers, terms and indexes they name.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+pub struct Signature {
+    code: Code,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    registered_code: Option<CodeDefinition>,
+    rule: Option<RuleId>,
+    place: Option<String>,
+    figure: Option<String>,
+}
+
+impl Finding {
+    /// Creates a finding with this code at the current simulated time, with no details yet.
+    pub fn new(code: Code) -> Self {
+        Self {
+            code,
+            registered_code: None,
+            rule: code.rule(),
+            registered_rule: None,
+            kind: code.kind(),
+            group: None,
+            node: None,
+            peer: None,
+            term: None,
+            index: None,
+            actual: None,
+            expected: None,
+            figure: None,
+            at: labsim::elapsed(),
+            since: None,
+            thread: None,
+            place: None,
+            moments: Vec::new(),
+            sent_since: None,
+            waited_since: None,
+            is_omission: false,
+            rests_on_view: code.demand_on_view().is_some(),
+            subject: String::new(),
+            detail: String::new(),
+            notes: Vec::new(),
+            servers: Vec::new(),
+            quoted: None,
+        }
+    }
+
+    /// Creates a finding that quotes a ready-made message. The message's first line becomes the `subject`.
+    pub fn quoting(code: Code, message: impl Into<String>) -> Self {
+        let message = message.into();
+        let subject = message.lines().next().unwrap_or_default().to_owned();
+        Self { subject, quoted: Some(message), ..Self::new(code) }
+    }
+
+    /// Creates a finding from a failure that labsim detected, or that was raised with a [`Violation`].
+    pub fn from_failure(failure: &Failure) -> Self {
+        let code = match failure.kind {
+            FailureKind::Panic => Code::Panic,
+            FailureKind::Deadlock => Code::Deadlock,
+            FailureKind::LockHeld => Code::WaitUnderLock,
+            FailureKind::OutsideWorld => Code::OutsideWorld,
+            FailureKind::Stuck => Code::ThreadStuck,
+            FailureKind::BusyLoop => Code::BusyLoop,
+            FailureKind::TimeLimit => Code::TimeLimit,
+            FailureKind::Limit | FailureKind::CpuLimit | FailureKind::StackOverflow | FailureKind::Memory => {
+                Code::MachineLimit
+            }
+            FailureKind::Raised => Code::HarnessFault,
+        };
+        let raised = failure.payload.as_ref().and_then(|payload| payload.downcast_ref::<Violation>());
+        let finding = raised.map_or_else(|| Self::quoting(code, &failure.message), Self::from);
+        let figure = (code == Code::MachineLimit).then(|| failure.kind.to_string());
+        let (thread, place) = (Some(failure.thread.clone()), failure.place.clone());
+        let (thread, place) = if finding.is_omission { (None, None) } else { (thread, place) };
+        Self { at: failure.at, figure, thread, place, ..finding }
+    }
+
+    /// Creates a finding from a threading hazard that labsim noticed: a wait under a lock, or a missed notification.
+    pub(crate) fn from_hazard(hazard: &Hazard) -> Self {
+        let code =
+            if hazard.kind == HazardKind::WaitUnderLock { Code::WaitUnderLock } else { Code::MissedNotification };
+        let finding = Self { thread: Some(hazard.thread.clone()), ..Self::quoting(code, &hazard.message) };
+        finding.on_node(hazard.node).place(Some(hazard.place))
+    }
+
+    /// Sets the server at fault, and its group, by looking up the simulator's `node` id.
+    #[must_use]
+    pub fn on_node(self, node: Option<NodeId>) -> Self {
+        match node.and_then(|node| Topology::current().locate(node).map(|(group, id)| (group.name.clone(), id))) {
+            Some((group, server)) => Self { group, node: Some(server), ..self },
+            None => Self { node: node.map(|node| node.0), ..self },
+        }
+    }
+
+    /// Returns the severity of the finding.
+    pub fn class(&self) -> Class {
+        self.registered_code.map_or(self.code.class(), CodeDefinition::class)
+    }
+
+    /// Returns the finding's code, whether that is built in or registered by a lab.
+    pub fn definition(&self) -> CodeDefinition {
+        self.registered_code.unwrap_or_else(|| self.code.into())
+    }
+
+    /// Returns the rule that is violated, whether that is built in or registered by a lab.
+    pub fn rule_id(&self) -> Option<RuleId> {
+        self.rule.and_then(|rule| if rule == Rule::Registered { self.registered_rule } else { Some(rule.into()) })
+    }
+
+    /// Sets the rule that is violated.
+    pub fn set_rule(&mut self, rule: Option<RuleId>) {
+        self.rule = rule.map(RuleId::rule);
+        self.registered_rule = rule.filter(|rule| rule.rule() == Rule::Registered);
+    }
+
+    /// Cites the events at these times, which then make up the finding's story. A call of a client is cited by its
+    /// [`moment`](crate::Operation::moment), and any other fact by the time that [`narrate`](crate::narrate) returns.
+    #[must_use]
+    pub fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
+        Self { moments: moments.into_iter().collect(), ..self }
+    }
+
+    /// Marks the finding as one about something that the test has waited for in vain, from the time `since` on.
+    #[must_use]
+    pub fn waited_since(self, since: Duration) -> Self {
+        Self { waited_since: Some(since), ..self.by_omission() }
+    }
+
+    /// Sets the further facts for the reader, one for each line.
+    #[must_use]
+    pub fn notes(self, notes: Vec<String>) -> Self {
+        Self { notes, ..self }
+    }
+
+    /// Blames the calling thread, and the source line of its last critical section. A finding that has a place already,
+    /// or is about something not done in time, stays unchanged.
+    #[must_use]
+    pub fn located(self) -> Self {
+        if self.is_omission || self.place.is_some() {
+            return self;
+        }
+        let thread = Some(labsim::thread::current().name().to_owned());
+        Self { thread, ..self }.place(labsim::sync::last_section())
+    }
+
+    /// Returns a key that is equal for all findings of the same mistake.
+    pub fn signature(&self) -> Signature {
+        Signature {
+            code: self.code,
+            registered_code: self.registered_code,
+            rule: self.rule_id(),
+            place: self.place.clone(),
+            figure: self.figure.clone(),
+        }
+    }
+}
+
+/// Builder methods that set a finding's fields, for the rule checks and for the tests of failure reports.
+#[doc(hidden)]
+impl Finding {
+    /// Creates a finding about `server` at the time `at`.
+    pub fn of(code: Code, server: impl Into<u32>, at: Duration) -> Self {
+        Self { node: Some(server.into()), at, ..Self::new(code) }
+    }
+
+    pub fn rule(self, rule: Rule) -> Self {
+        Self { rule: Some(rule), ..self }
+    }
+
+    pub fn peer(self, peer: impl Into<u32>) -> Self {
+        Self { peer: Some(peer.into()), ..self }
+    }
+
+    pub fn term(self, term: u64) -> Self {
+        Self { term: Some(term), ..self }
+    }
+
+    pub fn index(self, index: u64) -> Self {
+        Self { index: Some(index), ..self }
+    }
+
+    pub fn actual(self, actual: u64) -> Self {
+        Self { actual: Some(actual), ..self }
+    }
+
+    pub fn expected(self, expected: u64) -> Self {
+        Self { expected: Some(expected), ..self }
+    }
+
+    pub fn figure(self, figure: impl ToString) -> Self {
+        Self { figure: Some(figure.to_string()), ..self }
+    }
+
+    pub fn subject(self, subject: impl ToString) -> Self {
+        Self { subject: subject.to_string(), ..self }
+    }
+
+    pub fn detail(self, detail: impl AsRef<str>) -> Self {
+        Self { detail: self.detail + detail.as_ref(), ..self }
+    }
+
+    pub fn since(self, since: Duration) -> Self {
+        Self { since: Some(since), ..self }
+    }
+
+    /// Sets the source location at fault. A location inside the framework is left out, as it does not help a student.
+    pub fn place(self, place: Option<&Location<'_>>) -> Self {
+        let place = place.filter(|place| !layout::is_given(place.file()));
+        // The compiler writes backslashes on Windows, and reports have slashes on all systems.
+        Self { place: place.map(|place| place.to_string().replace('\\', "/")), ..self }
+    }
+
+    pub fn by_omission(self) -> Self {
+        Self { is_omission: true, ..self }
+    }
+}
+
+/// Converts a [`Violation`] that a test raised into a finding, which has a message but no structured details.
+impl From<&Violation> for Finding {
+    fn from(violation: &Violation) -> Self {
+        let code = match violation.kind {
+            Kind::Safety | Kind::NotLinearizable | Kind::PromisedBeforePersisted => Code::TestFindsViolation,
+            Kind::NotDeterministic => Code::NotDeterministic,
+            Kind::Harness => Code::HarnessFault,
+            _ => Code::TestFails,
+        };
+        let Violation { kind, sent_since, waited_since, is_omission, .. } = *violation;
+        let moments = violation.moments.clone();
+        let mut finding =
+            Self { kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, &violation.message) };
+        finding.set_rule(violation.rule.and_then(RuleId::find));
+        finding
+    }
+}
+
+impl From<&Finding> for Violation {
+    fn from(finding: &Finding) -> Self {
+        let Finding { kind, sent_since, waited_since, is_omission, .. } = *finding;
+        let rule = finding.rule_id().map(RuleId::as_str);
+        Self {
+            kind,
+            rule,
+            message: finding.message(),
+            moments: finding.moments.clone(),
+            sent_since,
+            waited_since,
+            is_omission,
+        }
+    }
+}
+
+impl From<Finding> for Violation {
+    fn from(finding: Finding) -> Self {
+        Self::from(&finding)
+    }
+}

@@ -1,0 +1,206 @@
+//! Finds the rules of all labs on their pages, and the codes that labs have registered.
+//!
+//! A page of rules has a section `## Id` for each rule. Its first paragraph states the rule in one sentence, and a
+//! paragraph that begins with `Common mistakes: ` lists what usually breaks it.
+
+use std::fmt;
+use std::sync::LazyLock;
+
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::{CodeDefinition, Rule};
+use crate::events::value_formatting::intern;
+
+/// The page with the rules that hold in every lab, such as `Deadlock`, and with the rules of the paper.
+const COMMON_PAGE: &str = include_str!("../../../docs/rules.md");
+
+/// The rules and the codes of the labs that are linked into this program.
+#[linkme::distributed_slice]
+pub static RULE_BOOKS: [RuleBook];
+
+/// The page of rules and the codes of one lab.
+#[derive(Clone, Copy, Debug)]
+pub struct RuleBook {
+    lab: &'static str,
+    page: &'static str,
+    codes: &'static [CodeDefinition],
+}
+
+impl RuleBook {
+    /// Creates the book of the lab with this name, from the text of its page and its codes.
+    pub const fn new(lab: &'static str, page: &'static str, codes: &'static [CodeDefinition]) -> Self {
+        Self { lab, page, codes }
+    }
+
+    /// Checks that each registered code and rule has a name of its own, and that each code's rule is explained.
+    ///
+    /// # Errors
+    ///
+    /// The text names the lab, the mistake and the next step.
+    pub fn check_all() -> Result<(), String> {
+        let codes = Vec::from_iter(CodeDefinition::all());
+        let rules = Vec::from_iter(sections().map(|(id, _)| id));
+        books().iter().try_for_each(|book| book.check(&codes, &rules))
+    }
+
+    fn check(&self, codes: &[CodeDefinition], rules: &[&str]) -> Result<(), String> {
+        let lab = self.lab;
+        for (id, _) in sections_of(self.page) {
+            if rules.iter().filter(|other| **other == id).count() > 1 {
+                return Err(format!("lab {lab} has a rule `{id}`, and so has another page of rules; rename it"));
+            }
+        }
+        for code in self.codes {
+            if codes.iter().filter(|other| other.name() == code.name()).count() > 1 {
+                return Err(format!("lab {lab} has a code `{code}`, and that name is taken; rename the code"));
+            }
+            if let Some(rule) = code.rule().filter(|rule| !rules.contains(&rule.as_str())) {
+                return Err(format!(
+                    "the code `{code}` of lab {lab} names the rule `{rule}`; add a section `## {rule}` to the lab's page of \
+                     rules, or correct the name"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the books by the names of their labs, since the linker's order is arbitrary.
+fn books() -> &'static [&'static RuleBook] {
+    static BOOKS: LazyLock<Vec<&RuleBook>> = LazyLock::new(|| {
+        let mut books = Vec::from_iter(RULE_BOOKS.iter());
+        books.sort_by_key(|book| book.lab);
+        books
+    });
+    &BOOKS
+}
+
+pub(super) fn pages() -> impl Iterator<Item = &'static str> {
+    [COMMON_PAGE].into_iter().chain(books().iter().map(|book| book.page))
+}
+
+pub(super) fn registered_codes() -> impl Iterator<Item = CodeDefinition> {
+    books().iter().flat_map(|book| book.codes).copied()
+}
+
+/// Returns the id and the text of each rule of this workspace's labs.
+pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
+    static SECTIONS: LazyLock<Vec<(String, String)>> = LazyLock::new(|| pages().flat_map(sections_of).collect());
+    SECTIONS.iter().map(|(rule, text)| (rule.as_str(), text.as_str()))
+}
+
+fn sections_of(page: &str) -> Vec<(String, String)> {
+    let section = |section: &str| {
+        let (rule, text) = section.split_once('\n').unwrap_or((section, ""));
+        (rule.trim().to_owned(), text.trim().to_owned())
+    };
+    // The compiler keeps the line ends of an included file, and an editor on Windows may have changed them.
+    let page = format!("\n{}", page.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
+    page.split("\n## ").skip(1).map(section).collect()
+}
+
+/// The id of a rule of any lab, such as `Leaders.4`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
+pub struct RuleId(pub(super) &'static str);
+
+impl RuleId {
+    /// Returns the rules of this workspace's labs.
+    pub fn all() -> impl Iterator<Item = Self> {
+        sections().map(|(id, _)| Self(id))
+    }
+
+    /// Returns the built-in or registered rule with this id.
+    pub fn find(id: &str) -> Option<Self> {
+        Rule::from_id(id).map(Self::from).or_else(|| Self::all().find(|rule| rule.0 == id))
+    }
+
+    /// The id as text.
+    pub fn as_str(self) -> &'static str {
+        self.0
+    }
+
+    /// Returns the variant of this rule, or [`Rule::Registered`] if the rule is not built in.
+    pub fn rule(self) -> Rule {
+        Rule::from_id(self.0).unwrap_or(Rule::Registered)
+    }
+
+    /// Returns the rule's section of its page. It is empty in a workspace without the rule's lab.
+    pub fn text(self) -> &'static str {
+        sections().find(|(id, _)| *id == self.0).map_or("", |(_, text)| text)
+    }
+
+    /// Returns a one-sentence summary of the rule, with a lower-case start and no full stop, for use inside a line.
+    pub fn summary(self) -> String {
+        let first = self.paragraphs().next().unwrap_or_default();
+        let mut letters = first.trim_end_matches('.').chars();
+        letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
+    }
+
+    /// Returns the [summary](Self::summary), unless the messages of the rule's findings already say the same.
+    pub fn statement(self) -> Option<String> {
+        use Rule::{BusyLoop, Deadlock, Leaders2, LockHeld, OutsideWorld, Stuck};
+        let is_known = matches!(self.rule(), Leaders2 | LockHeld | Deadlock | Stuck | BusyLoop | OutsideWorld);
+        Some(self.summary()).filter(|summary| !is_known && !summary.is_empty())
+    }
+
+    /// Returns the mistakes that commonly break the rule, if its page lists any.
+    pub fn common_mistakes(self) -> Option<String> {
+        let listed =
+            |paragraph: String| Some(paragraph.strip_prefix("Common mistakes: ")?.trim_end_matches('.').to_owned());
+        self.paragraphs().find_map(listed)
+    }
+
+    fn paragraphs(self) -> impl Iterator<Item = String> {
+        self.text().split("\n\n").map(|paragraph| paragraph.replace('\n', " "))
+    }
+}
+
+impl From<Rule> for RuleId {
+    fn from(rule: Rule) -> Self {
+        Self(rule.id())
+    }
+}
+
+/// Reads any id, since a stored finding may come from a workspace with other labs.
+impl<'de> Deserialize<'de> for RuleId {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        String::deserialize(from).map(|id| Self(intern(id)))
+    }
+}
+
+impl fmt::Display for RuleId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_may_be_saved_on_windows_and_may_begin_with_a_rule() {
+        let crlf: String = COMMON_PAGE.lines().flat_map(|line| [line, "\r\n"]).collect();
+        assert_eq!(sections_of(&crlf), sections_of(COMMON_PAGE));
+        assert_eq!(sections_of("\u{feff}## One \r\n\r\nText.\r\n"), [("One".to_owned(), "Text.".to_owned())]);
+    }
+
+    #[test]
+    fn every_list_of_common_mistakes_is_found() {
+        for rule in RuleId::all() {
+            let has_list = rule.text().to_lowercase().contains("common mistake");
+            assert_eq!(rule.common_mistakes().is_some(), has_list, "{rule}");
+        }
+        assert!(Rule::Candidates4.common_mistakes().unwrap().starts_with("each RequestVote that arrives"));
+    }
+
+    #[test]
+    fn a_taken_name_or_an_unexplained_rule_is_refused() {
+        const LATE: CodeDefinition = CodeDefinition::warning("late", "Prompt", "");
+        let book = RuleBook::new("mine", "## Prompt\n\nIt is prompt.", &[LATE]);
+        assert_eq!(book.check(&[LATE], &["Prompt"]), Ok(()));
+        assert!(book.check(&[LATE, LATE], &["Prompt"]).unwrap_err().contains("that name is taken"));
+        assert!(book.check(&[LATE], &["Prompt", "Prompt"]).unwrap_err().contains("so has another page"));
+        assert!(book.check(&[LATE], &[]).unwrap_err().contains("add a section `## Prompt`"));
+    }
+}

@@ -1,0 +1,88 @@
+//! Maps the nodes of a run to groups of servers, and gives servers and clients their names.
+//!
+//! A run has nodes, which labsim numbers in the order in which they are made. A group has consecutive nodes, and
+//! numbers its servers from 0. The group that a test's `Setup` asks for comes first and has no name, so its servers are
+//! `S0`, `S1` and so on. The servers of a group named `shard` are `shard/S0`, `shard/S1`. Clients are `C0`, `C1`.
+//!
+//! Boundary: numbers and names.
+
+use labsim::node::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// The nodes of one group of servers.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupLayout {
+    /// The name of the group. The test's main group, which its `Setup` asks for, has none.
+    pub name: Option<String>,
+    /// The node number of the group's server 0.
+    pub first: u32,
+    /// The number of servers.
+    pub servers: u32,
+    /// True if a harness runs the group, and watches the messages between its servers itself. Stored records have this
+    /// name for the field.
+    pub is_raft: bool,
+}
+
+impl GroupLayout {
+    /// Returns the layout of the unnamed group from a test's setup, which occupies the first nodes.
+    pub fn unnamed(servers: usize) -> Self {
+        Self { name: None, first: 0, servers: u32::try_from(servers).unwrap_or(u32::MAX), is_raft: true }
+    }
+
+    /// True for the group that a test's setup asks for, and false for a group that the test adds itself.
+    pub fn is_of_setup(&self) -> bool {
+        self.name.is_none() && self.is_raft
+    }
+
+    /// The server that runs on `node`. None if the node is not in this group.
+    pub fn server(&self, node: NodeId) -> Option<u32> {
+        node.0.checked_sub(self.first).filter(|server| *server < self.servers)
+    }
+
+    /// The node on which a server of this group runs.
+    pub fn node(&self, server: impl Into<u32>) -> NodeId {
+        NodeId(self.first + server.into())
+    }
+
+    /// Returns the name of a server, such as `S0` or `shard/S0`, which is unique in the run.
+    pub fn name_of(&self, server: impl Into<u32>) -> String {
+        let server = server.into();
+        self.name.as_ref().map_or_else(|| format!("S{server}"), |group| format!("{group}/S{server}"))
+    }
+}
+
+/// The groups of a run, in the order of their nodes.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct Topology {
+    /// The groups that have servers.
+    pub groups: Vec<GroupLayout>,
+}
+
+impl Topology {
+    /// Returns the groups that were created so far in the current simulation.
+    pub fn current() -> Self {
+        labsim::environment::get().unwrap_or_default()
+    }
+
+    /// The group of a node, and the node's number in that group. None for a client.
+    pub fn locate(&self, node: NodeId) -> Option<(&GroupLayout, u32)> {
+        self.groups.iter().find_map(|group| Some((group, group.server(node)?)))
+    }
+
+    /// True if both nodes are servers of one group, whose harness watches their messages.
+    pub fn are_watched_peers(&self, one: NodeId, other: NodeId) -> bool {
+        self.locate(one).is_some_and(|(group, _)| group.is_raft && group.server(other).is_some())
+    }
+
+    /// Returns the server group with this name. The empty name finds the test's main group.
+    pub fn find(&self, name: &str) -> Option<&GroupLayout> {
+        self.groups.iter().find(|group| group.name.as_deref().unwrap_or_default() == name)
+    }
+
+    /// The name of the client with this number.
+    pub fn client_name(number: u64) -> String {
+        format!("C{number}")
+    }
+}

@@ -1,0 +1,57 @@
+//! Keeps the files of earlier releases working: a `course.toml` of version 1, and paths from before folders have moved.
+
+use crate::{Lab, Part};
+
+/// The folders that have moved, each with its former path.
+const MOVED: [(&str, &str); 19] = [
+    ("tests/course", "tests/tools/audit"),
+    ("tests/course-config", "tests/tools/course-config"),
+    ("tests/features", "tests/tools/features"),
+    ("tests/grader", "tests/tools/grader"),
+    ("tests/grading", "tests/suites/raft/harness"),
+    ("tests/guide", "tests/tools/guide"),
+    ("tests/history-reader", "tests/linear/history-reader"),
+    ("tests/page", "tests/tools/page"),
+    ("tests/raft-interface", "tests/suites/raft/interface"),
+    ("tests/rafts", "tests/suites/raft/solutions"),
+    ("tests/runner", "tests/tools/runner"),
+    ("tests/scenario-file", "tests/suites/raft/scenario-file"),
+    ("tests/services/handout", "tests/suites/kv/solutions/handout"),
+    ("tests/services/shards", "tests/suites/shards/solutions/handout"),
+    ("tests/services/single", "tests/suites/single/solutions/handout"),
+    ("tests/shard-tests", "tests/suites/shards/checks"),
+    ("tests/std-uses", "tests/tools/std-uses"),
+    ("tests/story", "tests/tools/story"),
+    ("tests/submit", "tests/tools/submit"),
+];
+
+/// The folders that had the mistakes, the habits and the other solutions of all labs. An instructor's own files may still
+/// lie there.
+pub(crate) const FORMER_SOLUTION_FOLDERS: [&str; 4] = ["tests/bugs", "tests/habits", "tests/rafts", "tests/services"];
+
+/// Returns the present path of a file or a folder that an earlier release had at `path`.
+pub fn present_path(path: &str) -> String {
+    let moved = MOVED.iter().find_map(|(former, present)| {
+        let rest = path.strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+        Some(format!("{present}{rest}"))
+    });
+    moved.unwrap_or_else(|| path.to_owned())
+}
+
+/// Completes the `parts` that a file of version 1 lists, or that stand in for a missing file.
+///
+/// Such a list is the whole course, as far as the numbered labs go. It cannot know a later lab, or the later keys of a part.
+pub(crate) fn complete_parts(parts: &mut Vec<Part>, labs: &[Lab]) {
+    for part in parts.iter_mut() {
+        let Some(own) = labs.iter().find_map(|lab| lab.part(&part.name)) else { continue };
+        part.steps.clone_from(&own.steps);
+        part.test_needs.clone_from(&own.test_needs);
+        part.cpu_seconds = part.cpu_seconds.or(own.cpu_seconds);
+    }
+    for later in labs.iter().filter(|lab| lab.number.is_none()).flat_map(|lab| &lab.parts) {
+        let has = |name: &String| parts.iter().any(|part| part.name == *name);
+        if !has(&later.name) && later.needs.iter().all(has) {
+            parts.push(later.clone());
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Reads a lab's manifest, `lab.toml`, through which the tools know the lab.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde::Deserialize;
+
+use crate::Part;
+use crate::layout::{self, LAB_FILE};
+
+/// The format version of `lab.toml`.
+const VERSION: u32 = 1;
+
+/// The manifest of a lab. Its paths begin at the root of the workspace.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Lab {
+    /// The folder that has the manifest.
+    #[serde(skip)]
+    pub folder: String,
+    version: u32,
+    /// The lab's place in the course. Labs without a number come last, in the order of their names.
+    #[serde(default)]
+    pub number: Option<u32>,
+    /// The package that the crate `tests` links, so that the lab registers itself.
+    pub linked: String,
+    /// The files and folders that students do not get, besides those that no lab hands out.
+    #[serde(default)]
+    pub left_out: Vec<String>,
+    /// The lab's parts, in the order in which students solve them.
+    #[serde(rename = "part")]
+    pub parts: Vec<Part>,
+    /// The names that other courses have for these parts.
+    #[serde(default, rename = "alias")]
+    pub aliases: Vec<Alias>,
+    /// The given files that exist in several places.
+    #[serde(default, rename = "copy")]
+    pub copies: Vec<CopiedFiles>,
+    /// The programs that were written from the lab's handouts, and have habits.
+    #[serde(default, rename = "solution")]
+    pub solutions: Vec<OtherSolution>,
+}
+
+/// The name that another course has for a part.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Alias {
+    /// The name in the other course.
+    pub name: String,
+    /// The name in this course.
+    pub part: String,
+    /// What the name stands for in the other course, as the end of a sentence.
+    pub is: String,
+}
+
+/// Files that are copied from one folder to another, such as from a solution to its skeleton.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct CopiedFiles {
+    /// The folder of the originals.
+    pub from: String,
+    /// The folder of the copies.
+    pub to: String,
+    /// The paths of the files within both folders.
+    pub files: Vec<String>,
+}
+
+/// A correct program that can stand in for a crate of the solution.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct OtherSolution {
+    /// The program's name in the output of `lab habits`.
+    pub name: String,
+    /// The folder with the program's sources.
+    pub folder: String,
+    /// The source folder of the solution that this program replaces.
+    pub replaces: String,
+    /// The parts whose tests grade this program.
+    pub parts: Vec<String>,
+}
+
+impl Lab {
+    /// Reads the manifests of all labs in the workspace at `root`.
+    ///
+    /// # Errors
+    ///
+    /// If a manifest cannot be read or has a mistake. The text names the file and the mistake.
+    pub fn read_all(root: &Path) -> Result<Vec<Self>, String> {
+        let read = |folder: String| {
+            crate::read(&root.join(&folder).join(LAB_FILE), |bytes| Self::parse(&folder, bytes.unwrap_or_default()))
+        };
+        layout::lab_folders(root).into_iter().map(read).collect()
+    }
+
+    /// Parses the manifest of the lab in `folder`.
+    ///
+    /// # Errors
+    ///
+    /// If the manifest has a mistake.
+    pub fn parse(folder: &str, bytes: &[u8]) -> Result<Self, String> {
+        match crate::version_of(bytes)? {
+            Some(VERSION) => {}
+            Some(other) => return Err(format!("it has version {other}, and these tests read {VERSION}; update them")),
+            None => return Err(format!("it has no version; begin it with `version = {VERSION}`")),
+        }
+        let lab = Self { folder: folder.to_owned(), ..crate::from_toml(bytes)? };
+        lab.check().map(|()| lab)
+    }
+
+    /// The name of the lab, which is that of its folder.
+    pub fn name(&self) -> &str {
+        self.folder.rsplit('/').next().unwrap_or_default()
+    }
+
+    /// Returns the lab's own description of the part with this name, which the course has not changed.
+    pub fn part(&self, name: &str) -> Option<&Part> {
+        self.parts.iter().find(|part| part.name == name)
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if self.parts.is_empty() {
+            return Err("a lab needs at least one `[[part]]`".to_owned());
+        }
+        let copied = self.copies.iter().flat_map(|copy| [&copy.from, &copy.to].into_iter().chain(&copy.files));
+        crate::check_paths(copied.chain(&self.left_out).chain(self.parts.iter().map(|part| &part.package)))?;
+        let is_word = |name: &str, more: &str| {
+            !name.is_empty() && name.chars().all(|char| matches!(char, 'a'..='z' | '0'..='9') || more.contains(char))
+        };
+        let mut names = BTreeSet::new();
+        for Part { name, tests, steps, .. } in &self.parts {
+            if !is_word(name, "") {
+                return Err(format!("`{name}` is no name for a part; use the letters a to z, and digits"));
+            }
+            // `cargo test NAME` finds the tests of a part by their names alone.
+            for test in tests.keys().chain(steps) {
+                let is_function = is_word(test, "_") && !test.starts_with(|char: char| char.is_ascii_digit());
+                if !is_function || !test.ends_with(&format!("_{name}")) {
+                    return Err(format!("name `{test}` as a function in lower case, and end the name with `_{name}`"));
+                }
+                if !names.insert(test) {
+                    return Err(format!("`{test}` is listed twice; remove one of the two"));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "version = 1\nlinked = 'c'\n[[part]]\nname = 'mr'\ntitle = 't'\ncrate = 'labs/mr'\npage = 'p'\n\
+                        steps = ['step_one_mr']\ntests = { count_mr = 4 }\n";
+
+    #[test]
+    fn a_manifest_is_read_or_refused_with_the_reason() {
+        let lab = Lab::parse("labs/mr", format!("\u{feff}{}", TEXT.replace('\n', "\r\n")).as_bytes()).unwrap();
+        assert_eq!((lab.name(), lab.parts[0].tests["count_mr"]), ("mr", 4));
+        for (right, wrong, reason) in [
+            ("version = 1", "", "begin it with `version = 1`"),
+            ("version = 1", "version = 2\nnew = 1", "it has version 2"),
+            ("linked", "link", "unknown field `link`"),
+            ("'mr'", "'M R'", "no name for a part"),
+            ("count_mr", "count", "end the name with `_mr`"),
+            ("count_mr", "2count_mr", "as a function"),
+            ("step_one_mr", "count_mr", "listed twice"),
+            ("'labs/mr'", "'../mr'", "without `.` or `..`"),
+        ] {
+            let error = Lab::parse("labs/mr", TEXT.replace(right, wrong).as_bytes()).unwrap_err();
+            assert!(error.contains(reason), "{wrong}: {error}");
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Defines a part of a course, as a lab describes it and as `tests/course.toml` may change it.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+/// One assignment of a course, such as 2A, with its handout and its tests.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Part {
+    /// The lab part's name, such as `2a`, which is also the suffix of its tests' names.
+    pub name: String,
+    /// A short title that names the topic of the lab part.
+    pub title: String,
+    /// The folder of the crate in which students write this lab part.
+    #[serde(rename = "crate")]
+    pub package: String,
+    /// The path of the page that gives students the instructions for this lab part.
+    pub page: String,
+    /// The names of the earlier lab parts that this one builds on.
+    #[serde(default)]
+    pub needs: Vec<String>,
+    /// Whether this lab part is a bonus. Its tests then run only on request, or once the student has begun to write it.
+    #[serde(default)]
+    pub bonus: bool,
+    /// The words by which a student's work on this bonus lab part is detected. The work counts as begun once the code
+    /// of one source file contains them all.
+    #[serde(default)]
+    pub begun_with: Vec<String>,
+    /// Whether students may skip this lab part. Its tests then run only on request, or once no stub of its skeleton is
+    /// left, and its points stand apart from the course's total.
+    #[serde(default)]
+    pub optional: bool,
+    /// Whether a starter has this lab part only if the part is named.
+    #[serde(default)]
+    pub on_request: bool,
+    /// The points of each test, by its name.
+    pub tests: BTreeMap<String, u16>,
+    /// The names of the steps of the part's handout.
+    #[serde(default)]
+    pub steps: Vec<String>,
+    /// The tests that also need a later part, each with the name of that part. Such a test runs with its own part only
+    /// once the later part is written.
+    #[serde(default)]
+    pub test_needs: BTreeMap<String, String>,
+    /// About how many CPU-seconds the solution needs for this part under 20 seeds. Kits for graders plan their time by it.
+    #[serde(default)]
+    pub cpu_seconds: Option<u64>,
+}
+
+impl Part {
+    /// Returns the name that cargo has for the part's crate, which is that of the crate's folder.
+    pub fn package_name(&self) -> &str {
+        self.package.rsplit('/').next().unwrap_or_default()
+    }
+}
+
+/// A `[[part]]` of `tests/course.toml`, which overrides the keys that it has.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PartOverride {
+    pub(crate) name: String,
+    #[serde(default)]
+    pub(crate) dropped: bool,
+    title: Option<String>,
+    #[serde(rename = "crate")]
+    package: Option<String>,
+    page: Option<String>,
+    needs: Option<Vec<String>>,
+    bonus: Option<bool>,
+    begun_with: Option<Vec<String>>,
+    optional: Option<bool>,
+    on_request: Option<bool>,
+    cpu_seconds: Option<u64>,
+    #[serde(default)]
+    tests: BTreeMap<String, u16>,
+}
+
+impl PartOverride {
+    pub(crate) fn apply(self, part: &mut Part) {
+        fn set<T>(field: &mut T, value: Option<T>) {
+            if let Some(value) = value {
+                *field = value;
+            }
+        }
+        set(&mut part.title, self.title);
+        set(&mut part.package, self.package);
+        set(&mut part.page, self.page);
+        set(&mut part.needs, self.needs);
+        set(&mut part.bonus, self.bonus);
+        set(&mut part.begun_with, self.begun_with);
+        set(&mut part.optional, self.optional);
+        set(&mut part.on_request, self.on_request);
+        part.cpu_seconds = self.cpu_seconds.or(part.cpu_seconds);
+        part.tests.extend(self.tests);
+    }
+}
