@@ -80,8 +80,8 @@ impl Starter {
         let users = crates.iter().map(PathBuf::from).chain(["tests".into()]);
         optional_crates::remove_unused(&mut starter.files, &optional, users)?;
         starter.absent_crates = optional_crates::absent(&starter.files)?;
+        starter.absent_crates.extend(manifest_trimming::unlink_absent(&mut starter.files)?);
         starter.absent_folders.extend(starter.absent_crates.values().cloned());
-        manifest_trimming::unlink_absent(&mut starter.files)?;
         starter.pieces = SolutionPiece::all_in(&starter.files)?;
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
         if !solved.contains("raft") {

@@ -1,6 +1,6 @@
 //! Trims the `Cargo.toml` files and the `Cargo.lock` to what a student's workspace or a package contains.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use course_config::Part;
@@ -19,8 +19,10 @@ const TARGETS: [(&str, &str); 4] =
 /// The tables of a manifest that name the crates of labs.
 const DEPENDENCY_KINDS: [&str; 2] = ["dependencies", "dev-dependencies"];
 
-/// Removes each dependency whose `path` leads to no crate from the manifests below the root.
-pub(crate) fn unlink_absent(files: &mut Files) -> Result<(), String> {
+/// Removes each dependency whose `path` leads to no crate from the manifests below the root. Returns the names of these
+/// crates, each with its folder.
+pub(crate) fn unlink_absent(files: &mut Files) -> Result<BTreeMap<String, PathBuf>, String> {
+    let mut absent = BTreeMap::new();
     let manifests = Vec::from_iter(files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned());
     for path in manifests {
         let manifest = read(files, &path)?;
@@ -28,12 +30,13 @@ pub(crate) fn unlink_absent(files: &mut Files) -> Result<(), String> {
         let tables = DEPENDENCY_KINDS.iter().filter_map(|kind| manifest.get(kind)?.as_table_like());
         for (name, needed) in tables.flat_map(|all| all.iter()) {
             let target = needed.get("path").and_then(Item::as_str).map(|target| within(folder, Path::new(target)));
-            if target.is_some_and(|target| !files.contains_key(&target.join("Cargo.toml"))) {
+            if let Some(target) = target.filter(|target| !files.contains_key(&target.join("Cargo.toml"))) {
                 unlink(files, &path, name)?;
+                absent.insert(name.to_owned(), target);
             }
         }
     }
-    Ok(())
+    Ok(absent)
 }
 
 /// Returns the folders of the crates that an entry of `members` names, in which `*` stands for any one folder.

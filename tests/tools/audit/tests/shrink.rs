@@ -45,7 +45,7 @@ impl Student {
     }
 
     fn with(self, program: &Path, tree: &Path) -> Self {
-        for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"] {
+        for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "labs", "tests"] {
             copy(&tree.join(name), &self.folder.join(name));
         }
         Self { program: program.to_owned(), ..self }

@@ -17,6 +17,7 @@ pub mod adversary;
 mod compat;
 pub mod harness;
 #[cfg(test)]
+#[path = "../../watchers/src/idle_student.rs"]
 mod idle_student;
 pub mod suites;
 

@@ -14,6 +14,8 @@
 
 mod compat;
 pub mod events;
+#[cfg(test)]
+mod idle_student;
 pub mod measurement_labels;
 pub mod model;
 pub mod student;

@@ -5,14 +5,14 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use course::bank::{ASSERTIONS, Bug, Edit, load};
+use course::bank::{ASSERTIONS, Edit, load, load_hard};
 use tests::suites::PARTS;
 
 use super::root;
 
 /// Returns the solution's file with `edit` applied. Fails if the edit does not apply or changes a unit test.
 fn edited(name: &str, edit: &Edit) -> Result<String, String> {
-    if !(["raft/", "kvraft/"].iter().any(|lab| edit.file.starts_with(lab)) && edit.file.contains("/src/")) {
+    if !(["raft/", "kvraft/", "labs/"].iter().any(|lab| edit.file.starts_with(lab)) && edit.file.contains("/src/")) {
         return Err(format!("{name}: {} is not of the solution", edit.file));
     }
     let text =
@@ -50,13 +50,10 @@ fn every_bug_finds_its_place_in_the_solution() {
 
 #[test]
 fn every_hard_bug_finds_its_place_too() {
-    let files: Vec<_> =
-        fs::read_dir(root().join("tests/bugs/hard")).unwrap().map(|file| file.unwrap().path()).collect();
-    assert!(!files.is_empty());
-    for file in files {
-        let name = file.file_stem().unwrap().to_string_lossy();
-        let bug = Bug::parse(&name, &fs::read_to_string(&file).unwrap()).unwrap();
-        bug.edits.iter().for_each(|edit| drop(edited(&name, edit).unwrap()));
+    let bugs = load_hard(root()).unwrap();
+    assert!(!bugs.is_empty());
+    for bug in bugs {
+        bug.edits.iter().for_each(|edit| drop(edited(&bug.name, edit).unwrap()));
     }
 }
 
@@ -69,7 +66,8 @@ fn the_page_has_a_row_for_each_bug() {
         _ => None,
     });
     let bank = load(root()).unwrap();
-    let number = |name: &str| name.split('-').next().and_then(|number| number.parse().ok()).expect("it has one");
-    let bugs: BTreeSet<_> = bank.iter().map(|bug| (number(&bug.name), &*bug.title, &*bug.part)).collect();
+    let number = |name: &str| name.split('-').next().and_then(|number| number.parse().ok());
+    // The mistakes of a lab in `labs` begin with the name of their part, and that lab's own pages list them.
+    let bugs: BTreeSet<_> = bank.iter().filter_map(|bug| Some((number(&bug.name)?, &*bug.title, &*bug.part))).collect();
     assert_eq!(rows.collect::<BTreeSet<(u32, &str, &str)>>(), bugs);
 }

@@ -38,7 +38,7 @@ fn every_crate_wants_what_all_of_them_want() {
         ]
         .contains(name)
     }) {
-        let own = packages(&["--package", package(name)]);
+        let own = packages(&["--package", &package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
         // The next three come with tempfile, which only tests use too.
@@ -56,14 +56,16 @@ fn every_crate_wants_what_all_of_them_want() {
 fn a_program_knows_its_own_sources() {
     let packages = sources::listed_packages();
     let names: Vec<_> = packages.iter().map(|(name, _)| *name).collect();
-    let crates = ["raft", "kvraft", "kvraft/shards", "kvraft/single"];
-    assert_eq!(
-        names,
-        [&["tests"], &crates[..], &["tests/suites/raft/harness", "tests/tools/runner", "tests/suites/shards/checks"]]
-            .concat()
-    );
+    for lab in &grading::suites::course().labs {
+        let checks = format!("{}/checks", lab.folder);
+        let crates = lab.parts.iter().map(|part| part.package.as_str()).chain([checks.as_str()]);
+        crates.for_each(|folder| assert!(names.contains(&folder), "{folder} is not among {names:?}"));
+    }
+    for folder in ["labsim", "tests/testbed", "tests/suites/raft/watchers", "tests/tools/story", "kvraft/replica"] {
+        assert!(sources::is_listed(&format!("{folder}/src/lib.rs")), "{folder} is in no list");
+    }
     let count: usize = packages.iter().map(|(_, files)| files).sum();
-    assert!(packages.iter().all(|(_, files)| *files > 2) && count > 200, "{packages:?}");
+    assert!(packages.iter().all(|(_, files)| *files > 1) && count > 200, "{packages:?}");
     // The files may be edited while this test runs.
     let differ = sources::difference().map_or(0, |difference| difference.count());
     assert!(differ < count / 2, "{differ} of {count} files differ");

@@ -28,11 +28,17 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("tests/suites/raft/scenario-file", &[]),
     ("tests/tools/std-uses", &[]),
     ("tests/tools/plumbing", &[]),
+    ("tests/testbed", &["labsim", "labrpc", "course-config"]),
+    (
+        "tests/suites/raft/watchers",
+        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file", "testbed"],
+    ),
     (
         "tests/suites/raft/harness",
-        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file"],
+        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file", "testbed", "watchers"],
     ),
-    ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config"]),
+    ("tests/suites/single/checks", &["labsim", "labrpc", "grading", "linear", "testbed"]),
+    ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config", "testbed"]),
     ("tests/tools/story", &["labsim", "grading", "raft-config", "raft-interface"]),
     ("tests/tools/page", &["labsim"]),
     ("tests/tools/guide", &["course-config", "plumbing"]),
@@ -67,7 +73,7 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
             "linear",
             "history-reader",
             "grading",
-            "shard-tests",
+            "testbed",
             "story",
             "runner",
         ],
@@ -78,12 +84,10 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// The top-level modules of the grading and runner crates, in layer order. Each may use only those before it.
+/// The top-level modules of the larger crates of the tests, in layer order. Each may use only those before it.
 const MODULES: &[(&str, &[&str])] = &[
-    (
-        "tests/suites/raft/harness/src",
-        &["check", "events", "watch", "testbed", "single_server", "harness", "adversary", "suites"],
-    ),
+    ("tests/suites/raft/harness/src", &["harness", "adversary", "suites"]),
+    ("tests/suites/raft/watchers/src", &["model", "events", "watch"]),
     ("tests/tools/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 
@@ -110,14 +114,11 @@ const UNSAFE_FILES: [&str; 6] = [
     "tests/tools/audit/src/hostile/endings.rs",
 ];
 
-/// Returns the Cargo package name of the crate in `folder`, such as `raft-config` for `raft/config`. The folder must be
-/// listed in `CRATES`.
-pub(crate) fn package(folder: &str) -> &str {
-    match folder {
-        "raft/config" => "raft-config",
-        "kvraft/shards/config" => "shard-config",
-        _ => folder.rsplit('/').next().unwrap_or(folder),
-    }
+/// Returns the name of the package in `folder`, such as `raft-config` for `raft/config`.
+pub(crate) fn package(folder: &str) -> String {
+    let manifest = read(&root().join(folder).join("Cargo.toml"));
+    let name = manifest.lines().find_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
+    name.unwrap_or_else(|| panic!("{folder} has no package")).to_owned()
 }
 
 fn read(path: &Path) -> String {
@@ -162,7 +163,7 @@ fn crates_know_only_those_to_their_left() {
         // Tests may need more: those of the tests run the solution.
         let known = dependencies(manifest.split("[dev-dependencies]").next().unwrap_or_default());
         for (other, _) in CRATES {
-            let other = package(other);
+            let other = &*package(other);
             let knows = known.contains(&other);
             assert!(!knows || may_know.contains(&other), "{name} depends on {other}");
         }
@@ -276,16 +277,10 @@ fn files_of_labrpc_know_only_those_before_them_in_its_table() {
 #[test]
 fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
     let course = course_config::Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    let given = [
-        "labsim",
-        "labrpc",
-        "raft/config",
-        "tests",
-        "tests/suites/raft/harness",
-        "tests/suites/raft/interface",
-        "tests/suites/raft/scenario-file",
-    ];
-    for name in given.into_iter().chain(course.parts.iter().map(|part| part.package.as_str())) {
+    let given = ["labsim", "labrpc", "raft/config", "tests", "tests/testbed"].map(String::from);
+    let of_raft = ["harness", "interface", "scenario-file", "watchers"].map(|name| format!("tests/suites/raft/{name}"));
+    let checks = course.labs.iter().map(|lab| format!("{}/checks", lab.folder));
+    for name in given.into_iter().chain(of_raft).chain(checks).chain(course.parts.iter().map(|part| part.package.clone())) {
         for (path, text) in sources(&root().join(name).join("src")) {
             let mut code = text.lines().filter_map(|line| line.split("//").next());
             // A message may name the type, and then a space follows.

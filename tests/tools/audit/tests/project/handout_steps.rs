@@ -27,7 +27,14 @@ fn each_task_of_a_handout_names_just_its_steps() {
         let numbers = section.lines().filter_map(|line| line.split_once(". ")?.0.parse::<u32>().ok());
         let mut tasks = Vec::from_iter(steps.iter().map(|step| step.task));
         tasks.dedup();
-        assert_eq!(tasks, Vec::from_iter(numbers), "{page}: each task has steps, and they are in its order");
+        // A task may leave its check to a graded test, which it then names.
+        let names_a_test = |number: &u32| {
+            let text = section.split(&format!("\n{}. ", number + 1)).next().unwrap_or_default();
+            let text = text.split_once(&format!("\n{number}. ")).map_or("", |(_, text)| text);
+            tests::suites::all().any(|test| text.contains(&format!("`{}`", test.name)))
+        };
+        let numbers = numbers.filter(|number| tasks.contains(number) || !names_a_test(number));
+        assert_eq!(tasks, Vec::from_iter(numbers), "{page}: each task names its steps or a test, and steps are in order");
         for step in &steps {
             let passage = step.passage().expect("the task is there");
             assert!(text.lines().nth(passage.line - 1).is_some_and(|line| passage.text.starts_with(line)));

@@ -35,11 +35,17 @@ pub(crate) fn own_workspace() -> PathBuf {
             .and_then(|()| fs::write(root.join(package).join("Cargo.toml"), ""))
             .unwrap();
     }
-    let course = root.join("tests/course.toml");
-    if !course.exists() {
-        fs::copy(super::root().join("tests/course.toml"), course).unwrap();
+    if !root.join("tests/course.toml").exists() {
+        starter::write_over(&course_files(), &root).unwrap();
     }
     root
+}
+
+/// Returns the course's file and the manifests of the labs.
+pub(crate) fn course_files() -> starter::Files {
+    let manifests = course_config::layout::lab_folders(super::root()).into_iter().map(|folder| folder + "/lab.toml");
+    let names = Vec::from_iter(manifests.chain(["tests/course.toml".to_owned()]));
+    starter::collect(super::root(), names.iter().map(String::as_str)).unwrap()
 }
 
 pub(crate) fn stdout(output: &Output) -> String {
@@ -101,7 +107,7 @@ fn the_list_has_every_test_with_its_points() {
     let line = |test: &tests::suites::LabTest| json!({"part": test.part.name, "test": test.name, "title": test.title, "points": test.points});
     let lab = solution();
     lab.write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n");
-    lab.write("tests/course.toml", fs::read_to_string(super::root().join("tests/course.toml")).unwrap());
+    starter::write_over(&course_files(), &lab.folder).unwrap();
     assert_eq!(lab.run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
 }
 

@@ -19,6 +19,7 @@ mod history_command;
 mod html_pages;
 mod import_cycles;
 mod lab_command;
+mod lab_folders;
 mod markdown_pages;
 mod message_hook_example;
 mod mutant_list;

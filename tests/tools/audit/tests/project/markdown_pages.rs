@@ -238,14 +238,11 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
         }
         ["cargo", "run" | "test" | "bench" | "build" | "clippy" | "doc", ..] => {
             let package = after("-p").or(after("--package"))?;
-            let names = [package.to_owned(), package.replace("-tests", "/tests")];
-            let folders =
-                ["", "tests", "kvraft"].map(|folder| names.each_ref().map(|name| root().join(folder).join(name)));
-            let folder = folders.iter().flatten().find(|folder| folder.join("Cargo.toml").is_file());
+            let folder = package_folders().get(package);
             let Some(folder) = folder else {
                 return (!package.contains('{')).then(|| format!("there is no package {package}"));
             };
-            let tests = if package.ends_with("-tests") { "." } else { "tests" };
+            let tests = if folder.ends_with("tests") && package != "tests" { "." } else { "tests" };
             let (kind, name) = [("examples", "--example"), (tests, "--test"), ("benches", "--bench")]
                 .into_iter()
                 .find_map(|(folder, flag)| Some((folder, after(flag)?)))?;
@@ -256,6 +253,17 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
         }
         _ => None,
     }
+}
+
+/// Returns the folder of each package of the repository, by the package's name.
+fn package_folders() -> &'static BTreeMap<String, PathBuf> {
+    static FOLDERS: std::sync::LazyLock<BTreeMap<String, PathBuf>> = std::sync::LazyLock::new(|| {
+        let files = repository();
+        let folders = files.keys().filter(|path| path.ends_with("Cargo.toml")).filter_map(|path| path.parent()?.to_str());
+        let packages = folders.filter(|folder| !folder.is_empty());
+        packages.map(|folder| (super::dependencies::package(folder), root().join(folder))).collect()
+    });
+    &FOLDERS
 }
 
 /// Returns a caching function from `VERB` to the output of `lab VERB --help`, which is empty for an unknown verb.

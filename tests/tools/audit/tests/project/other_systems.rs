@@ -123,7 +123,7 @@ fn uses_of_std_are_reported_and_cost_nothing() {
     write_over(&repository(), &lab.folder).unwrap();
     let asked = lab.with("LAB_STD_USES", "1");
     assert!(!run(&asked).stderr.contains("warning"), "the solution has no such use");
-    lab.write(COURSE_FILE, lab.read(COURSE_FILE).replace("crate = \"kvraft\"", "crate = \"mine\""));
+    lab.write(COURSE_FILE, lab.read(COURSE_FILE) + "[[part]]\nname = '3b'\ncrate = 'mine'");
     lab.write("mine/src/lib.rs", "use std::thread::sleep as nap;\nmod timer;\nfn f() { nap(D) }");
     lab.write("mine/src/timer.rs", "fn f() {\n    super::nap(D);\n    std::time::Instant::now();\n}");
 

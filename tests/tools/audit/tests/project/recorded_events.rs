@@ -230,7 +230,7 @@ fn a_log_has_lines_that_others_read() {
 #[test]
 fn the_texts_of_a_sharded_run_have_its_narrations_and_the_names_of_its_servers() {
     let (lab, run) = (solution(), "step_move_4a --seed 0");
-    lab.write("tests/course.toml", include_str!("../../../../course.toml"));
+    starter::write_over(&super::lab_command::course_files(), &lab.folder).unwrap();
     for format in ["short", "dslogs"] {
         let parts = ["answers Ok to Freeze(shard", "makes configuration 2 current", "calls change_to"];
         lab.run(&format!("replay {run} --log {format}")).prints(&parts);

@@ -14,7 +14,7 @@ const FAILING: &str = "test initial_election_2a\n# No vote is asked for.\nwhenev
 /// Returns the `lab` command in a workspace that has its own `target/lab`.
 fn lab() -> Cli {
     let lab = solution();
-    for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "tests"] {
+    for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "labs", "tests"] {
         let files = starter::collect(super::root(), [name]).expect("the workspace can be read");
         files.iter().for_each(|(path, bytes)| lab.write(&path.to_string_lossy(), bytes));
     }

@@ -61,8 +61,7 @@ fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
     let solutions = ["kvraft/src/store.rs", "kvraft/replica/src/replica.rs", "kvraft/shards/src/shard.rs"];
     let count = |files: &Files| solutions.iter().filter(|path| files.contains_key(Path::new(path))).count();
     let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
-    let (service, rest) = (course.find("[[part]]\nname = \"3a\"").unwrap(), course.find("\n[starter]").unwrap());
-    sources.files.insert(COURSE_FILE.into(), [&course[..service], &course[rest..]].concat().into_bytes());
+    sources.files.insert(COURSE_FILE.into(), (course + "[[part]]\nname = '3a'\ndropped = true").into_bytes());
     assert_eq!(count(&sources.files), solutions.len());
     assert_eq!(count(Starter::new(&sources, &["2a"]).unwrap().files()), 0);
     sources.remove_secret_solutions(&sources.course().unwrap());
@@ -205,7 +204,7 @@ fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
     let mut sources = sources();
     let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
     let course = course.replace(r#"given_solved = ["raft"]"#, r#"given_solved = ["kvraft/single"]"#);
-    let course = course.replace("page = \"raft/docs/2a.md\"", "page = \"raft/docs/2a.md\"\nneeds = [\"1b\"]");
+    let course = course + "[[part]]\nname = '2a'\nneeds = ['1b']";
     sources.files.insert(COURSE_FILE.into(), course.into_bytes());
     let starter = Starter::new(&sources, &["2a"]).unwrap();
     assert_eq!(of_lab_4(starter.files()), ["kvraft/versioned"]);
@@ -334,7 +333,7 @@ fn a_starter_is_a_repository_of_its_own() {
     for file in ["README.md", "raft/README.md", "kvraft/README.md", COURSE_FILE, ".cargo/config.toml", "LICENSE"] {
         assert!(workspace.has(file), "{file}");
     }
-    for solution in ["raft/src/log.rs", "tests/bugs", "tests/habits", "tests/suites/raft/solutions", "tests/services"] {
+    for solution in ["raft/src/log.rs", "tests/suites/raft/bugs", "tests/suites/kv/habits", "tests/suites/raft/solutions", "labs"] {
         assert!(!workspace.has(solution), "{solution} is handed out");
     }
     assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");

@@ -34,7 +34,7 @@ fn the_code_of_the_page_is_compiled_and_run() {
     let page = text("README.md");
     let shown = blocks(&page, "is");
     for (file, block) in &shown {
-        let source = text(Path::new("course/tests/project").join(file));
+        let source = text(Path::new("tools/audit/tests/project").join(file));
         assert!(source.contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
     }
     let rust = page.matches("```rust\n").count();
@@ -42,10 +42,20 @@ fn the_code_of_the_page_is_compiled_and_run() {
     for (file, block) in [shown[0], shown[3]] {
         assert_eq!(
             format!("{block}\n"),
-            text(Path::new("course/tests/project").join(file)),
+            text(Path::new("tools/audit/tests/project").join(file)),
             "it is saved as it stands"
         );
     }
+}
+
+#[test]
+fn the_page_for_authors_quotes_the_smallest_lab() {
+    let page = text("docs/write-a-lab.md");
+    let shown = blocks(&page, "is");
+    for (file, block) in &shown {
+        assert!(text(Path::new("..").join(file)).contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
+    }
+    assert!(shown.len() >= 6, "a mark was lost");
 }
 
 #[test]
@@ -67,8 +77,8 @@ fn the_page_quotes_what_is_printed() {
 
 #[test]
 fn the_harness_has_the_verbs_of_the_page() {
-    let folder = |name| fs::read_dir(package().join("grading/src").join(name)).expect("the folder has sources");
-    let files = folder("harness").chain(folder("testbed"));
+    let folder = |name| fs::read_dir(package().join(name)).expect("the folder has sources");
+    let files = folder("suites/raft/harness/src/harness").chain(folder("testbed/src/world"));
     let harness: String = files.map(|file| text(file.expect("it can be read").path())).collect();
     let page = text("README.md");
     let rows = page.lines().filter(|line| line.starts_with("| ") && line.contains("(`"));

@@ -55,7 +55,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.remove(FILE_LIST);
     workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
     workspace.replace(
-        "tests/grading/Cargo.toml",
+        "tests/tools/runner/Cargo.toml",
         "\n[dependencies]\n",
         "\n[dependencies]\nraft = { path = \"old\" }\n",
     );
@@ -65,7 +65,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     let bench = "\n[[bench]]\nname = \"workloads\"\nharness = false\n";
     workspace.write("labsim/Cargo.toml", &(workspace.read("labsim/Cargo.toml") + bench));
     workspace.remove("raft/src/publish.rs");
-    workspace.write("tests/grading/src/suites/part_2a.rs", "old");
+    workspace.write("tests/suites/raft/checks/src/part_2a.rs", "old");
     workspace.remove("raft/docs/working.md");
     workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\nparts = ", "# ");
     workspace.replace(
@@ -100,11 +100,11 @@ fn a_students_work_stays_and_the_rest_is_todays() {
         "{manifest}"
     );
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
-    assert!(!workspace.read("tests/grading/Cargo.toml").contains("\"old\""));
+    assert!(!workspace.read("tests/tools/runner/Cargo.toml").contains("\"old\""));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
     assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n*.swp\n");
     let starter = starter("2a,2b");
-    for file in ["tests/grading/src/suites/part_2a.rs", "raft/docs/working.md"] {
+    for file in ["tests/suites/raft/checks/src/part_2a.rs", "raft/docs/working.md"] {
         assert_eq!(workspace.read(file), text(&starter, file), "{file}");
     }
     assert!(!workspace.read("labsim/Cargo.toml").contains("[[bench]]"));
@@ -236,10 +236,10 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
 #[test]
 fn changes_that_are_not_committed_stop_an_update() {
     let workspace = Workspace::new();
-    workspace.write("tests/grading/src/suites/part_2a.rs", "changed");
-    refuses(&mut workspace.update(), "tests/grading/src/suites/part_2a.rs would be replaced");
-    assert_eq!(workspace.read("tests/grading/src/suites/part_2a.rs"), "changed");
-    assert_eq!(workspace.git(&["status", "--short"]), " M tests/grading/src/suites/part_2a.rs\n");
+    workspace.write("tests/suites/raft/checks/src/part_2a.rs", "changed");
+    refuses(&mut workspace.update(), "tests/suites/raft/checks/src/part_2a.rs would be replaced");
+    assert_eq!(workspace.read("tests/suites/raft/checks/src/part_2a.rs"), "changed");
+    assert_eq!(workspace.git(&["status", "--short"]), " M tests/suites/raft/checks/src/part_2a.rs\n");
 
     // Without a repository, nothing could be brought back.
     fs::remove_dir_all(workspace.0.path().join(".git")).expect("it is there");

@@ -18,10 +18,10 @@ use starter::Files;
 use tempfile::TempDir;
 
 /// These hand-ins make only a few runs, so compiling them has to be quick.
-const QUICK_PROFILE: &str = "[profile.dev]\nopt-level = 0\n[profile.dev.package]\n\
+const QUICK_PROFILE: &str = "[profile.dev.package]\n\
     labsim = { opt-level = 1, codegen-units = 16 }\nraft.opt-level = 0\nkvraft.opt-level = 0\nsingle.opt-level = 0\n\
-    shards.opt-level = 0\nreplica.opt-level = 0\nversioned.opt-level = 0\nshard-tests.opt-level = 0\n\
-    grading.codegen-units = 16\nscenario-file.opt-level = 0\npage.opt-level = 0\nhistory-reader.opt-level = 0\n";
+    shards.opt-level = 0\nreplica.opt-level = 0\nversioned.opt-level = 0\nshard-tests.opt-level = 0\ntests.opt-level = 0\n\
+    testbed.opt-level = 1\nwatchers.opt-level = 1\ngrading.opt-level = 0\npage.opt-level = 0\nhistory-reader.opt-level = 0\n";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap()

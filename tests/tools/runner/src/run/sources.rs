@@ -201,6 +201,12 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
     compiled_packages().iter().map(|package| (package.name, package.files.len())).collect()
 }
 
+/// Returns true if the file with this path is among the sources that this program knows.
+#[doc(hidden)]
+pub fn is_listed(path: &str) -> bool {
+    compiled_packages().iter().flat_map(|package| &package.files).any(|(_, name)| *name == path)
+}
+
 /// Returns the version of the tests, followed by a hash of the sources of the tests and the simulator. The student's
 /// code does not affect it.
 pub fn version() -> &'static str {

@@ -1,0 +1,110 @@
+//! Tests that a lab is one folder: the tools name no lab, and a lab in `labs` reaches students by its manifest alone.
+
+use std::path::{Path, PathBuf};
+
+use course_config::COURSE_FILE;
+use grading::check::{CodeDefinition, RuleId};
+use starter::{Files, Sources, Starter, collect};
+use tests::check::{Code, Rule};
+
+use super::lab_command::{lab, stdout};
+use super::root;
+
+/// The `course.toml` that the last release with version 1 has shipped.
+const COURSE_OF_VERSION_1: &str = include_str!("../courses/version-1.toml");
+
+fn sources() -> Sources {
+    Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn has(files: &Files, folder: &str) -> bool {
+    files.keys().any(|path| path.starts_with(folder))
+}
+
+fn text(starter: &Starter, path: &str) -> String {
+    String::from_utf8_lossy(&starter.files()[Path::new(path)]).into_owned()
+}
+
+#[test]
+fn the_testbed_and_the_tools_name_no_lab_but_raft() {
+    // These files hold the names that programs and stored files rely on, or are tests and their programs.
+    let is_exempt = |path: &PathBuf| {
+        let exempt = ["compat.rs", "defaults.toml", "former.txt", "built_in", "tests.rs", "browser", "hostile"];
+        path.iter().skip(1).any(|name| name == "tests" || exempt.iter().any(|exempt| name == *exempt))
+            || path.starts_with("tests/tools/audit/benches")
+            || path.starts_with("tests/tools/audit/examples")
+            || path.ends_with("Cargo.toml")
+    };
+    let names = ["kvraft", "sharded", "shard_config", "shard_tests", "singleserver", "single_server", "tickets"];
+    let parts = ["1a", "1b", "3a", "3b", "4a", "4b", "4c"];
+    let folders = ["tests/testbed", "tests/tools", "tests/starter/generator", "tests/starter/src", "tests/labs/bridge", "tests/build"];
+    let mut found = Vec::new();
+    for (path, bytes) in collect(root(), folders).unwrap().into_iter().filter(|(path, _)| !is_exempt(path)) {
+        let text = String::from_utf8_lossy(&bytes).to_lowercase();
+        for line in text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines() {
+            let has_part = line.split(|char: char| !char.is_ascii_alphanumeric()).any(|word| parts.contains(&word));
+            if has_part || names.iter().any(|name| line.contains(name)) {
+                found.push(format!("{}: {}", path.display(), line.trim()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "let the lab's manifest or its checks say this:\n{}", found.join("\n"));
+}
+
+#[test]
+fn a_starter_has_only_the_checks_of_its_labs() {
+    let sources = sources();
+    let usual = Starter::new(&sources, &sources.default_part_names().unwrap()).unwrap();
+    assert!(!has(usual.files(), "labs") && !text(&usual, "tests/Cargo.toml").contains("tickets"));
+
+    let own = Starter::new(&sources, &["tk"]).unwrap();
+    assert!(has(own.files(), "labs/tickets/checks") && !has(own.files(), "labs/tickets/bugs"));
+    assert!(text(&own, "labs/tickets/src/lib.rs").contains("TK: not implemented yet"));
+    assert!(text(&own, "README.md").contains("| [labs/tickets](labs/tickets/README.md) | yours: lab TK |"));
+    for lab in ["single", "raft", "kv", "shards"] {
+        assert!(!has(own.files(), &format!("tests/suites/{lab}/checks")), "it has the checks of {lab}");
+    }
+    assert!(text(&own, "tests/src/linked_labs.rs").ends_with("\n\n#[rustfmt::skip]\nuse tickets_checks as _;\n"));
+}
+
+#[test]
+fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
+    let clone = tempfile::tempdir().unwrap();
+    let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
+    files.insert(COURSE_FILE.into(), COURSE_OF_VERSION_1.replace("reelection_2a = 4", "reelection_2a = 9").into());
+    // An edited list is checked for names that are not there.
+    files.entry(COURSE_FILE.into()).and_modify(|bytes| {
+        *bytes = String::from_utf8_lossy(bytes).replace("\"tests/bugs\",", "\"tests/bugs\", \"tests/story/src/tests\",").into();
+    });
+    starter::write_over(&files, clone.path()).unwrap();
+    let old = Sources::read(clone.path()).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(old.course().unwrap().part("2a").unwrap().tests["reelection_2a"], 9);
+
+    let parts = ["2a", "2b", "tk"];
+    let mut expected = Starter::new(&sources(), &parts).unwrap().files().clone();
+    expected.retain(|path, _| !path.starts_with("tests/tools/story/src/tests"));
+    let mut made = Starter::new(&old, &parts).unwrap().files().clone();
+    // The clone has no git, which would leave out the files that it does not know.
+    let untracked = sources().untracked.unwrap_or_default();
+    made.retain(|path, _| !untracked.contains(path));
+    assert_eq!(Vec::from_iter(made.keys()), Vec::from_iter(expected.keys()));
+}
+
+#[test]
+fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
+    let explained = stdout(&lab(&["explain", "stale-ticket"]));
+    assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");
+    assert!(explained.contains("Its rule is RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"), "{explained}");
+}
+
+#[test]
+fn each_built_in_code_and_rule_is_on_one_page() {
+    for code in Code::ALL {
+        let cells = Vec::from_iter(code.cells_on_page());
+        assert_eq!(cells, [code.rule().map_or("", Rule::id), code.class().name(), code.reason()], "{code}");
+    }
+    for rule in Rule::ALL {
+        assert_eq!(RuleId::all().filter(|other| other.as_str() == rule.id()).count(), 1, "{rule}");
+    }
+    CodeDefinition::all().for_each(|code| assert!(code.reason().ends_with('.'), "{code}"));
+}
