@@ -1,3 +1,3 @@
 //! Keeps older student crates building: their manifests name this file as their build script. labsim does not use it.
 
-include!("../tests/build/source_list.rs");
+include!("../tests/build/own_list.rs");

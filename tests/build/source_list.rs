@@ -1,88 +1,25 @@
-// The code of the build script. `main.rs` describes it, and `labsim/build.rs` includes it too.
+// What the build scripts share. `main.rs` describes them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 /// Makes this build script depend on an environment variable that identifies the workspace (set in
 /// `.cargo/config.toml`). Cargo then reruns the script when another workspace uses the same target folder.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
-fn main() {
+/// Returns the root of the workspace and the folder of this package in it. For a crate outside of a workspace of the labs,
+/// it returns `None`, and tells cargo that there is nothing to watch.
+fn locate() -> Option<(PathBuf, String)> {
     let here = std::env::current_dir().expect("cargo starts this in the package's folder");
     let Some(root) = here.ancestors().find(|folder| folder.join("tests/build/source_list.rs").is_file()) else {
-        return println!("cargo::rerun-if-changed=Cargo.toml"); // The crate lies outside of a workspace of the labs.
+        println!("cargo::rerun-if-changed=Cargo.toml");
+        return None;
     };
     let package = here.strip_prefix(root).expect("it is in there").to_string_lossy().replace('\\', "/");
-    let mut lists = received_lists();
-    let is_listed = |folder: &String| lists.values().any(|list| list.contains(&format!(" {folder}/Cargo.toml")));
-    let mut unlisted = Vec::from_iter(dependency_folders(root, &package).into_iter().filter(|folder| !is_listed(folder)));
-    // A crate of the framework lists the crates below it that have no list. A student's crate lists only itself, so that an
-    // edit reads few files. What is left at the top is listed as it is now, such as a crate with an old manifest.
-    if package == "tests" {
-        lists.extend(unlisted.drain(..).map(|folder| (folder.clone(), list(root, &folder, &[]))));
-    }
-    unlisted.retain(|_| package.starts_with("tests/"));
-    let own = list(root, &package, &unlisted);
-    let all = Vec::from_iter([own].into_iter().chain(lists.into_values()));
-    if package == "tests" {
-        println!("cargo::rustc-env=LAB_SOURCES={}", all.join("\t"));
-    }
-    println!("cargo::metadata=SOURCES={}", all.join(SEPARATOR));
-}
-
-/// The text between two lists that a build script passes on.
-const SEPARATOR: &str = "\t\t";
-
-/// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
-fn received_lists() -> BTreeMap<String, String> {
-    let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let mut lists = BTreeMap::new();
-    for (_, value) in variables.filter(|(name, _)| name.starts_with("DEP_RAFTLAB_") && name.ends_with("_SOURCES")) {
-        for list in value.split(SEPARATOR) {
-            // The folder is followed by a space and a time.
-            let head = list.split('\t').next().and_then(|head| head.rsplit_once(' '));
-            lists.extend(head.map(|(folder, _)| (folder.to_owned(), list.to_owned())));
-        }
-    }
-    lists
-}
-
-/// Returns the folders of all crates of the workspace that the library of `package` is built from.
-fn dependency_folders(root: &Path, package: &str) -> BTreeSet<String> {
-    let table = |folder: &str, heading: &str| {
-        let manifest = fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default();
-        let lines = manifest.lines().map(str::trim).skip_while(|line| *line != heading).skip(1);
-        let entry = |line: &str| {
-            let name = line.split([' ', '.', '=']).next()?.to_owned();
-            let path = line.split_once("path = \"").and_then(|(_, rest)| rest.split('"').next());
-            Some((name, path.map(|path| joined(folder, path))))
-        };
-        BTreeMap::from_iter(lines.take_while(|line| !line.starts_with('[')).filter_map(entry))
-    };
-    let shared = table("", "[workspace.dependencies]");
-    let mut found = BTreeSet::new();
-    let mut due = vec![package.to_owned()];
-    while let Some(user) = due.pop() {
-        let entries = table(&user, "[dependencies]").into_iter();
-        let folders = entries.filter_map(|(name, path)| path.or_else(|| shared.get(&name).cloned()?)?);
-        due.extend(folders.filter(|folder| found.insert(folder.clone())));
-    }
-    found
-}
-
-/// Joins a folder and a path from its manifest. Returns `None` if that path leaves the workspace.
-fn joined(folder: &str, path: &str) -> Option<String> {
-    let mut names = Vec::from_iter(folder.split('/').filter(|name| !name.is_empty()));
-    for name in path.split('/').filter(|name| !["", "."].contains(name)) {
-        match name {
-            ".." => _ = names.pop()?,
-            _ => names.push(name),
-        }
-    }
-    Path::new(path).is_relative().then(|| names.join("/"))
+    Some((root.to_owned(), package))
 }
 
 /// Builds the list of a package's source files with which `lab` later detects a stale build. It is one tab-separated
