@@ -28,7 +28,8 @@ const SEPARATOR: &str = "\t\t";
 
 /// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
 fn received_lists() -> BTreeMap<String, String> {
-    let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let mut lists = BTreeMap::new();
     for (_, value) in variables.filter(|(name, _)| name.starts_with("DEP_RAFTLAB_") && name.ends_with("_SOURCES")) {
         for list in value.split(SEPARATOR) {

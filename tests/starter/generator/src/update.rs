@@ -18,7 +18,7 @@ use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_tri
 
 /// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
 /// `Cargo.toml` has no such list. These paths must not change.
-const FORMER_PARTS_FILES: [&str; 2] = ["tests/suites/raft/harness/src/suites/mod.rs", "tests/src/suites/mod.rs"];
+const FORMER_PARTS_FILES: [&str; 2] = ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs"];
 
 /// The changes that bring a student's workspace up to the current release.
 #[derive(Debug)]

@@ -74,7 +74,8 @@ impl Bug {
 /// Reads the bug files of all labs, in the order of their names.
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
     let bugs = header_parser::read_all(workspace, BUGS, "bug", Bug::parse);
-    let bugs = bugs.and_then(|bugs| if bugs.is_empty() { Err(format!("no lab has a file in `{BUGS}`")) } else { Ok(bugs) });
+    let bugs =
+        bugs.and_then(|bugs| if bugs.is_empty() { Err(format!("no lab has a file in `{BUGS}`")) } else { Ok(bugs) });
     bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
 }
 

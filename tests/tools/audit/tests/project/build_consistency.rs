@@ -70,3 +70,24 @@ fn a_program_knows_its_own_sources() {
     let differ = sources::difference().map_or(0, |difference| difference.count());
     assert!(differ < count / 2, "{differ} of {count} files differ");
 }
+
+/// A crate that turns its unit tests off, to save a second optimised build, must not lose them by that.
+#[test]
+fn every_unit_test_is_built_somewhere() {
+    let elsewhere = std::fs::read_to_string(root().join("tests/tools/audit/unit-tests/Cargo.toml")).unwrap();
+    let files = starter::collect(root(), ["kvraft", "labrpc", "labs", "labsim", "raft", "tests"]).unwrap();
+    let has = |bytes: &[u8], text: &str| String::from_utf8_lossy(bytes).contains(text);
+    let mut moved = 0;
+    for (path, _) in
+        files.iter().filter(|(path, bytes)| path.ends_with("Cargo.toml") && has(bytes, "[lib]\ntest = false"))
+    {
+        let sources = path.with_file_name("src");
+        if files.iter().any(|(path, bytes)| path.starts_with(&sources) && has(bytes, "\n    #[test]\n")) {
+            let library = sources.strip_prefix("tests").unwrap_or(&sources).join("lib.rs");
+            let library = library.to_string_lossy().replace('\\', "/");
+            assert!(elsewhere.contains(&format!("../{library}\"")), "nothing builds the unit tests of {library}");
+            moved += 1;
+        }
+    }
+    assert_eq!(moved, elsewhere.matches("[[test]]").count());
+}

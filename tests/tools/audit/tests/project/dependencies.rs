@@ -35,7 +35,17 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     (
         "tests/suites/raft/harness",
-        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file", "testbed", "watchers"],
+        &[
+            "labsim",
+            "labrpc",
+            "course-config",
+            "linear",
+            "raft-config",
+            "raft-interface",
+            "scenario-file",
+            "testbed",
+            "watchers",
+        ],
     ),
     ("tests/suites/single/checks", &["labsim", "labrpc", "grading", "linear", "testbed"]),
     ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config", "testbed"]),
@@ -280,7 +290,9 @@ fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
     let given = ["labsim", "labrpc", "raft/config", "tests", "tests/testbed"].map(String::from);
     let of_raft = ["harness", "interface", "scenario-file", "watchers"].map(|name| format!("tests/suites/raft/{name}"));
     let checks = course.labs.iter().map(|lab| format!("{}/checks", lab.folder));
-    for name in given.into_iter().chain(of_raft).chain(checks).chain(course.parts.iter().map(|part| part.package.clone())) {
+    for name in
+        given.into_iter().chain(of_raft).chain(checks).chain(course.parts.iter().map(|part| part.package.clone()))
+    {
         for (path, text) in sources(&root().join(name).join("src")) {
             let mut code = text.lines().filter_map(|line| line.split("//").next());
             // A message may name the type, and then a space follows.

@@ -34,7 +34,11 @@ fn each_task_of_a_handout_names_just_its_steps() {
             tests::suites::all().any(|test| text.contains(&format!("`{}`", test.name)))
         };
         let numbers = numbers.filter(|number| tasks.contains(number) || !names_a_test(number));
-        assert_eq!(tasks, Vec::from_iter(numbers), "{page}: each task names its steps or a test, and steps are in order");
+        assert_eq!(
+            tasks,
+            Vec::from_iter(numbers),
+            "{page}: each task names its steps or a test, and steps are in order"
+        );
         for step in &steps {
             let passage = step.passage().expect("the task is there");
             assert!(text.lines().nth(passage.line - 1).is_some_and(|line| passage.text.starts_with(line)));

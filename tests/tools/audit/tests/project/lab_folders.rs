@@ -37,10 +37,17 @@ fn the_testbed_and_the_tools_name_no_lab_but_raft() {
     };
     let names = ["kvraft", "sharded", "shard_config", "shard_tests", "singleserver", "single_server", "tickets"];
     let parts = ["1a", "1b", "3a", "3b", "4a", "4b", "4c"];
-    let folders = ["tests/testbed", "tests/tools", "tests/starter/generator", "tests/starter/src", "tests/labs/bridge", "tests/build"];
+    let folders = [
+        "tests/testbed",
+        "tests/tools",
+        "tests/starter/generator",
+        "tests/starter/src",
+        "tests/labs/bridge",
+        "tests/build",
+    ];
     let mut found = Vec::new();
     for (path, bytes) in collect(root(), folders).unwrap().into_iter().filter(|(path, _)| !is_exempt(path)) {
-        let text = String::from_utf8_lossy(&bytes).to_lowercase();
+        let text = String::from_utf8_lossy(&bytes).replace("FNV-1a", "").to_lowercase();
         for line in text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines() {
             let has_part = line.split(|char: char| !char.is_ascii_alphanumeric()).any(|word| parts.contains(&word));
             if has_part || names.iter().any(|name| line.contains(name)) {
@@ -74,7 +81,9 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     files.insert(COURSE_FILE.into(), COURSE_OF_VERSION_1.replace("reelection_2a = 4", "reelection_2a = 9").into());
     // An edited list is checked for names that are not there.
     files.entry(COURSE_FILE.into()).and_modify(|bytes| {
-        *bytes = String::from_utf8_lossy(bytes).replace("\"tests/bugs\",", "\"tests/bugs\", \"tests/story/src/tests\",").into();
+        *bytes = String::from_utf8_lossy(bytes)
+            .replace("\"tests/bugs\",", "\"tests/bugs\", \"tests/story/src/tests\",")
+            .into();
     });
     starter::write_over(&files, clone.path()).unwrap();
     let old = Sources::read(clone.path()).unwrap_or_else(|error| panic!("{error}"));
@@ -94,7 +103,10 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
 fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
     let explained = stdout(&lab(&["explain", "stale-ticket"]));
     assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");
-    assert!(explained.contains("Its rule is RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"), "{explained}");
+    assert!(
+        explained.contains("Its rule is RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"),
+        "{explained}"
+    );
 }
 
 #[test]

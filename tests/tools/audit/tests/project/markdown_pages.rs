@@ -20,7 +20,7 @@ use super::starter::{ALL_PARTS, starter};
 /// The placeholder words that may stand for an argument in a command on a Markdown page.
 const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "PART", "N"];
 /// Names of tests and examples that a page tells the reader to write, so they need not exist.
-const TO_BE_WRITTEN: [&str; 2] = ["mine", "muted_leader"];
+const TO_BE_WRITTEN: [&str; 3] = ["mine", "muted_leader", "pb"];
 
 /// Returns the path and text of each Markdown page in `files`.
 fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {
@@ -259,7 +259,8 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
 fn package_folders() -> &'static BTreeMap<String, PathBuf> {
     static FOLDERS: std::sync::LazyLock<BTreeMap<String, PathBuf>> = std::sync::LazyLock::new(|| {
         let files = repository();
-        let folders = files.keys().filter(|path| path.ends_with("Cargo.toml")).filter_map(|path| path.parent()?.to_str());
+        let folders =
+            files.keys().filter(|path| path.ends_with("Cargo.toml")).filter_map(|path| path.parent()?.to_str());
         let packages = folders.filter(|folder| !folder.is_empty());
         packages.map(|folder| (super::dependencies::package(folder), root().join(folder))).collect()
     });

@@ -17,7 +17,8 @@ use super::starter::{
 };
 
 /// The folders with a solution of Raft, or with pieces of one.
-const RAFTS: [&str; 4] = ["raft/src", "tests/suites/raft/solutions", "tests/suites/raft/bugs", "tests/suites/raft/habits"];
+const RAFTS: [&str; 4] =
+    ["raft/src", "tests/suites/raft/solutions", "tests/suites/raft/bugs", "tests/suites/raft/habits"];
 /// The folders with a solution of another crate.
 const SERVICES: [&str; 10] = [
     "kvraft/src",
@@ -161,7 +162,8 @@ fn a_course_package_has_only_what_its_starter_has() {
         let given = BTreeSet::from_iter(expected.files().values());
         let others = carried.files.iter().filter(|(_, bytes)| !given.contains(bytes)).map(|(path, _)| path);
         // The generator fits these files to the parts.
-        let fitted = ["Cargo.toml", "Cargo.lock", "README.md", "labs.rs", "linked_labs.rs", "parts.rs", "course-parts.txt"];
+        let fitted =
+            ["Cargo.toml", "Cargo.lock", "README.md", "labs.rs", "linked_labs.rs", "parts.rs", "course-parts.txt"];
         let others = others.filter(|path| !fitted.iter().any(|name| path.ends_with(name)));
         let others = Vec::from_iter(others.filter(|path| !path.starts_with("raft/skeleton")));
         assert!(others.is_empty(), "the package of {parts} has more than its starter: {others:?}");

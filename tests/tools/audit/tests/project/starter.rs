@@ -61,7 +61,8 @@ fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
     let solutions = ["kvraft/src/store.rs", "kvraft/replica/src/replica.rs", "kvraft/shards/src/shard.rs"];
     let count = |files: &Files| solutions.iter().filter(|path| files.contains_key(Path::new(path))).count();
     let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
-    sources.files.insert(COURSE_FILE.into(), (course + "[[part]]\nname = '3a'\ndropped = true").into_bytes());
+    let dropped = "[[part]]\nname = '3a'\ndropped = true\n[[part]]\nname = '4a'\ndropped = true";
+    sources.files.insert(COURSE_FILE.into(), (course + dropped).into_bytes());
     assert_eq!(count(&sources.files), solutions.len());
     assert_eq!(count(Starter::new(&sources, &["2a"]).unwrap().files()), 0);
     sources.remove_secret_solutions(&sources.course().unwrap());
@@ -333,7 +334,9 @@ fn a_starter_is_a_repository_of_its_own() {
     for file in ["README.md", "raft/README.md", "kvraft/README.md", COURSE_FILE, ".cargo/config.toml", "LICENSE"] {
         assert!(workspace.has(file), "{file}");
     }
-    for solution in ["raft/src/log.rs", "tests/suites/raft/bugs", "tests/suites/kv/habits", "tests/suites/raft/solutions", "labs"] {
+    for solution in
+        ["raft/src/log.rs", "tests/suites/raft/bugs", "tests/suites/kv/habits", "tests/suites/raft/solutions", "labs"]
+    {
         assert!(!workspace.has(solution), "{solution} is handed out");
     }
     assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
