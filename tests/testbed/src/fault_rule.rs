@@ -259,7 +259,13 @@ impl Testbed {
     /// Applies `rule` to all messages from now on, unless shrinking has left the rule out of a failing run.
     pub fn inject(&self, rule: FaultRule<Messages>) -> InjectedRule {
         let first_owner = self.next_fault_rule() * decision_ids::RULES;
-        let is_in_force = self.keeps_fault(|| format!("a fault is aimed at {}", rule.selector));
+        let fault = match rule.fault {
+            Some(Fault::Lose) => "a loss",
+            Some(Fault::Delay(_)) => "a delay",
+            Some(Fault::Duplicate(_)) => "a duplicate",
+            None => "a rule",
+        };
+        let is_in_force = self.keeps_fault(|| format!("the test aims {fault} at later {}", rule.selector));
         self.disturb();
         let injection = Arc::new(Mutex::new(Injection { rule, is_in_force, counts: BTreeMap::new() }));
         let observed = Arc::clone(&injection);

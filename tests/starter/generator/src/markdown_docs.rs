@@ -113,6 +113,9 @@ impl Subject {
     }
 }
 
+/// The mark at the end of each line of the main README that a workspace without Raft lacks.
+const OF_RAFT: &str = " <!-- raft -->";
+
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
 pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[SolutionPiece]) -> String {
     let parts_in = |folder: &str| Vec::from_iter(parts.iter().copied().filter(|part| part.package == folder));
@@ -171,7 +174,12 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[
         ("{folder}", parts[0].package.clone()),
         ("{crate}", parts[0].package_name().to_owned()),
     ];
-    filled.iter().fold(page.to_owned(), |page, (place, what)| page.replace(place, what))
+    let has_raft =
+        subjects.iter().any(|subject| subject.folder == "raft" && (subject.is_solved || !parts_in("raft").is_empty()));
+    let lines = page.split_inclusive('\n').filter(|line| has_raft || !line.contains(OF_RAFT));
+    let page = String::from_iter(lines).replace(OF_RAFT, "");
+    let page = page.replace("{topic}", if has_raft { "Raft" } else { "Distributed systems" });
+    filled.iter().fold(page, |page, (place, what)| page.replace(place, what))
 }
 
 /// Joins words for a sentence, as `a, b and c`.

@@ -108,6 +108,12 @@ pub fn outdated_files(root: &Path) -> Result<Files, String> {
     }
     let mut files = rust_files(&course, &Vec::from_iter(&course.parts), &Vec::from_iter(&course.labs));
     for lab in &course.labs {
+        if let Some(Part { name, page, .. }) = lab.parts.iter().find(|part| !root.join(&part.page).is_file()) {
+            return Err(format!(
+                "{page} is not there; add it, or correct `page` of part {name} in {}/{LAB_FILE}",
+                lab.folder
+            ));
+        }
         for (copy, name) in lab.copies.iter().flat_map(|copy| copy.files.iter().map(move |name| (copy, name))) {
             let original = fs::read(root.join(&copy.from).join(name));
             let original = original.map_err(|error| {

@@ -11,7 +11,7 @@
 
 use std::time::Duration;
 
-use super::Finding;
+use super::{Code, Finding};
 
 impl Finding {
     /// Returns the finding as one sentence without times, for use inside a line.
@@ -28,8 +28,10 @@ impl Finding {
     }
 
     /// Prefixes a sentence with the name of the finding's server group, if any, because every group has its own S0.
+    /// A lab's own sentence may have the full name of the server already.
     fn in_its_group(&self, sentence: String) -> String {
         match &self.group {
+            Some(group) if self.code == Code::Registered && sentence.contains(&format!("{group}/S")) => sentence,
             Some(group) => format!("in group {group}: {sentence}"),
             None => sentence,
         }

@@ -59,10 +59,16 @@ impl Host {
     /// # Panics
     ///
     /// If the test has not added such a group yet.
+    #[track_caller]
     pub fn ends(&self, group: &str) -> Vec<ClientEnd> {
         let Some(testbed) = self.testbed.get() else { return Vec::new() };
         let layout = testbed.state.topology.lock().find(group).cloned();
-        let layout = layout.unwrap_or_else(|| panic!("there is no group `{group}`"));
+        let Some(layout) = layout else {
+            panic!(
+                "there is no group `{group}` yet; add it before the group that calls it, or put servers that call each other \
+                 into one group"
+            )
+        };
         let servers = (0..layout.servers as usize).filter_map(|server| Node::named(&layout.name_of(server_id(server))));
         servers.map(|server| testbed.network().end(self.node, server)).collect()
     }

@@ -66,7 +66,15 @@ fn generate() -> Result<ExitCode, String> {
 fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCode {
     cli::finish(cli::workspace().and_then(|root| {
         grading::suites::check_course()?;
-        write(&Sources::read(&root)?, &root)?;
+        let sources = Sources::read(&root)?;
+        // The lists in `tests` are written anew for each starter.
+        for copy in starter::outdated_files(&root)?.keys().filter(|path| !path.starts_with("tests")) {
+            eprintln!(
+                "warning: students get {}, which differs from its original; run `cargo lab generate`",
+                copy.display()
+            );
+        }
+        write(&sources, &root)?;
         Ok(ExitCode::SUCCESS)
     }))
 }

@@ -273,7 +273,7 @@ impl Story {
             local.node = None; // It is a client.
         }
         let mut story = Self::of_group(&group, &local).in_group(&group);
-        if let Some(name) = &finding.group {
+        if let Some(name) = finding.group.as_ref().filter(|_| finding.code != Code::Registered) {
             story.headline = format!("Group {name}: {}", story.headline);
         }
         story
@@ -331,6 +331,9 @@ fn micros(moment: Duration) -> Option<u64> {
 fn headline(finding: &Finding) -> String {
     let is_quoted = finding.code == Code::Panic || finding.code == Code::OutsideWorld && finding.quoted.is_some();
     let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
+    if text.split(' ').next().is_some_and(|word| word.contains("/S")) {
+        return text; // It begins with the name of a server.
+    }
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
     first + chars.as_str()

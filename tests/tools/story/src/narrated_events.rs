@@ -6,7 +6,7 @@
 //! That watcher sees only messages. So the story adds where a Raft server with the wrong answer has its state from. For that,
 //! an event may name the Raft `group` that has executed a command, and the kind of that command as its `step`.
 
-use grading::check::Finding;
+use grading::check::{Code, Finding};
 use labsim::record::{Event, Record};
 use raft_interface::ServerId;
 
@@ -24,7 +24,8 @@ const CALL_CHARS_MAX: usize = 44;
 
 /// Returns the story of a finding that cites narrated events or calls, in a run that has narrated events.
 pub(super) fn cited(record: &Record, finding: &Finding) -> Option<Story> {
-    if finding.group.is_some() || record.events.iter().all(|event| narrated(event).is_none()) {
+    let is_of_one_group = finding.group.is_some() && finding.code != Code::Registered;
+    if is_of_one_group || record.events.iter().all(|event| narrated(event).is_none()) {
         return None;
     }
     let events = record.events.iter().filter(|event| finding.moments.contains(&event.at));

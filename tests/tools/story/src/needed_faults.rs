@@ -4,12 +4,14 @@
 //! the failure does not need, so each fault of a shrunk run belongs to its story. A snapshot cannot be taken out. It
 //! counts if a server has got its state from it, or if it is the last snapshot of the server at fault.
 //!
-//! Of a run that is not shrunk, only the crashes and restarts of the story's own servers are added.
+//! Raft repeats its requests, so a lost request is added only for a code of a lab without Raft.
+//!
+//! Of a run that is not shrunk, only the crashes, restarts and lost requests of the story's own servers are added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Finding, Kind};
+use grading::check::{Code, Finding, Kind};
 use grading::topology::Topology;
 use labsim::node::NodeId;
 use labsim::record::Record;
@@ -75,7 +77,12 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
     let trace = Trace::new(record);
     let Some(run) = Run::new(&trace, steps, servers, finding) else { return };
     let is_shrunk = record.events.iter().any(|event| event.kind == "decision");
+    let topology = topology(record, servers);
+    let has_raft = topology.groups.iter().any(|group| group.is_raft);
     let mut faults = run.crashes_and_restarts();
+    if finding.code == Code::Registered && !has_raft {
+        faults.extend(run.lost_requests());
+    }
     if is_shrunk {
         faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
     } else {
@@ -88,8 +95,8 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
     faults.sort_by_key(|fault| (fault.weight, fault.event.number));
 
     let room = if is_shrunk { LINES_MAX } else { LINES_MAX_UNSHRUNK };
-    if is_above_raft(finding) {
-        run.keep_those_of_the_service(&mut faults, finding, &topology(record, servers));
+    if is_above_raft(finding) && (has_raft || finding.code != Code::Registered) {
+        run.keep_those_of_the_service(&mut faults, finding, &topology);
     }
     let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
@@ -243,6 +250,26 @@ impl<'a> Run<'a> {
                     _ => Weight::ReplyOfRaft,
                 };
                 Some(Fault { event, weight, words })
+            }
+            _ => None,
+        };
+        self.events.iter().filter_map(describe).collect()
+    }
+
+    /// Returns the requests that the network has lost, each at the event that sends it.
+    fn lost_requests(&self) -> Vec<Fault<'a>> {
+        let mut requests: BTreeMap<u64, (Event<'a>, Message<'a>)> = BTreeMap::new();
+        let describe = |event: Event<'a>| match event.what {
+            Send(request) if request.is_request => requests.insert(request.call, (event, request)).and(None),
+            Loss { call, is_request: true } => {
+                let (sent, request) = requests.get(&call)?;
+                let fate = match event.raw.text_of("why")? {
+                    "lost" => "is lost",
+                    "cut" => "is lost on a cut link",
+                    _ => return None,
+                };
+                let [from, to] = [request.from, request.to].map(|node| machine(self.record, node));
+                Some(self.fault(sent, Words::Sentence(format!("The {} of {from} to {to} {fate}", request.method))))
             }
             _ => None,
         };

@@ -34,9 +34,10 @@ const OF_TIME: Range<usize> = 8..11;
 /// has recorded. `is_late` adds the columns about timers, for a failure to make progress.
 pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let (cluster, is_raft) = (&failed.cluster, failed.group.is_raft);
+    let up_or_down = |server| if cluster.is_down(server) { "down" } else { "up" }.to_owned();
     let line = |server| {
         let state = custom_state_failures::of_server(failed, server)
-            .or_else(|| (!is_raft && failed.group.name.is_some()).then(|| no_state(cluster, server)))?;
+            .or_else(|| (!is_raft && failed.group.name.is_some()).then(|| up_or_down(server)))?;
         let links = links(cluster, server).filter(|_| !is_raft && cluster.ids().count() > 1);
         Some(format!(
             "{}  {state}{}",

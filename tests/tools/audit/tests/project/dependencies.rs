@@ -90,7 +90,19 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ),
     (
         "tests/tools/audit",
-        &["labsim", "labrpc", "raft", "kvraft", "course-config", "plumbing", "grading", "story", "runner", "tests"],
+        &[
+            "labsim",
+            "labrpc",
+            "raft",
+            "kvraft",
+            "course-config",
+            "plumbing",
+            "grading",
+            "testbed",
+            "story",
+            "runner",
+            "tests",
+        ],
     ),
 ];
 

@@ -54,11 +54,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     // The workspace is from a release without a list of its files.
     workspace.remove(FILE_LIST);
     workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
-    workspace.replace(
-        "tests/tools/runner/Cargo.toml",
-        "\n[dependencies]\n",
-        "\n[dependencies]\nraft = { path = \"old\" }\n",
-    );
+    workspace.write("tests/grading/Cargo.toml", "[package]\nname = \"grading\"\n");
     workspace.write("tests/src/linear/mod.rs", "old");
     workspace.write("labsim/tests/golden.rs", "old");
     workspace.write("labsim/benches/workloads.rs", "old");
@@ -100,7 +96,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
         "{manifest}"
     );
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
-    assert!(!workspace.read("tests/tools/runner/Cargo.toml").contains("\"old\""));
+    assert!(!workspace.has("tests/grading/Cargo.toml"));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
     assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n*.swp\n");
     let starter = starter("2a,2b");

@@ -28,6 +28,9 @@ use crate::worker;
 /// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
+/// The generated file that has a `#[test]` for each lab test.
+const LIST_OF_TESTS: &str = "tests/labs/tests/labs.rs";
+
 /// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
 /// never release it. The time is long because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,7 +46,11 @@ const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 /// If the test fails under any seed. The report of the first failure is printed.
 pub fn cargo_test(name: &str) {
     match (suites::find(name), suites::part_of_compiled(name)) {
-        (Some(test), _) => cargo_test_of(test),
+        (Some(test), _) => {
+            static WARNED: Once = Once::new();
+            WARNED.call_once(warn_of_unlisted_tests);
+            cargo_test_of(test);
+        }
         (None, Some(part)) => {
             suites::check_course().unwrap_or_else(|error| panic!("{error}"));
             panic!("{name} cannot run, since this workspace has no part {part}; remove its #[test]")
@@ -51,6 +58,18 @@ pub fn cargo_test(name: &str) {
         (None, None) => panic!(
             "{name} is no test of this workspace; `cargo lab list` shows them, and `cargo lab generate` writes their list anew"
         ),
+    }
+}
+
+/// Warns if a registered test has no `#[test]`, since `cargo test` would pass without it.
+fn warn_of_unlisted_tests() {
+    let list = sources::root().and_then(|root| std::fs::read_to_string(root.join(LIST_OF_TESTS)).ok());
+    let Some(list) = list.filter(|_| std::env::var_os(AS_WORKER).is_none()) else { return };
+    if let Some(test) = Registry::labs().with_steps().find(|test| !list.contains(&format!("fn {}()", test.name))) {
+        let name = test.name;
+        report::to_stderr(&format!(
+            "warning: {name} does not run, since {LIST_OF_TESTS} lacks it; run `cargo lab generate`\n"
+        ));
     }
 }
 

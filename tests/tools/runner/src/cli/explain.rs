@@ -7,7 +7,7 @@ use clap::Args;
 use super::print;
 use super::test_selector::suggestion;
 use crate::report::step_explanation;
-use grading::check::{Class, CodeDefinition, RuleId, sections};
+use grading::check::{Class, Code, CodeDefinition, RuleId, sections};
 use grading::suites::handout_steps;
 
 /// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late, or give the hints of a step
@@ -25,6 +25,9 @@ impl Explain {
         Ok(ExitCode::SUCCESS)
     }
 }
+
+/// The end of the explanation of a safety rule of Raft.
+const HARM_ADVICE: &str = "\nTo see what a violation leads to, add --harm to the run that breaks the rule.\n";
 
 /// Formats the list of all rules, each with the first paragraph of its description.
 fn list() -> String {
@@ -65,17 +68,16 @@ fn rule_text(rule: RuleId) -> String {
     let codes: String = own.iter().map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
     let heading = if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" };
     let is_safety = rule.rule().is_of_raft() && own.iter().any(|code| code.class() == Class::Safety);
-    let harm = if is_safety {
-        "\nTo see what a violation leads to, add --harm to the run that breaks the rule.\n"
-    } else {
-        ""
-    };
+    let harm = if is_safety { HARM_ADVICE } else { "" };
     format!("{rule}\n\n{text}\n{harm}{heading}{codes}")
 }
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
 fn code_text(code: CodeDefinition) -> String {
-    let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
+    let mut rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
+    if code.code() == Code::Registered {
+        rule = rule.replace(HARM_ADVICE, ""); // A lab's own code may name a rule of Raft's services.
+    }
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 

@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use grading::check::Code;
 use grading::suites::Registry;
 use grading::watch::Strictness;
 
@@ -42,6 +43,13 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     match named {
         NamedRuns::Tests(cases, seeds) => searcher.find_violation(cases, *seeds)?,
         NamedRuns::File(job, saved) => searcher.replay(*job, saved)?,
+    }
+    if let Some(violation) = searcher.violation().filter(|violation| violation.code == Code::Registered) {
+        bar.finish_and_clear();
+        return Err(format!(
+            "`{}` is a lab's own code, and --harm searches only for the harm of Raft's rules; leave the flag out",
+            violation.definition()
+        ));
     }
     let search = searcher.finish(options.shrinks)?;
     let cause = (!options.json && search.violation.is_some())

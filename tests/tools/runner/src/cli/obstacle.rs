@@ -6,7 +6,7 @@ use std::path::Path;
 
 use course_config::Course;
 use grading::check::Kind;
-use grading::suites::Registry;
+use grading::suites::{Passage, Registry};
 use guide::message::Obstacle;
 
 use crate::report;
@@ -49,10 +49,13 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
         };
     }
     let handout = std::fs::read_to_string(root.join(page)).unwrap_or_default();
-    // Where there are steps, they have led through all tasks.
+    // Where there are steps, they have led through all tasks, except for a task that names a test in their place.
     let (place, task) = match section(&handout, "Task").filter(|_| steps.is_empty()) {
         Some((line, task)) => (format!("The tasks in {page}:{line}"), task),
-        None => (format!("The handout is {page}."), String::new()),
+        None => match Passage::naming(&handout, test.name) {
+            Some((number, Passage { line, text, .. })) => (format!("Task {number} in {page}:{line}"), text),
+            None => (format!("The handout is {page}."), String::new()),
+        },
     };
     let hints = section(&handout, "Hints").map_or(Vec::new(), |(_, hints)| items(&hints));
     let headline = format!("{part}, test {}: {}", test.name, test.title);

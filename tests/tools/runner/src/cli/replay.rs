@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use labsim::node::NodeId;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
@@ -18,7 +19,7 @@ use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
 use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
-use story::events::{LogFormat, find_server, read_ndjson, why, write_log};
+use story::events::{LogFormat, find_server, read_ndjson, topology, why, write_log};
 
 /// Repeat one run, and record its events.
 #[derive(Args)]
@@ -237,6 +238,13 @@ impl Why {
         let (result, record) = self.run.choose(registry)?.recorded();
         let Some(record) = record else { return Ok(without_record(&result, false)) };
         let node = find_server(&record, result.run.stats.servers, &self.server)?;
+        let topology = topology(&record, result.run.stats.servers);
+        if topology.locate(NodeId(node as u32)).is_some_and(|(group, _)| !group.is_raft) {
+            let server = &record.nodes[node];
+            return Err(format!(
+                "`why` knows only the fields of Raft, and {server} runs none; try `replay --log short`"
+            ));
+        }
         let lines = why(&record, record.nodes.len(), node, &self.field)?;
         let mut text = lines.iter().map(|line| format!("{line}\n")).collect::<String>();
         if lines.is_empty() {

@@ -71,6 +71,9 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
     if is_critical_section(run, finding) {
         return Some("in the critical section that begins here");
     }
+    if finding.code == Code::Registered && finding.thread.is_some() {
+        return Some("the thread's last lock; the mistake may lie elsewhere");
+    }
     is_of_restart(finding).then_some("the last sync before the crash")
 }
 

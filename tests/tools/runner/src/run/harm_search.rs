@@ -170,6 +170,11 @@ impl<'a> HarmSearcher<'a> {
         Ok(())
     }
 
+    /// Returns the violation that was found so far.
+    pub(crate) fn violation(&self) -> Option<&Finding> {
+        self.result.violation.as_ref()
+    }
+
     /// Searches for the harm of the violation that was found, if there is one. If `shrinks` is true, a harmful run is
     /// shrunk and written to a `.run` file.
     ///

@@ -139,9 +139,20 @@ impl<'a> GroupRecord<'a> {
         servers.iter().map(|server| self.layout.node(*server).0.into()).collect()
     }
 
-    /// Prefixes a sentence with the name of the server group, if the group has a name.
+    /// Says in a sentence which group its servers are in, if the group has a name. A sentence about a Raft gets that name as
+    /// a prefix. Any other sentence may be about a client, or about several groups, so each server gets its full name.
     pub(crate) fn named(&self, sentence: &str) -> String {
-        self.layout.name.as_ref().map_or_else(|| sentence.to_owned(), |group| format!("{group}: {sentence}"))
+        let Some(group) = &self.layout.name else { return sentence.to_owned() };
+        if self.layout.is_raft {
+            return format!("{group}: {sentence}");
+        }
+        let is_outside_of_names = |letter: char| !letter.is_alphanumeric() && !"/_".contains(letter);
+        let qualified = |piece: &str| {
+            let number = piece.trim_end_matches(is_outside_of_names).strip_prefix('S').map(str::parse::<u32>);
+            let is_own = matches!(number, Some(Ok(server)) if server < self.layout.servers);
+            if is_own { format!("{group}/{piece}") } else { piece.to_owned() }
+        };
+        sentence.split_inclusive(is_outside_of_names).map(qualified).collect()
     }
 }
 

@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use course_config::layout::LAB_FILE;
+use course_config::layout::{LAB_FILE, LABS};
 use course_config::{COURSE_FILE, Course, Metadata, Weights, progress, workspace_around};
 use testbed::check::RuleBook;
 
@@ -218,11 +218,17 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
         );
     }
     let Some(own) = own else { return Ok(()) };
+    // In labs 1 to 4 an instructor may have added a test that no file lists. It runs without points.
+    let is_further_lab = lab.is_some_and(|lab| Path::new(&lab.folder).starts_with(LABS));
+    if let Some(test) = known.iter().find(|test| is_further_lab && !own.tests.contains_key(**test)) {
+        let mistake = format!("add `{test} = POINTS` to the tests of part {name}, and run `cargo lab generate`");
+        return in_file(&manifest, mistake);
+    }
     let steps = Vec::from_iter(compiled_steps().filter(|step| step.test.part.name == name).map(|step| step.test.name));
     if let Some(step) = own.steps.iter().find(|step| !steps.contains(&step.as_str())) {
         return in_file(&manifest, format!("part {name} has no step `{step}`; correct the name, or register the step"));
     }
-    // A test that no file lists runs without points, but a step would have no `#[test]`, and nobody would miss it.
+    // Such a step would have no `#[test]`, and nobody would miss it.
     match steps.iter().find(|step| !own.steps.iter().any(|listed| listed == **step)) {
         Some(step) => {
             in_file(&manifest, format!("add `{step}` to the `steps` of part {name}, and run `cargo lab generate`"))
@@ -312,15 +318,26 @@ mod tests {
     }
 
     #[test]
+    fn the_manifest_of_a_further_lab_lists_each_registered_test() {
+        let text =
+            "version = 1\nlinked = 'l'\npart = [{ name = '2a', title = 't', crate = 'c', page = 'p', tests = {} }]";
+        let lab = course_config::Lab::parse("labs/mine", text.as_bytes()).unwrap();
+        let mistake = workspace_with(&["2a"], |course| course.labs = vec![lab]).err().expect("it is refused");
+        assert!(mistake.starts_with("labs/mine/lab.toml: add `initial_election_2a = POINTS`"), "{mistake}");
+    }
+
+    #[test]
     fn a_manifest_lists_just_the_registered_steps() {
         let with_steps = |steps: &str| {
             let part = "name = '2a', title = 't', crate = 'c', page = 'p', tests = {}";
             let text = format!("version = 1\nlinked = 'l'\npart = [{{ {part}, steps = [{steps}] }}]");
-            let lab = course_config::Lab::parse("labs/mine", text.as_bytes()).unwrap();
+            let lab = course_config::Lab::parse("tests/suites/mine", text.as_bytes()).unwrap();
             workspace_with(&["2a"], |course| course.labs = vec![lab]).err().unwrap_or_default()
         };
         assert_eq!(with_steps("'step_vote_2a'"), "");
-        assert!(with_steps("").starts_with("labs/mine/lab.toml: add `step_vote_2a` to the `steps`"));
-        assert!(with_steps("'step_veto_2a'").starts_with("labs/mine/lab.toml: part 2a has no step `step_veto_2a`"));
+        assert!(with_steps("").starts_with("tests/suites/mine/lab.toml: add `step_vote_2a` to the `steps`"));
+        assert!(
+            with_steps("'step_veto_2a'").starts_with("tests/suites/mine/lab.toml: part 2a has no step `step_veto_2a`")
+        );
     }
 }

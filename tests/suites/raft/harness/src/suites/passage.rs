@@ -14,6 +14,14 @@ pub struct Passage {
     pub text: String,
 }
 
+impl Passage {
+    /// Returns the first task of a handout that names `test` and no step, with the task's number.
+    pub fn naming(handout: &str, test: &str) -> Option<(u32, Self)> {
+        let mut tasks = (1..).map_while(|number| Some((number, find_task(handout, number)?)));
+        tasks.find(|(_, task)| task.text.contains(&format!("`{test}`")) && !task.text.contains("`step_"))
+    }
+}
+
 impl HandoutStep {
     /// Returns the path of the step's handout within the workspace, such as `raft/docs/2a.md`.
     pub fn page(&self) -> &'static str {
@@ -46,5 +54,12 @@ mod tests {
         let page = "1. Before.\r\n## Task\r\n\r\n1. One,\r\n   and more.\r\n2. Two.\r\n\r\n## Hints\r\n3. Three.\r\n";
         let found = [1, 2, 3].map(|task| find_task(page, task).map(|passage| (passage.line, passage.text)));
         assert_eq!(found, [Some((4, "1. One,\n   and more.".to_owned())), Some((6, "2. Two.".to_owned())), None]);
+    }
+
+    #[test]
+    fn a_test_has_the_task_that_names_it_in_place_of_a_step() {
+        let page = "## Task\n\n1. `step_one_tk`, and later `lossy_tk`.\n2. Save it:\n   `crashes_tk`.\n";
+        let numbers = ["crashes_tk", "lossy_tk"].map(|test| Passage::naming(page, test).map(|(number, _)| number));
+        assert_eq!(numbers, [Some(2), None]);
     }
 }

@@ -3,6 +3,7 @@
 mod erased_disk_example;
 mod failing_examples;
 mod output_examples;
+mod primary_backup_example;
 mod ticket_server_example;
 mod two_groups_example;
 
@@ -12,6 +13,7 @@ fn main() -> std::process::ExitCode {
     let mut tests = vec![
         &ticket_server_example::TEST,
         &failing_examples::UNSYNCED_TICKETS,
+        &primary_backup_example::LOST_COPY,
         &two_groups_example::TEST,
         &failing_examples::LOST_DISK,
         &erased_disk_example::ERASED_DISK,

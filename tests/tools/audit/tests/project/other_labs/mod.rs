@@ -4,6 +4,7 @@
 mod failing_examples;
 mod output_examples;
 mod own_output;
+mod primary_backup_example;
 mod ticket_server_example;
 mod two_groups_example;
 
@@ -94,11 +95,32 @@ fn the_second_group_is_blamed_in_lost_disk_2c() {
 
 #[test]
 fn a_watcher_of_the_tests_own_ends_unsynced_tickets_0a() {
-    let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "a request of Take", "crashes"];
+    let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "sends desk/S", "crashes"];
     let (shrunk, header) = fails(&failing_examples::UNSYNCED_TICKETS, 10, &parts);
     assert_eq!(shrunk.matches(" crashes").count(), 1, "{shrunk}");
     assert_eq!(header["groups"], json!([{"name": "desk", "first": 0, "servers": 2, "is_raft": false}]));
     assert_has(&header["story"]["servers"].to_string(), &["desk/S0 ticket ", "desk/S1 ticket "]);
+}
+
+#[test]
+fn a_story_without_raft_has_the_sentences_of_its_watcher_and_the_lost_request() {
+    let parts = [
+        "primary/S0 answers before the backup",
+        "error[early-answer]: primary/S0 answers",
+        "C0 asks primary/S0 to write",
+        "The Copy of primary/S0 to backup/S0 is lost",
+        "primary/S0 confirms the write",
+        "the test aims a loss at later requests to backup/S0",
+    ];
+    let (_, header) = fails(&primary_backup_example::LOST_COPY, 10, &parts);
+    assert_eq!(header["story"]["headline"], parts[0]);
+    let refusals = [
+        lab(&["run", "lost_copy_0a", "--harm"]),
+        lab(&["why", "lost_copy_0a", "--seed", "0", "--server", "backup/S0", "--field", "term"]),
+    ];
+    for (code, refusal) in refusals {
+        assert!(code == Some(2) && refusal.contains("of Raft"), "{code:?}: {refusal}");
+    }
 }
 
 #[test]

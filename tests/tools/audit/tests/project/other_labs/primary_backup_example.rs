@@ -1,0 +1,46 @@
+//! A sample lab without Raft that has two groups and a code of its own. Its primary confirms a write whose copy was lost.
+
+use labrpc::{ObservedMessage, Service};
+use labsim::time::Duration;
+use testbed::{Clients, CodeDefinition, Fault, FaultRule, Finding, Leg, Messages, Testbed};
+use tests::suites::{LabTest, Setup};
+
+use super::ticket_server_example;
+
+const EARLY_ANSWER: CodeDefinition = CodeDefinition::safety("early-answer", "Linearizable", "A write may get lost.");
+
+pub(crate) const LOST_COPY: LabTest =
+    LabTest { name: "lost_copy_0a", setup: Setup::TESTBED, body: |lab| lost_copy(lab), ..ticket_server_example::TEST };
+
+fn lost_copy(testbed: &Testbed) {
+    let mut uncopied = None;
+    testbed.watch_messages(move |message| check_message(&mut uncopied, message));
+    let backup = testbed.group("backup", 1, |_| Service::new().method("Copy", |_: u64| ()));
+    testbed.group("primary", 1, |host| {
+        let backup = host.ends("backup").remove(0);
+        Service::new().method("Write", move |value: u64| drop(backup.call::<u64, ()>("Copy", &value)))
+    });
+    backup.restart_all(); // Shrinking leaves this fault out.
+    testbed.inject(FaultRule::on(Messages::requests().server(backup.node(0))).once().then(Fault::Lose));
+    let clients = Clients::new(testbed);
+    let client = clients.add().spawn(|client| {
+        let primary = client.host().ends("primary").remove(0);
+        client.call("write(7)", || primary.call::<u64, ()>("Write", &7).is_ok());
+    });
+    clients.finish(client, Duration::from_secs(20), EARLY_ANSWER);
+}
+
+/// `uncopied` is the time of the write that the backup has not confirmed yet.
+fn check_message(uncopied: &mut Option<Duration>, message: &ObservedMessage<'_>) -> Option<Finding> {
+    let server = message.server.name();
+    match (message.method, Leg::leaving(message)?) {
+        ("Write", Leg::Request) => *uncopied = Some(testbed::narrate(|| format!("C0 asks {server} to write"))),
+        ("Copy", Leg::Reply) => *uncopied = None,
+        ("Write", _) => {
+            let evidence = [(*uncopied)?, testbed::narrate(|| format!("{server} confirms the write"))];
+            return Some(EARLY_ANSWER.finding(format!("{server} answers before the backup")).evidence(evidence));
+        }
+        _ => {}
+    }
+    None
+}
