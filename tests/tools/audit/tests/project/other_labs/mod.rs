@@ -110,9 +110,12 @@ fn a_story_without_raft_has_the_sentences_of_its_watcher_and_the_lost_request() 
         "C0 asks primary/S0 to write",
         "The Copy of primary/S0 to backup/S0 is lost",
         "primary/S0 confirms the write",
-        "the test aims a loss at later requests to backup/S0",
     ];
-    let (_, header) = fails(&primary_backup_example::LOST_COPY, 10, &parts);
+    let (shrunk, header) = fails(&primary_backup_example::LOST_COPY, 10, &parts);
+    assert!(
+        shrunk.contains("the test aims a loss at later requests to backup/S0") && !shrunk.contains("crashes"),
+        "{shrunk}"
+    );
     assert_eq!(header["story"]["headline"], parts[0]);
     let refusals = [
         lab(&["run", "lost_copy_0a", "--harm"]),
