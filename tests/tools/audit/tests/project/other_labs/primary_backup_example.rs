@@ -18,7 +18,7 @@ fn lost_copy(testbed: &Testbed) {
     let backup = testbed.group("backup", 1, |_| Service::new().method("Copy", |_: u64| ()));
     testbed.group("primary", 1, |host| {
         let backup = host.ends("backup").remove(0);
-        Service::new().method("Write", move |value: u64| drop(backup.call::<u64, ()>("Copy", &value)))
+        Service::new().method("Write", move |value: u64| _ = backup.call::<u64, ()>("Copy", &value))
     });
     backup.restart_all(); // Shrinking leaves this fault out.
     testbed.inject(FaultRule::on(Messages::requests().server(backup.node(0))).once().then(Fault::Lose));
