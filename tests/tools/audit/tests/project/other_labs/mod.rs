@@ -103,7 +103,7 @@ fn a_watcher_of_the_tests_own_ends_unsynced_tickets_0a() {
 }
 
 #[test]
-fn a_story_without_raft_has_the_sentences_of_its_watcher_and_the_lost_request() {
+fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
     let parts = [
         "primary/S0 answers before the backup",
         "error[early-answer]: primary/S0 answers",
