@@ -105,6 +105,17 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
 }
 
 #[test]
+fn a_handout_that_is_not_there_is_refused_with_its_manifest() {
+    let clone = tempfile::tempdir().unwrap();
+    let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
+    files.remove(Path::new("labs/tickets/docs/tk.md"));
+    starter::write_over(&files, clone.path()).unwrap();
+    let refusal = "labs/tickets/docs/tk.md is not there; add it, or correct `page` of part tk in labs/tickets/lab.toml";
+    assert_eq!(starter::outdated_files(clone.path()).err().as_deref(), Some(refusal));
+    assert_eq!(Starter::new(&Sources::read(clone.path()).unwrap(), &["tk"]).err().as_deref(), Some(refusal));
+}
+
+#[test]
 fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
     let explained = stdout(&lab(&["explain", "stale-ticket"]));
     assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");

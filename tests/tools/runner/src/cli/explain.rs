@@ -45,7 +45,8 @@ fn explained(words: &[String]) -> Result<String, String> {
     for word in words {
         let lower = word.to_lowercase();
         let is_meant = |name: &str| !lower.is_empty() && name.to_lowercase().contains(&lower);
-        let rules = Vec::from_iter(RuleId::all().filter(|rule| is_meant(rule.as_str())).map(rule_text));
+        let rules =
+            Vec::from_iter(RuleId::all().filter(|rule| is_meant(rule.as_str())).map(|rule| rule_text(rule, true)));
         let alike = Vec::from_iter(codes().filter(|code| is_meant(code.name())).map(code_text));
         let steps = Vec::from_iter(handout_steps().filter(|step| is_meant(step.test.name)).map(step_explanation));
         // `deadlock` is a code, and `Deadlock` a rule.
@@ -61,23 +62,23 @@ fn explained(words: &[String]) -> Result<String, String> {
     Ok(found.join("\n"))
 }
 
-/// Formats a rule's documentation, followed by the error and warning codes that belong to the rule.
-fn rule_text(rule: RuleId) -> String {
+/// Formats a rule's documentation, followed by the error and warning codes that belong to the rule. If `offers_harm`
+/// is true, a safety rule of Raft gets the advice to try `--harm`.
+fn rule_text(rule: RuleId, offers_harm: bool) -> String {
     let text = rule.text();
     let own = Vec::from_iter(codes().filter(|code| code.rule() == Some(rule)));
     let codes: String = own.iter().map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
     let heading = if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" };
     let is_safety = rule.rule().is_of_raft() && own.iter().any(|code| code.class() == Class::Safety);
-    let harm = if is_safety { HARM_ADVICE } else { "" };
+    let harm = if offers_harm && is_safety { HARM_ADVICE } else { "" };
     format!("{rule}\n\n{text}\n{harm}{heading}{codes}")
 }
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
 fn code_text(code: CodeDefinition) -> String {
-    let mut rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule)));
-    if code.code() == Code::Registered {
-        rule = rule.replace(HARM_ADVICE, ""); // A lab's own code may name a rule of Raft's services.
-    }
+    // A lab's own code may name a rule of Raft's services, but `--harm` refuses such a code.
+    let offers_harm = code.code() != Code::Registered;
+    let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule, offers_harm)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 
