@@ -162,4 +162,14 @@ mod tests {
             "stack of elections:\n  wait\nstack of append 0, append 1, append 2, append 3 and 5 more:\n  call\n"
         );
     }
+
+    #[test]
+    fn the_line_of_a_labs_own_watcher_is_only_the_last_lock() {
+        let mut finding =
+            grading::check::CodeDefinition::safety("own", "Linearizable", "It is wrong.").finding("it is wrong");
+        let run = Run::sample("reelection_2a", 0, Some(finding.clone()));
+        assert_eq!(label(&run, &finding), None);
+        finding.thread = Some("Write".to_owned());
+        assert_eq!(label(&run, &finding), Some("the thread's last lock; the mistake may lie elsewhere"));
+    }
 }

@@ -110,7 +110,6 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
         "C0 asks primary/S0 to write",
         "The Copy of primary/S0 to backup/S0 is lost",
         "primary/S0 confirms the write",
-        "the thread's last lock; the mistake may lie elsewhere",
     ];
     let (shrunk, header) = fails(&primary_backup_example::LOST_COPY, 10, &parts);
     assert!(
