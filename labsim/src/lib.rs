@@ -174,6 +174,7 @@ pub mod note;
 pub mod rand;
 pub mod record;
 pub mod shrink;
+pub mod stall;
 pub mod std_like;
 pub mod sync;
 pub mod thread;

@@ -18,6 +18,7 @@
 //! | `timer` | `waited_us`, `place` | a thread of a node goes on because its time was up |
 //! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
 //! | `preempt` | `place`; `time_slice`, if that was over | a thread lost the processor where it could have gone on |
+//! | `stall`, `stall_end` | `target`, `place` | a thread [stalls](crate::stall) in this node's code after the critical section that began there, or goes on |
 //! | `decision` | `name`, `text` | a run takes a [decision](crate::decision) that it keeps by name |
 //! | `write` | `file`, `before`, `after`, `place` | a file was written, lengths in bytes |
 //! | `sync` | `version`, `files`, `place` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |
@@ -33,7 +34,7 @@
 //! is `lock` (with the field `lock`), `condvar`, `receive`, `send`, `thread` or `time`. The list is missing if a thread had
 //! to be stopped from outside. `cycle` lists, in the same way, threads that took locks in orders that can deadlock.
 //!
-//! `thread`, `thread_end`, `lock_wait` and `preempt` have a cause, but are never one.
+//! `thread`, `thread_end`, `lock_wait`, `preempt`, `stall` and `stall_end` have a cause, but are never one.
 //!
 //! Boundary: keeps events. Kinds that other crates emit are defined there.
 

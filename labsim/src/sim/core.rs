@@ -19,6 +19,7 @@ use super::printed_lines::LineSource;
 use super::random_streams::Draws;
 use super::ready_queue::Ready;
 use super::signals::OsThread;
+use super::stalls::StallPolicy;
 use super::thread_table::Schedule;
 use super::watchdog::{Ended, Pulse};
 use crate::base::config::Config;
@@ -93,6 +94,9 @@ pub(crate) struct Core {
     /// The callback, set by `watch::tolerate`, that decides whether the run goes on after a mistake such as sleeping
     /// with a lock.
     pub(crate) hazard_listener: RefCell<Option<HazardListener>>,
+    /// The callback, set by `stall::at_unlocks`, that decides whether a thread stalls after an unlock.
+    pub(super) stall_policy: RefCell<Option<StallPolicy>>,
+    pub(super) has_stall_policy: Cell<bool>,
     /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
     /// The number of calls into labsim that destructors have made in the current unwinding.
@@ -176,6 +180,8 @@ impl Core {
             dying: Cell::default(),
             observing: Cell::default(),
             hazard_listener: RefCell::default(),
+            stall_policy: RefCell::default(),
+            has_stall_policy: Cell::default(),
             has_waited_under_lock: Cell::default(),
             unwinding_steps: Cell::default(),
             revivals: Cell::default(),

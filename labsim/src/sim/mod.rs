@@ -51,6 +51,7 @@ mod signal_mailbox;
 mod signals;
 mod slot;
 mod spawn;
+mod stalls;
 mod statics_lease;
 mod stranded_visits;
 mod stuck_thread_detection;
@@ -70,6 +71,7 @@ pub use self::printed_lines::PRINTED;
 pub(crate) use self::ready_queue::Point;
 pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
+pub use self::stalls::{Stall, Unlock};
 pub(crate) use self::wait_list::WaitList;
 
 pub(crate) fn simulate<T: Send + 'static>(

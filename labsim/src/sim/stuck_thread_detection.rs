@@ -26,6 +26,11 @@ const CHECK_EVERY: u64 = 1_000_000_000;
 const SLOW_HOLDER: u64 = 2;
 
 impl Core {
+    /// Makes no check until some time after `until`. A stalled thread may owe others a notification or a message until then.
+    pub(super) fn put_off_check_of_waits(&self, until: u64) {
+        self.next_check.set(self.next_check.get().max(until.saturating_add(CHECK_EVERY)));
+    }
+
     /// Checks all waiting threads for being stuck, if the next check is due. Returns true if the run has failed.
     pub(super) fn check_waits(&self) -> bool {
         let now = self.now.get();

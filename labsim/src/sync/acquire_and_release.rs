@@ -163,6 +163,7 @@ impl Hold<'_> {
             if let Some(place) = self.release(core, is_fair) {
                 core.settle_observed(place);
                 core.point(place);
+                core.offer_stall(place);
             }
         });
     }

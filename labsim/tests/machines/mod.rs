@@ -38,6 +38,7 @@ mod node_clock_drift;
 mod observed_mutexes;
 mod os_threads;
 mod pause;
+mod stalls;
 mod stranded_visits;
 mod tolerated_hazards;
 

@@ -119,7 +119,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("tables", &["world"]),
     ("engines", &["sim", "real"]),
     ("dispatch", &["dispatch", "interposed"]),
-    ("services", &["rand", "time", "record", "environment", "watch", "note"]),
+    ("services", &["rand", "time", "record", "environment", "watch", "note", "stall"]),
     ("decisions", &["decision", "shrink"]),
     ("threads", &["sync", "thread", "channel", "std_like"]),
     ("machines", &["disk", "node", "links"]),

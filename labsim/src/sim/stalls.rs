@@ -1,0 +1,89 @@
+//! Asks the run's stall policy at each unlock, and puts the releasing thread to sleep if the policy says so.
+//!
+//! `crate::stall` has the public functions.
+
+use std::panic::Location;
+use std::time::Duration;
+
+use super::core::Core;
+use super::event_causes::Causes;
+use super::slot::Waiter;
+use crate::base::event::Class;
+use crate::base::ids::{CallSite, NodeId};
+use crate::base::node_clock::nanos;
+
+pub(super) type StallPolicy = Box<dyn FnMut(&Unlock<'_>) -> Option<Duration>>;
+
+/// The end of a critical section, after which its thread holds no lock.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Unlock<'a> {
+    /// The name of the thread.
+    pub thread: &'a str,
+    /// The node whose code the thread runs.
+    pub node: Option<NodeId>,
+    /// True if the thread does not belong to that node, and is inside [`Node::visit`](crate::node::Node::visit).
+    pub is_visit: bool,
+    /// Where the thread took the lock.
+    pub section: &'static Location<'static>,
+    /// The stall that begins if the policy returns a duration. Drop the handle otherwise.
+    pub stall: Stall,
+}
+
+/// A handle with which a stall can be ended early.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Stall {
+    simulation: u32,
+    waiter: Waiter,
+}
+
+impl Core {
+    pub(crate) fn set_stall_policy(&self, policy: StallPolicy) -> Option<StallPolicy> {
+        self.has_stall_policy.set(true);
+        self.stall_policy.replace(Some(policy))
+    }
+
+    /// Lets the policy stall the running thread, which has just released the lock that it took at `section`.
+    #[inline]
+    pub(crate) fn offer_stall(&self, section: CallSite) {
+        if self.has_stall_policy.get() {
+            self.stall_if_wanted(section);
+        }
+    }
+
+    #[inline(never)]
+    fn stall_if_wanted(&self, section: CallSite) {
+        // With a kill pending, the wait would begin only after another switch, and the handle would not name it.
+        if self.must_not_switch() || self.kills_pending.get() || self.is_unwinding() || self.last_taken().is_some() {
+            return;
+        }
+        let (name, host) = (self.current_name(), self.host());
+        let unlock = Unlock {
+            thread: &name,
+            node: host.or_else(|| self.life()).map(|life| life.node),
+            is_visit: host.is_some(),
+            section,
+            stall: Stall { simulation: self.id, waiter: self.next_wait() },
+        };
+        let Some(duration) = self.stall_policy.borrow_mut().as_mut().and_then(|policy| policy(&unlock)) else { return };
+        self.put_off_check_of_waits(self.now.get().saturating_add(nanos(duration.as_nanos())));
+        self.record_stall("stall", &unlock);
+        self.sleep_in_world(duration, section);
+        self.end_stranded_visit();
+        self.record_stall("stall_end", &unlock);
+    }
+
+    fn record_stall(&self, kind: &'static str, unlock: &Unlock<'_>) {
+        if self.config.record {
+            let fields = vec![("target", unlock.node.into()), ("place", self.recorded_place(unlock.section))];
+            self.emit(Class::Milestone, kind, Causes::Aside, fields);
+        }
+    }
+
+    pub(crate) fn end_stall(&self, stall: Stall, delay: Duration) {
+        if stall.simulation == self.id && self.is_waiting(stall.waiter) {
+            let due = self.now.get().saturating_add(nanos(delay.as_nanos()));
+            self.next_due.set(self.schedule.borrow_mut().set_timer(due, stall.waiter));
+        }
+    }
+}
