@@ -76,6 +76,11 @@ impl NoReply {
 }
 
 impl Route {
+    pub(crate) fn new(network: &Arc<NetworkState>, from: Node, to: Node) -> Self {
+        let calls = Arc::clone(network.pairs.lock().entry((from.id(), to.id())).or_default());
+        Self { network: Arc::downgrade(network), from, to, calls }
+    }
+
     #[track_caller]
     pub(crate) fn call<A, R>(&self, method: &'static str, args: &A, deadline: Deadline) -> Result<R, CallError>
     where
@@ -125,6 +130,9 @@ impl Route {
         let Some(network) = self.network.upgrade() else {
             return Ok(Err(CallError::Lost)); // The network itself is gone.
         };
+        if let Some(to) = network.redirection(self.from).filter(|to| *to != self.to) {
+            return Self::new(&network, self.from, to).try_call(method, args, deadline);
+        }
 
         // 1. The call is counted, whatever becomes of it.
         let nth = self.calls.fetch_add(1, Ordering::Relaxed);

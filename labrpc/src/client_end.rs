@@ -48,8 +48,7 @@ pub(crate) type OnReply = Box<dyn FnOnce(Result<&[u8], CallError>) + Send>;
 
 impl ClientEnd {
     pub(crate) fn simulated(network: &Arc<NetworkState>, from: Node, to: Node) -> Self {
-        let calls = Arc::clone(network.pairs.lock().entry((from.id(), to.id())).or_default());
-        Self { transport: Transport::Simulated(Route { network: Arc::downgrade(network), from, to, calls }) }
+        Self { transport: Transport::Simulated(Route::new(network, from, to)) }
     }
 
     /// Returns the server's address. That is the node's name in a simulation, or else the address given to

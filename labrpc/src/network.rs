@@ -144,6 +144,15 @@ impl Network {
         self.state.diversions.add(call, moment, diversion);
     }
 
+    /// Sends all further calls of `caller` to `server`, whichever endpoint it uses. `None` ends the redirection.
+    pub fn redirect(&self, caller: Node, server: Option<Node>) {
+        let mut redirections = self.state.redirections.lock();
+        match server {
+            Some(server) => redirections.insert(caller.id(), server),
+            None => redirections.remove(&caller.id()),
+        };
+    }
+
     /// Returns how many requests `node` has begun to handle since the last [`serve`](Self::serve) on it.
     pub fn requests_to(&self, node: Node) -> u64 {
         self.state.server(node).map_or(0, |server| server.requests.load(Ordering::Relaxed))

@@ -29,6 +29,8 @@ pub(crate) struct NetworkState {
     pub(crate) diversions: Diversions,
     /// The RPC service that each node has registered. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
+    /// For some callers, the node that gets all their calls.
+    pub(crate) redirections: Mutex<BTreeMap<NodeId, Node>>,
     /// A count of the calls so far for each pair of caller and server. Each call takes its sequence number from here,
     /// which seeds its random delays and losses.
     pub(crate) pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
@@ -53,6 +55,11 @@ impl NetworkState {
         let is_hit = arrived.as_ref().is_none_or(|arrived| arrived.is_changed);
         let spared = sent.filter(|_| is_hit && !call.keeps(Kind::Fault, leg, &text));
         spared.map(|bytes| Arrived { bytes, is_changed: false }).or(arrived)
+    }
+
+    /// Returns the node that gets all calls of `caller`, if `Network::redirect` has named such a node.
+    pub(crate) fn redirection(&self, caller: Node) -> Option<Node> {
+        self.redirections.lock().get(&caller.id()).copied()
     }
 
     /// Returns the server that `node` has last registered, even if the node is down.

@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex};
 use labrpc::{CallError, Service};
 use labsim::thread;
 
+use labsim::node::Node;
+use labsim::{Config, simulate};
+
 use super::{Action, Pair, STEPS, assert_took, ms, run, scenario};
 
 // Cut in one direction.
@@ -312,4 +315,19 @@ fn a_held_reply_survives_a_cut_and_the_crash_of_its_sender() {
         assert_eq!(result, Ok(7));
         assert_took(took, 1250);
     });
+}
+
+#[test]
+fn a_redirected_caller_reaches_the_other_server_until_the_redirection_ends() {
+    let outcome = simulate(Config::seed(1), || {
+        let (pair, other) = (Pair::new(), Node::new("other"));
+        for (node, name) in [(pair.server, 1_u64), (other, 2)] {
+            pair.network.serve(node, Service::new().method("name", move |(): ()| name));
+        }
+        [Some(other), Some(pair.server), Some(other), None].map(|server| {
+            pair.network.redirect(pair.client, server);
+            pair.end.call::<_, u64>("name", &())
+        })
+    });
+    assert_eq!(outcome.result.unwrap(), [2, 1, 2, 1].map(Ok));
 }
