@@ -152,7 +152,11 @@ impl Controller {
     pub(crate) fn recover(&mut self) -> Duration {
         self.cluster.with_watcher(|watcher| watcher.call_begins(&self.name, None));
         self.call("recover", |inner| inner.recover());
-        self.cluster.with_watcher(|watcher| watcher.call_ends(&self.name, "recover"))
+        self.cluster.with_watcher(|watcher| {
+            let returned_at = watcher.call_ends(&self.name, "recover");
+            watcher.recovery_ends(&self.name, returned_at);
+            returned_at
+        })
     }
 
     /// Changes to `next` while no other controller is at work, and ends the run unless `next` is current afterwards.

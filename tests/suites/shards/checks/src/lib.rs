@@ -57,6 +57,7 @@ grading::register_lab! {
     tests: [part_4a::TESTS, part_4b::TESTS, part_4c::TESTS, adversary::TESTS],
     steps: [steps::STEPS],
     rules: include_str!("../../docs/rules.md"),
+    codes: [watch::FROZEN_SHARD_LEFT],
     limits: RunLimits::SERVICE,
     page_script: PAGE_SCRIPT,
 }

@@ -27,10 +27,11 @@ impl Watcher {
         }
     }
 
-    /// Checks at the end of a test that groups have answered each kind of step, if any shard has moved.
+    /// Checks at the end of a test that groups have answered each kind of step, if any shard has moved, and that
+    /// no move was abandoned.
     pub(crate) fn test_ends(&mut self) {
         let has_moved = self.shards.iter().any(|history| history.installed > 0);
-        self.findings.extend(self.missing_step().filter(|_| has_moved));
+        self.findings.extend(self.missing_step().filter(|_| has_moved).or_else(|| self.abandoned_move()));
     }
 
     /// Adds a finding about a move. If the controller has sent requests that the watcher cannot read, the finding may

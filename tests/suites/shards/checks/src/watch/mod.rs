@@ -9,6 +9,7 @@
 //! | `shard_history.rs` | a group serves a shard that it does not hold, or a step comes out of turn | ShardOwner, ShardMove, Fencing |
 //! | `configurations.rs` | a configuration is current too early, again, or beside another one | OneConfiguration, CompleteChange |
 //! | `step_numbers.rs` | a step has another number than its change, or the change has a number that is taken | Fencing, OneConfiguration |
+//! | `abandoned_moves.rs` | a recovered change leaves a frozen shard behind | CompleteChange |
 //! | `doubtful_puts.rs` | (tells of each put that ends in `Maybe`, for the stories of the other findings) | |
 //! | `given_types.rs` | a call or a move travels in other messages than the given ones | |
 //! | `diagnosis.rs` | (asked when a call does not return, or a history is not linearizable) | Routing, and the rules above |
@@ -23,6 +24,7 @@
 //!
 //! It also adds the field `shard` to the `send` of each request that concerns a shard.
 
+mod abandoned_moves;
 mod configurations;
 mod diagnosis;
 mod doubtful_puts;
@@ -41,6 +43,8 @@ use shard_config::{CURRENT, ConfigNumber, GroupId, SHARD_COUNT, ShardConfig, Sha
 use testbed::check::Finding;
 use testbed::events::narrate_as as narrate;
 
+use self::abandoned_moves::AbandonedMove;
+pub(crate) use self::abandoned_moves::FROZEN_SHARD_LEFT;
 use self::configurations::Configurations;
 pub(crate) use self::diagnosis::{Diagnosis, OpenCall};
 use self::shard_history::ShardHistory;
@@ -60,6 +64,7 @@ pub(crate) struct Watcher {
     tick: u64,
     /// The time at which a group has last executed a new step.
     last_step_at: Duration,
+    abandoned: Vec<AbandonedMove>,
     findings: Vec<Finding>,
 }
 
@@ -127,6 +132,7 @@ impl Watcher {
             calls: BTreeMap::new(),
             tick: 0,
             last_step_at: Duration::ZERO,
+            abandoned: Vec::new(),
             findings: Vec::new(),
         }
     }

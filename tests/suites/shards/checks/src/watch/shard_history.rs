@@ -63,6 +63,14 @@ impl ShardHistory {
         self.groups.get(&group)?.frozen
     }
 
+    /// Returns the Freeze of each group at which neither the Delete of that move nor a later step has arrived.
+    pub(super) fn freezes_without_delete(&self) -> impl Iterator<Item = AnsweredStep> {
+        self.groups.values().filter_map(|known| {
+            let delete = Step { kind: StepKind::Delete, ..known.frozen?.step };
+            known.frozen.filter(|_| known.arrivals.range(delete..).next().is_none())
+        })
+    }
+
     /// Returns the steps that groups have answered for the first time.
     pub(super) fn first_answers(&self) -> impl DoubleEndedIterator<Item = &AnsweredStep> + Clone {
         self.answered.iter().filter(|answered| answered.turn == Turn::First)

@@ -320,3 +320,25 @@ fn a_claim_that_ends_in_maybe_is_in_the_story() {
     assert_eq!(story(None, false, true), [true, false, false]);
     assert_eq!(story(Some(Reply::WrongVersion), true, false), [false; 3], "each try has had its reply");
 }
+
+#[test]
+fn a_frozen_shard_is_left_only_if_its_delete_is_missing_after_a_recovery_and_at_the_end() {
+    let warnings = |is_recovered: bool, is_deleted_later: bool| {
+        stories(move |run| {
+            run.change(2);
+            [Freeze, Install].into_iter().for_each(|kind| run.step(kind, 3));
+            run.publish(&config(3, owner(3)));
+            if is_recovered {
+                run.watcher.recovery_ends("controller1", labsim::elapsed());
+            }
+            if is_deleted_later {
+                run.step(Delete, 3);
+            }
+            run.watcher.test_ends();
+        })
+    };
+    let left = warnings(true, false);
+    assert!(matches!(&left[..], [(finding, _)] if finding.definition() == super::FROZEN_SHARD_LEFT), "{left:?}");
+    assert!(left[0].0.sentence().starts_with("g2 has frozen shard"), "{left:?}");
+    assert!(warnings(true, true).is_empty() && warnings(false, false).is_empty());
+}

@@ -1,0 +1,52 @@
+//! Warns if a recovered change leaves a frozen shard at its former group for good.
+//!
+//! A controller may publish a configuration before it deletes the moved shards, and may delete them in the background. So
+//! a missing Delete counts only if it was missing when a `recover` returned, and is still missing at the end of the test.
+
+use std::time::Duration;
+
+use testbed::CodeDefinition;
+use testbed::check::Finding;
+
+use super::Watcher;
+use super::shard_history::{AnsweredStep, ShardHistory};
+
+pub(crate) const FROZEN_SHARD_LEFT: CodeDefinition = CodeDefinition::warning(
+    "frozen-shard-left",
+    "CompleteChange",
+    "No client sees the frozen copy. But no later change removes it, so the group never gets that room back.",
+);
+
+/// The Freeze of a move whose configuration was current when a `recover` returned, and whose Delete was missing.
+pub(super) struct AbandonedMove {
+    freeze: AnsweredStep,
+    controller: String,
+    recovered_at: Duration,
+}
+
+impl Watcher {
+    /// Notes the moves that lack their Delete when the `recover` of `controller` returns.
+    pub(crate) fn recovery_ends(&mut self, controller: &str, recovered_at: Duration) {
+        let current = self.current_number();
+        let freezes = self.shards.iter().flat_map(ShardHistory::freezes_without_delete);
+        let abandon = |freeze| AbandonedMove { freeze, controller: controller.to_owned(), recovered_at };
+        self.abandoned.extend(freezes.filter(|freeze| freeze.step.number <= current).map(abandon));
+    }
+
+    /// Returns a warning about the first of the noted moves that still lacks its Delete.
+    pub(super) fn abandoned_move(&self) -> Option<Finding> {
+        let is_left = |abandoned: &&AbandonedMove| {
+            let AnsweredStep { step, group, .. } = abandoned.freeze;
+            self.shards[step.shard].freezes_without_delete().any(|left| (left.step, left.group) == (step, group))
+        };
+        let AbandonedMove { freeze, controller, recovered_at } = self.abandoned.iter().find(is_left)?;
+        let AnsweredStep { step, group, .. } = *freeze;
+        let text = format!(
+            "g{group} has frozen shard {} for configuration {}; that change is published, {controller}'s recover returns, \
+             and no Delete reaches g{group} until the test ends",
+            step.shard, step.number
+        );
+        let moments = self.shards[step.shard].moments_of(step.number).chain([*recovered_at]);
+        Some(FROZEN_SHARD_LEFT.finding(text).evidence(moments).by_omission())
+    }
+}
