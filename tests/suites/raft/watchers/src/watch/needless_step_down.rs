@@ -8,6 +8,7 @@
 //! Followers and candidates are judged elsewhere: `election_timeout.rs` judges when they start an
 //! election, and `vote_majority.rs` whether they may win it.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
@@ -35,19 +36,37 @@ pub(super) struct RoleTransitions {
 struct Heard {
     /// When the server was last elected.
     since: Duration,
-    /// Two arrival times for each peer: that of its latest reply, and that of the latest reply that the leader has
-    /// surely handled.
-    answers: ServerMap<(Duration, Option<Duration>)>,
+    answers: ServerMap<Answers>,
     /// The highest term in any message that the server has received.
     term: Term,
+}
+
+/// The arrival times of one peer's replies.
+#[derive(Debug, Default)]
+struct Answers {
+    /// The latest reply that the leader has surely handled.
+    noticed: Option<Duration>,
+    /// The later replies, oldest first. Many arrive at once when held messages are released.
+    recent: VecDeque<Duration>,
+}
+
+impl Answers {
+    fn add(&mut self, at: Duration, is_refusal: bool) {
+        self.noticed = if is_refusal { Some(at) } else { self.noticed_by(at) };
+        self.recent.retain(|earlier| Some(*earlier) > self.noticed);
+        self.recent.push_back(at);
+    }
+
+    /// Returns the arrival of the latest reply that the leader has surely handled at `moment`.
+    fn noticed_by(&self, moment: Duration) -> Option<Duration> {
+        self.recent.iter().copied().take_while(|at| *at + UNNOTICED <= moment).last().or(self.noticed)
+    }
 }
 
 impl Heard {
     /// Returns when the leader last had replies from a majority, itself included.
     fn had_majority(&self, model: &ClusterModel, me: ServerId, moment: Duration) -> Duration {
-        let noticed = |(last, before): &(Duration, Option<Duration>)| {
-            if *last + UNNOTICED > moment { *before } else { Some(*last) }
-        };
+        let noticed = |answers: &Answers| answers.noticed_by(moment);
         let answered = |server| if server == me { Some(moment) } else { self.answers.get(server).and_then(noticed) };
         let last = model.in_force(me).by_majority(answered);
         last.unwrap_or(self.since).max(self.since)
@@ -103,8 +122,7 @@ impl Watcher for RoleTransitions {
         let is_of_its_term = model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
         if event.answers_a_leader() && is_of_its_term {
             let is_refusal = matches!(event.payload, RaftMessage::Appended(reply) if !reply.success);
-            let before = heard.answers.get(event.from).map(|(last, _)| *last);
-            heard.answers.insert(event.from, (event.at, if is_refusal { Some(event.at) } else { before }));
+            heard.answers.or_default(event.from).add(event.at, is_refusal);
         }
         Ok(())
     }
@@ -194,5 +212,12 @@ mod tests {
             let broken = watcher.observe(&cluster.model, &diff, &view(S0, 3, &[]), cluster.moment).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{peer} answers");
         }
+    }
+
+    #[test]
+    fn a_burst_of_replies_counts_only_once_the_leader_has_had_time_for_it_2a() {
+        let (mut answers, ms) = (Answers::default(), Duration::from_millis);
+        [100, 900, 901, 902].into_iter().for_each(|at| answers.add(ms(at), false));
+        assert_eq!([903, 911, 950].map(|at| answers.noticed_by(ms(at))), [100, 901, 902].map(|at| Some(ms(at))));
     }
 }
