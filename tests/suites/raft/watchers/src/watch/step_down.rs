@@ -58,7 +58,8 @@ impl Watcher for StepDown {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
         {
             self.due.pop_front();
-            if answer.receipt != Receipt::Seen {
+            // A paused or stalled thread may not have come to its next critical section yet.
+            if answer.receipt != Receipt::Seen || model.excuses.was_paused(answer.server, answer.at) {
                 continue;
             }
             let HigherTerm { server, role, own, by, .. } = answer;
@@ -211,6 +212,14 @@ mod tests {
         let message = of_leaders([leads.clone(), leads.clone(), leads.clone()], 1000).expect("the time is over");
         assert!(message.starts_with("S0 leads term 3 still at "), "{message}");
         assert_eq!(of_leaders([leads.clone(), leads, view(S0, 7, &[])], 1000), None);
+    }
+
+    #[test]
+    fn a_stalled_candidate_may_vote_for_itself_later_2a() {
+        let (mut cluster, mut watcher) = (Cluster::new(2), StepDown::default());
+        cluster.show(&mut watcher, &campaigns(4)).unwrap();
+        cluster.model.excuses.resumed.insert(S0, cluster.moment + Duration::from_secs(2));
+        watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).unwrap();
     }
 
     #[test]
