@@ -43,6 +43,8 @@ impl Habits {
             return Err(format!("no habit is called `{word}`; there are {}", names.join(", ")));
         }
         for (program, cases) in &mut programs {
+            let has_swarm = program.parts.iter().all(|part| ::tests::suites::find(&format!("swarm_{part}")).is_some());
+            cases.retain(|_| has_swarm || !self.swarm);
             cases.iter_mut().filter(|_| self.swarm).for_each(|case| case.restrict_to_swarm(*program));
             cases.retain(|case| self.words.is_empty() || self.words.iter().any(|word| case.name.contains(word)));
             cases.retain(|case| !self.steps || !case.steps(*program).is_empty());
