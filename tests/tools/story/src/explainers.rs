@@ -107,7 +107,9 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],
         ApplyLate => &[thread_failures::not_applied],
         ThreadLeftAfterKill => &[thread_failures::left_after_kill],
-        NoLeader | RemovedServerDisrupts => &[timed_out_waits::elections, membership_failures::acted],
+        NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => {
+            &[timed_out_waits::elections, membership_failures::acted]
+        }
         NoProgress | ClerkGivesUp => &[
             timed_out_waits::blocked_thread,
             client_calls::calls,

@@ -83,6 +83,7 @@ mod service_findings;
 mod snapshot_failures;
 mod snapshot_origins;
 mod stale_replies;
+mod stalled_threads;
 mod stuck_clerks;
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! Adds to any story the crashes, restarts, snapshots and lost replies that its run needs.
+//! Adds to any story the crashes, restarts, stalls, snapshots and lost replies that its run needs.
 //!
 //! An explainer follows one rule, and does not look at the rest of the run. But shrinking has taken out every fault that
 //! the failure does not need, so each fault of a shrunk run belongs to its story. A snapshot cannot be taken out. It
@@ -19,7 +19,7 @@ use raft_interface::{EntryId, ServerId};
 
 use super::failed_run::Event;
 use super::persistence_failures::{crash_words, restart_words};
-use super::{Step, is_above_raft, step};
+use super::{Step, is_above_raft, stalled_threads, step};
 use crate::events::RaftEvent::{Boot, Crash, Deliver, End, Loss, Restart, Send, Snapshot, Warning};
 use crate::events::event_descriptions::machine;
 use crate::events::typed::server_id;
@@ -84,7 +84,7 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
         faults.extend(run.lost_requests());
     }
     if is_shrunk {
-        faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
+        faults.extend(run.snapshots().into_iter().chain(run.lost_replies()).chain(run.stalls()));
     } else {
         let since = if steps.len() > 1 { steps[0].event } else { 0 };
         // A thread of the test may fail inside of any server. A wait has its own list of faults.
@@ -187,6 +187,15 @@ impl<'a> Run<'a> {
             Some(self.fault(event, details.map_or(verb, |details| Words::Sentence(format!("{name} {details}")))))
         };
         self.events.iter().enumerate().filter_map(describe).collect()
+    }
+
+    /// Returns the stalls on the story's own servers.
+    fn stalls(&self) -> Vec<Fault<'a>> {
+        let sentences = stalled_threads::sentences(self.record, self.events).into_iter();
+        sentences
+            .filter(|(event, _)| self.is_own(event))
+            .map(|(event, text)| self.fault(event, Words::Sentence(text)))
+            .collect()
     }
 
     /// Returns the snapshots that were installed, sent or read from a disk, and the last one of the server at fault.

@@ -18,9 +18,11 @@ mod script;
 mod step;
 #[cfg(test)]
 mod tests;
+mod thread_stall;
 mod validate;
 mod words;
 
 pub use self::parse::ParseError;
 pub use self::script::{Part, Script, Setting};
 pub use self::step::{Action, Change, Event, Link, Moment, Network, Phase, Repeat, Rpc, Step, Target};
+pub use self::thread_stall::{StateField, ThreadStall, Threads};

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::words::{Words, printable};
 use crate::{Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target};
+use crate::{StateField, ThreadStall, Threads};
 
 /// The latest virtual time that a step may name. Every run ends by then.
 const TIME_MAX: Duration = Duration::from_secs(120);
@@ -17,7 +18,7 @@ const COMMAND_BYTES_MAX: u64 = 4 << 20;
 
 const HEADERS: [&str; 4] = ["version", "test", "part", "seed"];
 const STEPS: [&str; 4] = ["wait", "when", "whenever", "at"];
-const ACTIONS: [&str; 22] = [
+const ACTIONS: [&str; 23] = [
     "crash",
     "restart",
     "pause",
@@ -39,6 +40,7 @@ const ACTIONS: [&str; 22] = [
     "network",
     "drift",
     "name",
+    "expect",
     "heal",
 ];
 /// The words that people use for an action, each with the word that the language has for it.
@@ -169,7 +171,8 @@ fn step(words: &mut Words<'_>) -> Result<Step, String> {
         return Ok(Step::On(repeat, moment, actions(words)?));
     }
     if words.take("at") {
-        let moment = Moment { subject: Target::All, event: Event::Any, after: words.duration_within(TIME_MAX)? };
+        let after = words.duration_within(TIME_MAX)?;
+        let moment = Moment { subject: Target::All, event: Event::Any, after, times: 1 };
         words.expect(":", "at 1.5s: isolate the leader")?;
         return Ok(Step::On(Repeat::Once, moment, actions(words)?));
     }
@@ -197,8 +200,17 @@ fn moment(words: &mut Words<'_>) -> Result<Moment, String> {
         let wanted = format!("one of: {}", Vec::from_iter(known.clone()).join(", "));
         return Err(words.unexpected(&wanted, known));
     };
+    let times = times(words)?;
     let after = words.clause("after", |words| words.duration_within(TIME_MAX))?.unwrap_or_default();
-    Ok(Moment { subject, event, after })
+    Ok(Moment { subject, event, after, times })
+}
+
+fn times(words: &mut Words<'_>) -> Result<u64, String> {
+    if !words.peek().is_some_and(|word| word.starts_with(|char: char| char.is_ascii_digit())) {
+        return Ok(if words.take("twice") { 2 } else { 1 });
+    }
+    let times = words.number(1, u64::MAX)?;
+    words.expect("times", "when S0 syncs 3 times: crash it").map(|()| times)
 }
 
 fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
@@ -233,6 +245,11 @@ fn actions(words: &mut Words<'_>) -> Result<Vec<Action>, String> {
 
 fn action(words: &mut Words<'_>) -> Result<Action, String> {
     let Some(verb) = ACTIONS.into_iter().find(|verb| words.take(verb)) else { return Err(unknown_action(words)) };
+    if verb == "stall"
+        && let Some(threads) = words.one_of(&[("thread", Threads::Next), ("some threads", Threads::Drawn)])
+    {
+        return thread_stall(words, threads).map(Action::StallThreads);
+    }
     Ok(match verb {
         "crash" => Action::Crash(words.target()?, words.clause("for", Words::duration)?),
         "restart" => Action::Restart(words.target()?),
@@ -243,9 +260,9 @@ fn action(words: &mut Words<'_>) -> Result<Action, String> {
         }
         "isolate" => Action::Isolate(words.target()?, words.clause("for", Words::duration)?),
         "connect" => Action::Connect(words.target()?),
-        "partition" => Action::Partition(words.targets()?),
-        "cut" => Action::Cut(link(words)?),
-        "hold" => Action::Hold(link(words)?),
+        "partition" => partition(words)?,
+        "cut" => Action::Cut(link(words, verb)?),
+        "hold" => Action::Hold(link(words, verb)?),
         "release" => Action::Release,
         "drop" => {
             words.take("it");
@@ -271,6 +288,7 @@ fn action(words: &mut Words<'_>) -> Result<Action, String> {
         "network" => Action::Network(network(words)?),
         "drift" => Action::Drift(words.target()?, words.percent(-90, 90)?),
         "name" => Action::Name(words.target()?, words.name()?),
+        "expect" => words.expect("a leader", "expect a leader").map(|()| Action::ExpectLeader)?,
         _ => Action::Heal,
     })
 }
@@ -288,13 +306,45 @@ fn unknown_action(words: &mut Words<'_>) -> String {
     }
 }
 
-fn link(words: &mut Words<'_>) -> Result<Link, String> {
-    let (from, to) = (words.clause("from", Words::target)?, words.clause("to", Words::target)?);
+fn thread_stall(words: &mut Words<'_>, mut threads: Threads) -> Result<ThreadStall, String> {
+    const EXAMPLE: &str = "stall a thread of S0 until its term changes";
+    words.expect("of", EXAMPLE)?;
+    let server = words.target()?;
+    if threads == Threads::Next && words.take("named") {
+        let name = words.next("the name of a thread, as in `stall a thread of S0 named start`")?;
+        threads = Threads::Named(printable(name, 200));
+    }
+    let until = words.clause("until", |words| {
+        let known = StateField::WORDS.map(|(word, _)| word);
+        let field = words.one_of(&StateField::WORDS);
+        let field = field.ok_or_else(|| words.unexpected(&format!("one of: {}", known.join(", ")), known))?;
+        words.expect("changes", EXAMPLE).map(|()| field)
+    })?;
+    let duration = words.clause("for", Words::duration)?.unwrap_or(ThreadStall::USUAL_DURATION);
+    Ok(ThreadStall { threads, server, until, duration })
+}
+
+fn partition(words: &mut Words<'_>) -> Result<Action, String> {
+    let mut sides = vec![words.targets()?];
+    while words.take("|") {
+        sides.push(words.targets()?);
+    }
+    Ok(if sides.len() == 1 { Action::Partition(sides.remove(0)) } else { Action::Split(sides) })
+}
+
+fn link(words: &mut Words<'_>, verb: &str) -> Result<Link, String> {
+    let is_two_way = words.take("between");
+    let (from, to) = if is_two_way {
+        (Some(words.target()?), Some(words.target()?))
+    } else {
+        (words.clause("from", Words::target)?, words.clause("to", Words::target)?)
+    };
     if from.is_none() && to.is_none() {
-        return Err(words.unexpected("`from`, `to` or both, as in `hold from S0 to S1`", ["from", "to"]));
+        let wanted = format!("`{verb} between S0 and S1`, or one direction, as in `{verb} from S0 to S1`");
+        return Err(words.unexpected(&wanted, ["between", "from", "to"]));
     }
     let duration = words.clause("for", Words::duration)?;
-    Ok(Link { from: from.unwrap_or(Target::All), to: to.unwrap_or(Target::All), duration })
+    Ok(Link { from: from.unwrap_or(Target::All), to: to.unwrap_or(Target::All), is_two_way, duration })
 }
 
 fn give(words: &mut Words<'_>) -> Result<Action, String> {
@@ -314,23 +364,23 @@ fn give(words: &mut Words<'_>) -> Result<Action, String> {
 fn network(words: &mut Words<'_>) -> Result<Network, String> {
     const FAULTS: [&str; 6] = ["delay", "loss", "duplicate", "late", "sync", "threads"];
     let share = |words: &mut Words<'_>| words.percent(0, 100).map(|percent| percent.unsigned_abs().into());
-    let whole_ms = |words: &mut Words<'_>, least_ms, most_ms| {
+    let whole_ms = |words: &mut Words<'_>, most_ms| {
         let time = words.duration_within(Duration::from_millis(most_ms))?;
-        let is_whole = time.subsec_micros().is_multiple_of(1000) && time >= Duration::from_millis(least_ms);
-        if is_whole { Ok(time) } else { Err(format!("this time has to be whole milliseconds, at least {least_ms}ms")) }
+        let is_whole = time.subsec_micros().is_multiple_of(1000);
+        if is_whole { Ok(time) } else { Err("this time has to be whole milliseconds".to_owned()) }
     };
     let mut network = Network::default();
     while words.peek().is_some_and(|word| word != ",") {
         match FAULTS.into_iter().find(|fault| words.take(fault)) {
-            Some("delay") => network.delay = whole_ms(words, 1, 10_000)?,
+            Some("delay") => network.delay = words.duration_within(Duration::from_secs(10))?,
             Some("loss") => network.loss = share(words)?,
             Some("duplicate") => network.duplicate = share(words)?,
             Some("late") => {
                 network.late.0 = share(words)?;
                 words.expect("by", "network late 10% by 500ms")?;
-                network.late.1 = whole_ms(words, 0, 10_000)?;
+                network.late.1 = whole_ms(words, 10_000)?;
             }
-            Some("sync") => network.sync = whole_ms(words, 0, 100)?,
+            Some("sync") => network.sync = whole_ms(words, 100)?,
             Some(_) => network.threads = words.duration_within(Duration::from_millis(100))?,
             None => return Err(words.unexpected(&format!("one of: {}", FAULTS.join(", ")), FAULTS)),
         }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
 use crate::{Action, Change, Event, Link, Moment, Network, Phase, Repeat, Rpc, Script, Setting, Step, Target};
+use crate::{StateField, ThreadStall, Threads};
 
 impl Display for Script {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -67,6 +68,11 @@ impl Display for Moment {
                 write!(f, "{verb} {rpc}{}{peer}", Clause("number", *number))
             }
         }?;
+        match self.times {
+            1 => Ok(()),
+            2 => f.write_str(" twice"),
+            times => write!(f, " {times} times"),
+        }?;
         Clause("after", (!self.after.is_zero()).then_some(Time(self.after))).fmt(f)
     }
 }
@@ -114,9 +120,13 @@ impl Display for Action {
             Self::Restart(target) => write!(f, "restart {target}"),
             Self::Pause(target, duration) => write!(f, "pause {target} for {}", Time(*duration)),
             Self::Stall(target, duration) => write!(f, "stall {target} for {}", Time(*duration)),
+            Self::StallThreads(stall) => stall.fmt(f),
             Self::Isolate(target, duration) => write!(f, "isolate {target}{}", lasting(duration)),
             Self::Connect(target) => write!(f, "connect {target}"),
             Self::Partition(side) => write!(f, "partition {}", List(side, " ")),
+            Self::Split(sides) => {
+                write!(f, "partition {}", List(&Vec::from_iter(sides.iter().map(|side| List(side, " "))), " | "))
+            }
             Self::Cut(link) => write!(f, "cut{link}"),
             Self::Hold(link) => write!(f, "hold{link}"),
             Self::Release => f.write_str("release"),
@@ -136,14 +146,31 @@ impl Display for Action {
             Self::Network(network) => write!(f, "network{network}"),
             Self::Drift(target, percent) => write!(f, "drift {target} {percent:+}%"),
             Self::Name(target, name) => write!(f, "name {target} {name}"),
+            Self::ExpectLeader => f.write_str("expect a leader"),
             Self::Heal => f.write_str("heal"),
         }
     }
 }
 
+impl Display for ThreadStall {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Self { threads, server, until, duration } = self;
+        match threads {
+            Threads::Next => write!(f, "stall a thread of {server}"),
+            Threads::Named(name) => write!(f, "stall a thread of {server} named {name}"),
+            Threads::Drawn => write!(f, "stall some threads of {server}"),
+        }?;
+        until.iter().try_for_each(|field| write!(f, " until its {} changes", StateField::WORDS[*field as usize].0))?;
+        write!(f, " for {}", Time(*duration))
+    }
+}
+
 impl Display for Link {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Self { from, to, duration } = self;
+        let Self { from, to, is_two_way, duration } = self;
+        if *is_two_way {
+            return write!(f, " between {from} and {to}{}", Clause("for", duration.map(Time)));
+        }
         let from = Clause("from", (*from != Target::All || *to == Target::All).then_some(from));
         write!(f, "{from}{}{}", Clause("to", (*to != Target::All).then_some(to)), Clause("for", duration.map(Time)))
     }

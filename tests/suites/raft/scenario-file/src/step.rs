@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Part;
+use crate::{Part, ThreadStall};
 
 /// One line of a script, other than a setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -97,6 +97,8 @@ pub struct Moment {
     pub event: Event,
     /// The virtual time before which the event does not count.
     pub after: Duration,
+    /// How often one server has to cause the event. The moment is the last of these events.
+    pub times: u64,
 }
 
 impl Moment {
@@ -220,15 +222,20 @@ pub enum Action {
     Pause(Target, Duration),
     /// Makes the test's own service on a server take no message from Raft for the duration.
     Stall(Target, Duration),
+    /// Stops threads of a server between two critical sections.
+    StallThreads(ThreadStall),
     /// Cuts all links between a server and the other servers.
     Isolate(Target, Option<Duration>),
     /// Connects a server with all servers that are not isolated.
     Connect(Target),
     /// Connects these servers with each other, and cuts them off from the rest. This replaces an earlier partition.
     Partition(Vec<Target>),
-    /// Cuts links in one direction.
+    /// Connects the servers of each side with each other, and cuts all other links. The servers that no side names are one
+    /// more side. This replaces an earlier partition.
+    Split(Vec<Vec<Target>>),
+    /// Cuts links.
     Cut(Link),
-    /// Holds back the messages on links in one direction.
+    /// Holds back the messages on links.
     Hold(Link),
     /// Delivers all messages that are held back.
     Release,
@@ -261,6 +268,8 @@ pub enum Action {
     Drift(Target, i32),
     /// Gives a server a name, by which later steps call it.
     Name(Target, String),
+    /// Waits until a server leads that reaches a majority, and fails the run if no such leader comes.
+    ExpectLeader,
     /// Repairs all faults, and ends the steps that still wait for their moments.
     Heal,
 }
@@ -297,6 +306,7 @@ impl Action {
             | Self::Restart(target)
             | Self::Pause(target, _)
             | Self::Stall(target, _)
+            | Self::StallThreads(ThreadStall { server: target, .. })
             | Self::Isolate(target, _)
             | Self::Connect(target)
             | Self::Give { to: target, .. }
@@ -304,21 +314,24 @@ impl Action {
             | Self::Name(target, _) => vec![target],
             Self::Read(target) | Self::Write(target) => target.iter_mut().collect(),
             Self::Partition(side) => side.iter_mut().collect(),
+            Self::Split(sides) => sides.iter_mut().flatten().collect(),
             Self::Cut(link) | Self::Hold(link) => vec![&mut link.from, &mut link.to],
             Self::Members(leader, members) => members.iter_mut().chain([leader]).collect(),
             Self::Release | Self::Drop | Self::Delay(_) | Self::Duplicate(_) => Vec::new(),
-            Self::Depose | Self::Network(_) | Self::Heal => Vec::new(),
+            Self::Depose | Self::Network(_) | Self::ExpectLeader | Self::Heal => Vec::new(),
         }
     }
 }
 
-/// The one-way links that a fault affects, and how long it lasts.
+/// The links that a fault affects, and how long it lasts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Link {
     /// The sending server, or all servers.
     pub from: Target,
     /// The receiving server, or all servers.
     pub to: Target,
+    /// True if the links in the opposite direction are affected too.
+    pub is_two_way: bool,
     /// The time after which the links are repaired.
     pub duration: Option<Duration>,
 }

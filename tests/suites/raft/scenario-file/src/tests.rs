@@ -30,6 +30,10 @@ at 2s: crash all, restart Third
 give A 3 commands of 5000 bytes, give the leader a command
 partition A B, isolate S5 for 1s, connect S5, release, depose the leader, hold from all
 ask the leader for members A S3 S4, drift B -20%, stall A for 1s
+cut between A and B, hold between the leader and all for 1s, partition A S1 | S2 | B, expect a leader
+stall a thread of A for 2s, stall a thread of B named start until its applied index changes for 1s
+when a server syncs twice: stall some threads of it until its term changes for 500ms
+when S0 receives InstallSnapshot from a server 3 times after 1s: network delay 0.1ms
 heal
 
 wait for a new leader
@@ -100,6 +104,11 @@ fn a_mistake_gets_its_line_and_a_next_step() {
         ("crash S0 S1", 1, "a comma before the next action"),
         ("pause S0", 1, "as in `pause S0 for 500ms`"),
         ("hold S0", 1, "as in `hold from S0 to S1`"),
+        ("cut S0 S1", 1, "`cut between S0 and S1`"),
+        ("partition S0 |", 1, "expected a server"),
+        ("stall a thread S0", 1, "as in `stall a thread of S0"),
+        ("stall a thread of S0 until its trem changes", 1, "did you mean `term`?"),
+        ("when S0 syncs 3: crash it", 1, "`times`"),
         ("network los 5%", 1, "did you mean `loss`?"),
         ("network loss 101%", 1, "from 0% to 100%"),
         ("give S0 1000 commands of 100000 bytes", 1, "from 8 to 4194"),

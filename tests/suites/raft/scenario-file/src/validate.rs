@@ -142,12 +142,17 @@ impl Script {
                 ))
             }
             Action::Stall(..) if self.has_service() => {
-                Err("only the test's own service can stall, not the key-value service; write `pause`".to_owned())
+                Err("only the test's own service can stall, not the key-value service; write `pause`, or `stall some \
+                     threads of S0`"
+                    .to_owned())
             }
             Action::Name(Target::All, _) => Err("a name is for one server, as in `name a follower B`".to_owned()),
             Action::Heal | Action::Network(_) if self.test.is_some() => {
                 Err("the test has its own network, and repairs its own faults; give each fault a time with `for`"
                     .to_owned())
+            }
+            Action::ExpectLeader if self.test.is_some() => {
+                Err("the test makes its own demands; remove this action, or the line with `test`".to_owned())
             }
             Action::Name(_, name) => {
                 names.insert(name.clone());

@@ -7,6 +7,8 @@ use crate::print::Time;
 
 /// The words that only make a line read like a sentence. The parser skips them.
 const FILLERS: [&str; 6] = ["a", "an", "the", "its", "any", "and"];
+/// The characters that are words by themselves.
+const MARKS: [char; 3] = [':', ',', '|'];
 /// The least similarity (1 means equal) that a known word needs to be suggested for a mistyped word.
 const ALIKE: f64 = 0.8;
 /// The most characters of a mistyped word that an error quotes.
@@ -19,12 +21,12 @@ pub(crate) struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// Splits a line at white space. A colon or a comma is a word by itself, and `#` begins a comment.
+    /// Splits a line at white space. A colon, a comma or a bar is a word by itself, and `#` begins a comment.
     pub(crate) fn new(line: &'a str) -> Self {
         let code = line.split('#').next().unwrap_or_default();
-        let pieces = code.split(is_space).flat_map(|word| word.split_inclusive([':', ',']));
+        let pieces = code.split(is_space).flat_map(|word| word.split_inclusive(MARKS));
         let words = pieces.flat_map(|piece| {
-            let (word, mark) = piece.split_at(piece.trim_end_matches([':', ',']).len());
+            let (word, mark) = piece.split_at(piece.trim_end_matches(MARKS).len());
             [word, mark]
         });
         let mut rest: Vec<&str> = Vec::new();

@@ -495,4 +495,6 @@ codes! {
         "a controller moves shards for a configuration whose number is taken";
     ImpossibleView = "impossible-view", None, Warning, Safety,
         "a `View` has an impossible value: {subject}";
+    MajorityWithoutLeader = "majority-without-leader", Some(Rule::NoLeader), Warning, Liveness,
+        "a majority elects nobody while a fault lasts";
 }

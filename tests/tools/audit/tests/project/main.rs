@@ -34,6 +34,7 @@ mod rule_citations;
 mod runner_api;
 mod scenario_command;
 mod scenario_manual;
+mod scenario_stalls;
 mod scenario_steps;
 mod shrunk_runs;
 mod single_server;

@@ -51,13 +51,13 @@ impl Played {
     }
 
     /// Returns the events like `pattern` from `from_ms` to `to_ms` after the first election.
-    fn between(&self, pattern: &Value, from_ms: f64, to_ms: f64) -> Vec<&Value> {
+    pub(crate) fn between(&self, pattern: &Value, from_ms: f64, to_ms: f64) -> Vec<&Value> {
         let start = ms(self.first(&json!({"kind": "role", "role": "leader"})));
         self.all(pattern).into_iter().filter(|event| (from_ms..to_ms).contains(&(ms(event) - start))).collect()
     }
 
     /// Returns the first leader, the follower that a script names first, and the other follower.
-    fn servers(&self) -> [u64; 3] {
+    pub(crate) fn servers(&self) -> [u64; 3] {
         let leader =
             self.first(&json!({"kind": "role", "role": "leader"}))["server"].as_u64().expect("it has a server");
         [[0, 1, 2], [1, 0, 2], [2, 0, 1]][leader as usize]
@@ -75,7 +75,7 @@ pub(crate) fn ms(event: &Value) -> f64 {
 }
 
 /// Plays `steps` once the leader A and its follower B have their names.
-fn with_leader(steps: &str) -> Played {
+pub(crate) fn with_leader(steps: &str) -> Played {
     Played::script(&format!("wait for a leader as A\nname a follower B\nwait 10ms\n{steps}"))
 }
 
@@ -108,6 +108,9 @@ fn a_link_fault_keeps_requests_from_one_follower_until_it_is_repaired() {
         ("partition A B", "partition all", true),
         ("cut from A to B", "heal", false),
         ("cut to B for 140ms", "", false),
+        ("partition A B | all", "partition all", true),
+        ("cut between B and A", "heal", false),
+        ("hold between B and A for 140ms", "", false),
         ("hold from A to B", "release", false),
         ("hold to B for 140ms", "", false),
         ("whenever A sends a heartbeat to B: drop", "heal", false),
@@ -192,7 +195,7 @@ fn commands_members_and_clients_reach_the_servers() {
     assert!(run.all(&json!({"kind": "result"}))[1]["outcome"].to_string().contains("0.0,"));
     assert!(run.first(&json!({"kind": "result", "ending": "value"}))["returned"].to_string().contains("0.0,"));
     for client in [2, 3] {
-        assert_eq!(run.first(&json!({"kind": "deliver", "from": 3 + client}))["to"], run.servers()[1]);
+        assert_eq!(run.first(&json!({"kind": "send", "from": 3 + client}))["to"], run.servers()[1]);
     }
 }
 
@@ -231,6 +234,46 @@ fn each_moment_comes_with_its_event() {
         };
         assert!(run.all(&pattern).iter().any(is_its), "{moment}: {pause}");
     }
+}
+
+#[test]
+fn a_moment_may_count_the_events_of_one_server() {
+    let run = with_leader("when a follower receives a heartbeat 3 times: pause it for 1ms\nwait 1s");
+    let pause = run.first(&json!({"kind": "pause"}));
+    let heartbeats = run.between(&json!({"kind": "deliver", "leg": "request", "to": pause["target"]}), 20.0, 1000.0);
+    assert_eq!(heartbeats.iter().filter(|heartbeat| ms(heartbeat) <= ms(pause)).count(), 3);
+}
+
+#[test]
+fn a_delay_may_be_shorter_than_a_millisecond() {
+    let run = with_leader("network delay 100us\nwait 1s");
+    let took = |event: &Value| ms(event) - ms(run.first(&json!({"number": event["causes"][0]})));
+    let replies = run.between(&json!({"kind": "deliver", "leg": "reply"}), 50.0, 1000.0);
+    assert!(replies.len() > 10 && replies.into_iter().all(|reply| (0.1..0.15).contains(&took(reply))));
+}
+
+#[test]
+fn each_side_of_a_partition_is_cut_off_from_the_others() {
+    let run = Played::script("servers 5\npartition S0 S1 | S2\nwait 1s");
+    let cut = run.all(&json!({"kind": "cut"})).into_iter().filter(|cut| ms(cut) < 1000.0);
+    let cut = BTreeSet::from_iter(cut.filter_map(|cut| cut["from"].as_u64().zip(cut["to"].as_u64())));
+    let all = (0..5).flat_map(|from| (0..from).map(move |to| (from, to)));
+    assert_eq!(Vec::from_iter(all.filter(|link| !cut.contains(link))), [(1, 0), (4, 3)]);
+}
+
+#[test]
+fn a_leader_is_demanded_only_of_a_majority_that_reaches_each_other() {
+    let lab = solution();
+    let run = |fault: &str| {
+        lab.write("expect.scenario", format!("wait for a leader as A\n{fault}\nexpect a leader"));
+        lab.run("run expect.scenario --seed 0")
+    };
+    assert!(!run("isolate A").exits(0).stdout.contains("note:"));
+    assert!(run("isolate all").exits(0).stdout.contains("line 3: no leader was demanded"));
+    // A leader that only sends keeps its followers from campaigning, unless it has check-quorum.
+    let deaf = run("cut to A");
+    assert!(deaf.code != Some(0) && deaf.stdout.contains("error[no-leader]"), "{deaf}");
+    assert!(!run("pre-vote\ncut to A").exits(0).stdout.contains("note:"));
 }
 
 #[test]

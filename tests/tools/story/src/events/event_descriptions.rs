@@ -98,6 +98,8 @@ fn fields_in_words(event: &Event) -> String {
         "note" => format!("{}: {}", text("topic"), text("text")),
         "thread" => format!("begins `{}`", text("name")),
         "preempt" => format!("others run first, at {}", text("place")),
+        "stall" => format!("stalls after the critical section at {}", text("place")),
+        "stall_end" => "goes on after its stall".to_owned(),
         "lock_wait" => format!("waits for the lock at {}, which `{}` has", text("place"), text("holder")),
         "fail" => first_line.to_owned(),
         "violation" => format!("{}: {first_line}", event.text_of("rule").unwrap_or("violation")),

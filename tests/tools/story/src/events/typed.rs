@@ -330,7 +330,7 @@ impl<'a> RaftEvent<'a> {
 /// The node that caused an event, or that the event is about.
 pub fn node_of(event: &Event) -> Option<u64> {
     let about = match event.kind {
-        "crash" | "restart" | "pause" | "resume" => event.number_of("target"),
+        "crash" | "restart" | "pause" | "resume" | "stall" | "stall_end" => event.number_of("target"),
         "call" => None,
         _ => event.number_of("server"),
     };

@@ -257,3 +257,20 @@ fn a_wrong_snapshot_is_followed_through_its_leaders_to_the_save_that_a_crash_has
     assert!(sent.iter().all(|step| steps.contains(step)), "{steps:?}");
     assert!(story.hint.is_some_and(|hint| hint.starts_with("S0 has read this snapshot from its disk, after a crash")));
 }
+
+#[test]
+fn a_stall_is_told_with_its_line_and_with_the_changes_of_its_own_server() {
+    let mut written = shrunk();
+    let stall = [("target", 1_u64.into()), ("place", "raft/src/lib.rs:7:1".into())];
+    written.add(1, "stall", 0, &stall);
+    written.add(1, "term", 0, &numbers([("term", 2), ("before", 1)]));
+    written.add(1, "role", 0, &[("role", "follower".into()), ("before", "leader".into())]);
+    written.add(2, "term", 0, &numbers([("term", 3), ("before", 1)]));
+    written.add(1, "stall_end", 0, &stall);
+    written.add(1, "violation", 0, &[]);
+    let story = Story::of_finding(&written.record(), 3, Some(&Finding::of(Code::TestFails, 1_u32, Duration::ZERO)));
+    let step = |words: &str| story.steps.iter().find(|step| step.text.ends_with(words)).cloned();
+    let place = step("stalls after this critical section").and_then(|step| step.place);
+    assert!(place.is_some_and(|place| place.ends_with("lib.rs:7")), "{story:?}");
+    assert!(step("goes on; meanwhile S1 has entered term 2 and become follower").is_some(), "{story:?}");
+}

@@ -36,7 +36,7 @@ pub fn aimed_faults(
     let culprit = server(violation.node).filter(|_| violation.group.is_none())?;
     let (mut rng, mut script) = (Rng::of_run(attempt), Script::default());
     let mut add = |after: Duration, actions: Vec<Action>| {
-        let moment = Moment { subject: Target::All, event: Event::Any, after };
+        let moment = Moment { subject: Target::All, event: Event::Any, after, times: 1 };
         script.steps.push(Step::On(Repeat::Once, moment, actions));
     };
     let partition = |side: &[usize]| Action::Partition(side.iter().copied().map(Target::Server).collect());
@@ -54,7 +54,15 @@ pub fn aimed_faults(
     match rng.count(0, 4) {
         0 | 1 => add(before, vec![partition(first)]),
         // The culprit still gets the replies that it counts, and the other servers do not learn what it does.
-        2 => add(before, vec![Action::Cut(Link { from: Target::Server(culprit), to: Target::All, duration: None })]),
+        2 => add(
+            before,
+            vec![Action::Cut(Link {
+                from: Target::Server(culprit),
+                to: Target::All,
+                is_two_way: false,
+                duration: None,
+            })],
+        ),
         _ => {}
     }
 

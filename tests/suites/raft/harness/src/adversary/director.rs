@@ -239,8 +239,7 @@ impl<'a> Director<'a> {
     /// Offers `count` commands to `server`, each padded to `bytes` if given, and stops at the first that it rejects.
     pub(super) fn offer(&mut self, server: usize, count: usize, bytes: Option<usize>) {
         for _ in 0..count {
-            let mut command = self.next_command().to_vec();
-            command.resize(bytes.unwrap_or(0).max(command.len()), b'.');
+            let command = self.padded_command(bytes);
             if self.lab.start(server, command).is_none() {
                 return;
             }
@@ -300,6 +299,13 @@ impl<'a> Director<'a> {
         }) {
             self.lab.offer_members(server, members);
         }
+    }
+
+    /// Returns a new command, padded to `bytes` if given.
+    pub(super) fn padded_command(&mut self, bytes: Option<usize>) -> Vec<u8> {
+        let mut command = self.next_command().to_vec();
+        command.resize(bytes.unwrap_or(0).max(command.len()), b'.');
+        command
     }
 
     /// Returns a new command that differs from all earlier ones.

@@ -16,8 +16,8 @@ use crate::harness::Lab;
 /// separate sequence keeps these from shifting the numbers of other faults.
 const WEATHER_LANE: u64 = 2;
 
-/// The least time that a message takes, in microseconds.
-const DELAY_US_MIN: u64 = 200;
+/// The least time that a message takes.
+pub(super) const DELAY_MIN: Duration = Duration::from_micros(200);
 
 /// The rates and delays of the background faults that affect messages, disk syncs and new threads during one fault
 /// scenario.
@@ -103,7 +103,7 @@ impl FaultProfile {
                     })
                 };
                 let slow = slow.filter(is_kept).unwrap_or(0);
-                let (least, most) = (micros(DELAY_US_MIN), millis(self.delay_ms_max) + micros(1));
+                let (least, most) = (DELAY_MIN, millis(self.delay_ms_max) + micros(1));
                 lab.change_link(from, to, |link| {
                     *link = Link {
                         up: link.up,

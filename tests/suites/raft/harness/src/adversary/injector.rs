@@ -11,6 +11,7 @@ use raft_interface::Term;
 use super::script_state::ScriptState;
 use super::triggers::{Armed, FaultAction};
 use crate::harness::{Lab, ServerEvent, WeakLab};
+use crate::watch::RaftMessage;
 
 /// The id of the sequence in which faults fired by server events, and the background client's commands, are numbered.
 /// Shrinking identifies each decision by its number, so a separate sequence keeps these from shifting the numbers of
@@ -95,6 +96,12 @@ impl Injector {
                 && state.leader.is_none_or(|leader| leader.term < wire.term())
             {
                 state.leader = Some(Leader { server: wire.from.0 as usize, term: wire.term() });
+            }
+            if let (ServerEvent::Message(reply), Some(script)) = (event, &mut state.script)
+                && reply.leaves
+                && let RaftMessage::Vote(vote) = reply.payload
+            {
+                script.ballots.entry((reply.from.0 as usize, reply.to.0 as usize)).or_default().add(vote.granted);
             }
             let moments = state.armed.read(event);
             (state.armed.due(moments), state.script.is_some().then_some(moments))

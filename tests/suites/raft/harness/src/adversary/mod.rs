@@ -18,7 +18,7 @@
 //! Read `recipes.rs` first, then a scenario: `figure_8` in `scenarios/logs.rs` is the paper's own. `plan.rs` is a run as
 //! data, and `play.rs` plays it.
 //!
-//! Beside these scenarios, `swarm.rs` generates scripts from any fault at any moment. `script` plays such a script, and
+//! Beside these scenarios, `swarm` generates scripts from any fault at any moment. `script` plays such a script, and
 //! also the scenario files that people write.
 //!
 //! Left out: the loss of messages in flight when a link is cut (labrpc's requests and replies

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
 use labrpc::CallPhase;
 use scenario_file::Script;
@@ -43,6 +44,29 @@ pub(super) struct Call {
     pub(super) has_entries: bool,
 }
 
+/// What one voter has answered one candidate.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct Ballots {
+    pub(super) has_granted: bool,
+    pub(super) refusals: u64,
+    pub(super) first_refusal: Duration,
+    pub(super) last_refusal: Duration,
+}
+
+impl Ballots {
+    pub(super) fn add(&mut self, is_granted: bool) {
+        self.has_granted |= is_granted;
+        if is_granted {
+            return;
+        }
+        self.refusals += 1;
+        self.last_refusal = labsim::elapsed();
+        if self.refusals == 1 {
+            self.first_refusal = self.last_refusal;
+        }
+    }
+}
+
 /// The progress of a script that is being played: the steps that wait for their moments, and the names of servers.
 #[derive(Default)]
 pub(super) struct ScriptState {
@@ -51,9 +75,13 @@ pub(super) struct ScriptState {
     pub(super) armed: Vec<usize>,
     /// The positions of the steps that were armed, and whose moments have never come.
     pub(super) missed: BTreeSet<usize>,
+    /// For each armed step, how often each party has caused the step's event.
+    pub(super) occurrences: BTreeMap<(usize, Option<Party>), u64>,
+    /// The replies to RequestVote by voter and candidate, since the player last cleared the map.
+    pub(super) ballots: BTreeMap<(usize, usize), Ballots>,
     pub(super) names: BTreeMap<String, usize>,
     /// For each server that was paused, the time at which its last pause ends.
-    pub(super) paused_until: BTreeMap<usize, std::time::Duration>,
+    pub(super) paused_until: BTreeMap<usize, Duration>,
     /// The triggered actions that take time, which the player's thread has not taken yet.
     pub(super) pending: VecDeque<(Position, Context)>,
     /// True if the steps are added to a test, and none has been triggered. No thread plays the script until then.

@@ -15,6 +15,11 @@ const CHANGE_BUDGET: Duration = Duration::from_secs(15);
 const CHANGE_POLL: Duration = Duration::from_millis(200);
 
 impl RaftGroup {
+    /// Returns true if all servers have been the members of the cluster throughout the run.
+    pub(crate) fn has_fixed_members(&self) -> bool {
+        self.shared.first_members == self.count() && !self.shared.watchers.lock().has_changes()
+    }
+
     /// Returns the last membership configuration that any server has applied, or else the initial one.
     pub fn configuration(&self) -> Configuration {
         let applied =

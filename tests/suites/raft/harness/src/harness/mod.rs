@@ -41,6 +41,7 @@ mod run_artifacts;
 mod server_lifecycle;
 mod setup;
 mod soft_limits;
+mod thread_stalls;
 mod time_faults;
 mod timeout_report;
 
@@ -55,6 +56,7 @@ pub use self::run_artifacts::RunArtifacts;
 pub(crate) use self::setup::ProgramSettings;
 pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;
+pub(crate) use self::thread_stalls::START_THREAD;
 pub use testbed::{ClientHandle, TIME_LIMIT, Watching};
 
 /// A generous allowance for one election (`RaftElectionTimeout` in the Go course).
@@ -104,6 +106,7 @@ struct Shared {
     paused: Vec<AtomicBool>,
     /// For each server, the time until which the test's own service takes no message.
     stalled_until: Vec<Mutex<Duration>>,
+    thread_stalls: Mutex<thread_stalls::ThreadStalls>,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
@@ -213,6 +216,7 @@ impl RaftGroup {
                 limits_log_size,
                 paused: (0..setup.servers).map(|_| AtomicBool::new(false)).collect(),
                 stalled_until: (0..setup.servers).map(|_| Mutex::default()).collect(),
+                thread_stalls: Mutex::default(),
                 clients: Clients::default(),
                 snapshot_receivers: Arc::default(),
                 watchers: Arc::new(Mutex::new(watchers)),

@@ -15,7 +15,7 @@ impl RaftGroup {
     pub(crate) fn pause(&self, server: usize) {
         self.disturb();
         self.shared.paused[server].store(true, Ordering::Relaxed);
-        self.shared.watchers.lock().skip_timing(server_id(server), Duration::MAX);
+        self.shared.excuse_timing(server);
         self.node(server).pause();
     }
 
@@ -36,11 +36,13 @@ impl RaftGroup {
     /// Makes the test's own service on a server put off its next message until `duration` has passed.
     #[doc(hidden)]
     pub fn stall(&self, server: usize, duration: Duration) {
-        let until = labsim::elapsed() + duration;
-        *self.shared.stalled_until[server].lock() = until;
-        if !self.shared.paused[server].load(Ordering::Relaxed) {
-            self.shared.watchers.lock().skip_timing(server_id(server), until);
-        }
+        *self.shared.stalled_until[server].lock() = labsim::elapsed() + duration;
+        self.shared.excuse_timing(server);
+    }
+
+    /// Returns true if a server is up, and neither paused nor stalled.
+    pub(crate) fn is_running(&self, server: usize) -> bool {
+        self.is_up(server) && self.shared.held_up_until(server) <= labsim::elapsed()
     }
 
     pub(super) fn wait_while_stalled(&self, server: usize) {
@@ -49,9 +51,10 @@ impl RaftGroup {
         }
     }
 
-    /// Resumes a server and its service, and gives its clock the true rate.
+    /// Resumes a server, its stalled threads and its service, and gives its clock the true rate.
     pub(crate) fn thaw(&self, server: usize) {
         *self.shared.stalled_until[server].lock() = Duration::ZERO;
+        self.end_thread_stalls(server);
         self.resume(server);
         self.node(server).set_clock_rate(0);
     }
@@ -61,8 +64,21 @@ impl super::Shared {
     /// Notes that a server is no longer paused, because it is resumed or crashes.
     pub(super) fn end_pause(&self, server: usize) {
         if self.paused[server].swap(false, Ordering::Relaxed) {
-            let until = labsim::elapsed().max(*self.stalled_until[server].lock());
-            self.watchers.lock().skip_timing(server_id(server), until);
+            self.excuse_timing(server);
         }
+    }
+
+    /// Returns the time until which a server is paused, or may have a stalled thread or service. It may be in the past.
+    fn held_up_until(&self, server: usize) -> Duration {
+        if self.paused[server].load(Ordering::Relaxed) {
+            return Duration::MAX;
+        }
+        self.thread_stalls.lock().end_of(server).max(*self.stalled_until[server].lock())
+    }
+
+    /// Tells the watchers until when a server cannot be punctual.
+    pub(super) fn excuse_timing(&self, server: usize) {
+        let until = self.held_up_until(server).max(labsim::elapsed());
+        self.watchers.lock().skip_timing(server_id(server), until);
     }
 }

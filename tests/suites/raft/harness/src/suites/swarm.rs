@@ -146,9 +146,9 @@ mod tests {
                 assert!(lines.iter().any(has_both), "{moment}: {action}");
             }
         }
-        for text in
-            ["release", ": duplicate", ": drop", "12 commands", "150 commands", "300000 bytes", "read at", "sync 10ms"]
-        {
+        let texts = "release, : duplicate, : drop, 12 commands, 150 commands, 300000 bytes, read at, sync 10ms, \
+                     stall some threads, its applied index changes, cut between, syncs twice, InstallSnapshot twice";
+        for text in texts.split(", ") {
             assert!(lines.iter().any(|line| line.contains(text)), "{text}");
         }
     }

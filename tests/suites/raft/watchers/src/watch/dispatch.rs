@@ -193,6 +193,11 @@ impl Watchers {
         self.model.server(server).last_view.filter(|_| self.model.is_intact()).map(|view| view.commit_index)
     }
 
+    /// Returns what is known about a server from its views, messages and disk.
+    pub fn server(&self, server: ServerId) -> &super::Server {
+        self.model.server(server)
+    }
+
     /// Sets a finding's source location to the line that last changed the server's applied index.
     pub fn at_applier(&self, server: ServerId, finding: Finding) -> Finding {
         finding.place(self.model.server(server).sections.applied)

@@ -15,7 +15,7 @@ const PER_ACTION: u64 = 1 << 10;
 /// action that is always taken.
 fn of_action(at: Position, action: &Action, command: u64) -> Option<Name> {
     let kind = match action {
-        Action::Name(..) | Action::Heal => return None,
+        Action::Name(..) | Action::ExpectLeader | Action::Heal => return None,
         Action::Give { .. } | Action::Read(_) | Action::Write(_) | Action::Members(..) => Kind::Operation,
         // A repair or a network is no fault by itself, and a report does not count it as a fault.
         Action::Restart(_) | Action::Connect(_) | Action::Release | Action::Network(_) => Kind::Pause,
@@ -26,6 +26,11 @@ fn of_action(at: Position, action: &Action, command: u64) -> Option<Name> {
         OWNERS * (1 + u64::from(at.is_added)) + at.step as u64,
         (at.action as u64 + 1) * PER_ACTION + command,
     ))
+}
+
+/// Returns the owner of the decisions about single threads, for an action that stalls threads.
+pub(super) fn owner_of_stalls(at: Position) -> u64 {
+    OWNERS * (3 + u64::from(at.is_added)) + at.step as u64 * PER_ACTION + at.action as u64
 }
 
 fn of_wait(step: usize) -> Name {

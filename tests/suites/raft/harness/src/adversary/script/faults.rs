@@ -8,7 +8,7 @@ use scenario_file::{Action, Link, Target};
 
 use super::super::injector::{Injector, Later};
 use super::super::script_state::{Context, Position};
-use super::decisions::keeps_action;
+use super::decisions::{keeps_action, owner_of_stalls};
 use crate::harness::Lab;
 
 /// A fault that stops the threads of a server. It comes after a step's other faults, since it may stop the calling
@@ -22,7 +22,10 @@ pub(super) enum Stop {
 /// Returns true for an action that has to wait for something, which only the player's thread may do.
 pub(super) fn takes_time(action: &Action) -> bool {
     use Action::*;
-    matches!(action, Restart(_) | Depose | Give { .. } | Read(_) | Write(_) | Members(..) | Network(_) | Heal)
+    matches!(
+        action,
+        Restart(_) | Depose | Give { .. } | Read(_) | Write(_) | Members(..) | Network(_) | ExpectLeader | Heal
+    )
 }
 
 impl Injector {
@@ -50,6 +53,9 @@ impl Injector {
             Action::Crash(target, down) => return servers(target).map(|server| (server, Stop::Crash(*down))).collect(),
             Action::Pause(target, time) => return servers(target).map(|server| (server, Stop::Pause(*time))).collect(),
             Action::Stall(target, duration) => servers(target).for_each(|server| lab.stall(server, *duration)),
+            Action::StallThreads(stall) => {
+                servers(&stall.server).for_each(|server| lab.stall_threads(server, stall, owner_of_stalls(at)));
+            }
             Action::Isolate(target, duration) => servers(target).for_each(|server| {
                 self.reschedule(*duration, server, Later::Rejoin);
                 self.isolate(lab, server);
@@ -58,12 +64,8 @@ impl Injector {
                 self.reschedule(None, server, Later::Rejoin);
                 self.rejoin(lab, server);
             }),
-            Action::Partition(side) => {
-                let (side, apart) = (self.resolve(side, context), self.state.lock().apart.clone());
-                for (one, other) in (0..lab.count()).flat_map(|one| (0..one).map(move |other| (one, other))) {
-                    lab.join(one, other, side.contains(&one) == side.contains(&other) && !apart[one] && !apart[other]);
-                }
-            }
+            Action::Partition(side) => self.partition(lab, std::slice::from_ref(side), context),
+            Action::Split(sides) => self.partition(lab, sides, context),
             Action::Cut(links) => self.break_links(lab, links, context, Later::Repair, |link| link.up = false),
             Action::Hold(links) => self.break_links(lab, links, context, Later::ReleaseTo, |link| link.held = true),
             Action::Release => lab.release_all(),
@@ -91,10 +93,20 @@ impl Injector {
             step.map_or(action.to_string(), |moment| format!("{action}, as {moment}"))
         };
         let is_kept = keeps_action(at, action, command, text);
-        if is_kept && command == 0 && !matches!(action, Action::Name(..)) {
+        if is_kept && command == 0 && !matches!(action, Action::Name(..) | Action::ExpectLeader) {
             lab.note_fault(format!("{:.3}s {}", labsim::elapsed().as_secs_f64(), text()));
         }
         is_kept
+    }
+
+    /// Connects the servers of each side, and the servers of no side. Cuts all other links.
+    fn partition(&self, lab: &Lab, sides: &[Vec<Target>], context: Context) {
+        let sides = Vec::from_iter(sides.iter().map(|side| self.resolve(side, context)));
+        let side_of = |server| sides.iter().position(|side| side.contains(&server));
+        let apart = self.state.lock().apart.clone();
+        for (one, other) in (0..lab.count()).flat_map(|one| (0..one).map(move |other| (one, other))) {
+            lab.join(one, other, side_of(one) == side_of(other) && !apart[one] && !apart[other]);
+        }
     }
 
     fn break_links(
@@ -107,8 +119,10 @@ impl Injector {
     ) {
         for from in self.resolve([&links.from], context) {
             for to in self.resolve([&links.to], context).into_iter().filter(|to| *to != from) {
-                self.reschedule(links.duration, from, repair(to));
-                lab.change_link(from, to, fault);
+                for (from, to) in [(from, to)].into_iter().chain(links.is_two_way.then_some((to, from))) {
+                    self.reschedule(links.duration, from, repair(to));
+                    lab.change_link(from, to, fault);
+                }
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Plays a [`Script`], which a person has written as a scenario file or `swarm.rs` has generated.
+//! Plays a [`Script`], which a person has written as a scenario file or `swarm` has generated.
 //!
 //! A step that waits for a moment is a trigger. When the moment comes, the thread that caused it injects the step's
 //! faults at once. Actions that take time, such as a restart or a client's call, are left to the player's thread, which
@@ -11,6 +11,7 @@
 //! | `moments.rs` | recognises the moments that steps wait for |
 //! | `triggered_steps.rs` | takes the actions of a step whose moment has come, or leaves them to the player |
 //! | `faults.rs` | injects the faults that take no time |
+//! | `stalemate.rs` | warns of a majority that elects nobody while a fault lasts |
 //! | `decisions.rs` | lets shrinking leave out steps, and lists the steps that remain |
 //! | `call_numbers.rs` | records the number by which a step can name each message |
 
@@ -20,6 +21,7 @@ mod decisions;
 mod faults;
 mod moments;
 mod player;
+mod stalemate;
 mod triggered_steps;
 
 use std::sync::Arc;

@@ -136,11 +136,15 @@ impl Injector {
             let state = &mut *self.state.lock();
             let Some(own) = state.script.as_ref().filter(|own| !own.armed.is_empty()) else { return };
             let is_met = |step: &usize| matches!(&own.script.steps[*step], Step::On(_, moment, _) if state.is_met(moment, occurrence, context));
-            let triggered: Vec<usize> = own.armed.iter().copied().filter(is_met).collect();
+            let mut triggered: Vec<usize> = own.armed.iter().copied().filter(is_met).collect();
             let Some(own) = state.script.as_mut().filter(|_| !triggered.is_empty() && !labsim::record::is_dying())
             else {
                 return;
             };
+            triggered.retain(|step| own.is_last_occurrence(*step, context));
+            if triggered.is_empty() {
+                return;
+            }
             own.armed.retain(|step| {
                 !triggered.contains(step) || matches!(own.script.steps[*step], Step::On(Repeat::Always, ..))
             });
@@ -180,6 +184,16 @@ impl Injector {
                 lab.warn(format!("line {line}: its moment never came: {}{hint}", state.script.steps[*step]));
             }
         });
+    }
+}
+
+impl ScriptState {
+    /// Counts an event that a step waits for. Returns true if its party has now caused it as often as the step demands.
+    fn is_last_occurrence(&mut self, step: usize, context: Context) -> bool {
+        let times = self.script.steps[step].moment().map_or(1, |moment| moment.times);
+        let count = self.occurrences.entry((step, context.it)).or_default();
+        *count += 1;
+        count.is_multiple_of(times)
     }
 }
 

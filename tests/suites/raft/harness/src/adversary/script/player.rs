@@ -3,17 +3,19 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use labsim::thread;
 use labsim::time::Duration;
 use raft_interface::Term;
 use scenario_file::{Action, Network, Repeat, Script, Step, Target};
 
 use super::super::director::{Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
-use super::super::fault_profile::FaultProfile;
+use super::super::fault_profile::{DELAY_MIN, FaultProfile};
 use super::super::injector::Injector;
 use super::super::script_state::{Context, Position};
 use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
-use crate::harness::{Client, Lab, for_declared_timeouts};
+use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, reaches_majority};
+use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 
 /// The key that `read` and `write` use. The clients that call all the time use it too.
 const KEY: &str = "0";
@@ -23,6 +25,8 @@ const KEY_BESIDE_TEST: &str = "scenario";
 const CLIENT_DELAY: std::ops::Range<Duration> = Duration::from_millis(2)..Duration::from_millis(6);
 /// The most clients that `read` and `write` start in one run. A step that begins with `whenever` could start any number.
 const CLIENTS_MAX: usize = 100;
+/// The time by which a wait for a leader is extended again and again during a stalemate, in milliseconds.
+const FURTHER_WAIT_MS: u64 = 100;
 
 /// Plays the steps of a script on one thread, through the adversary's director.
 pub(super) struct Player<'a> {
@@ -35,12 +39,21 @@ pub(super) struct Player<'a> {
     known_term: Term,
     /// True while a triggered action is being taken. Other triggered actions wait until it is done.
     is_busy: bool,
+    stalemates: StalemateWatcher,
 }
 
 impl<'a> Player<'a> {
     pub(super) fn new(director: Director<'a>) -> Self {
         let (lab, injector) = (director.lab, Arc::clone(&director.injector));
-        Self { director, lab, injector, network: None, known_term: 0, is_busy: false }
+        Self {
+            director,
+            lab,
+            injector,
+            network: None,
+            known_term: 0,
+            is_busy: false,
+            stalemates: StalemateWatcher::default(),
+        }
     }
 
     /// Takes the triggered actions and the repairs of steps that are added to a test, until the run ends.
@@ -116,6 +129,10 @@ impl<'a> Player<'a> {
         loop {
             let left_ms = deadline.saturating_sub(labsim::elapsed()).as_millis() as u64;
             let found = self.director.wait(left_ms, |director| {
+                // A test to which steps are added makes its own demands.
+                if self.network.is_some() {
+                    self.stalemates.sample(director);
+                }
                 let pending =
                     director.injector.with_script(|state| if is_free { state.pending.pop_front() } else { None });
                 pending.map(Err).or_else(|| check(director).map(Ok))
@@ -138,7 +155,45 @@ impl<'a> Player<'a> {
 
     fn wait_for_leader(&mut self, after: Term) -> Option<Leader> {
         let leader = |director: &Director<'_>| director.present_leader(None, after);
-        self.wait(for_declared_timeouts(NEXT_LIMIT_MS), leader)
+        let mut found = self.wait(for_declared_timeouts(NEXT_LIMIT_MS), leader);
+        while found.is_none() && self.stalemates.is_pending(&self.director) {
+            found = self.wait(FURTHER_WAIT_MS, leader);
+        }
+        found
+    }
+
+    /// Waits for a leader that reaches a majority. Fails the run if a majority could have elected such a leader in time.
+    fn expect_leader(&mut self, at: Position) {
+        let lab = self.lab;
+        let leader = |director: &Director<'_>| {
+            director.present_leader(None, 0).filter(|leader| reaches_majority(lab, leader.server))
+        };
+        let mut found = self.wait(for_declared_timeouts(STALEMATE_LIMIT_MS), leader);
+        while let Some(stalemate) = self.stalemates.present().filter(|_| found.is_none()) {
+            if stalemate.is_overdue() {
+                lab.fail_waiting("NoLeader", stalemate.since, &stalemate.majority, &stalemate.sentence(lab));
+            }
+            found = self.wait(FURTHER_WAIT_MS, leader);
+        }
+        let line = self.injector.with_script(|state| state.script.lines.get(at.step).copied());
+        if let Some(line) = line.filter(|_| found.is_none()) {
+            lab.warn(format!(
+                "line {line}: no leader was demanded, since no majority has had working links throughout"
+            ));
+        }
+    }
+
+    /// Offers commands to a server. If the call of `start` may stall, it gets a thread of its own, so that the script goes on.
+    fn give(&mut self, server: usize, count: usize, bytes: Option<usize>) {
+        if !self.lab.may_stall(server) {
+            return self.director.offer(server, count, bytes);
+        }
+        let commands = Vec::from_iter((0..count).map(|_| self.director.padded_command(bytes)));
+        let lab = self.lab.clone();
+        thread::spawn_off_node(START_THREAD, move || {
+            _ = commands.into_iter().all(|command| lab.start(server, command).is_some());
+        });
+        self.director.sleep(1);
     }
 
     fn act(&mut self, at: Position, action: &Action, context: Context) {
@@ -151,9 +206,7 @@ impl<'a> Player<'a> {
         match action {
             Action::Give { to, count, bytes } => {
                 let count = (0..*count).filter(|command| injector.keeps(lab, at, action, *command, context)).count();
-                servers(to)
-                    .into_iter()
-                    .for_each(|server| self.director.offer(server, count, bytes.map(|bytes| bytes as usize)));
+                servers(to).into_iter().for_each(|server| self.give(server, count, bytes.map(|bytes| bytes as usize)));
             }
             _ if !injector.keeps(lab, at, action, 0, context) => {}
             Action::Restart(target) => servers(target).into_iter().for_each(|server| self.director.restart(server)),
@@ -175,6 +228,7 @@ impl<'a> Player<'a> {
                 }
             }
             Action::Network(network) => self.set_network(*network),
+            Action::ExpectLeader => self.expect_leader(at),
             _ => self.heal(),
         }
     }
@@ -196,6 +250,10 @@ impl<'a> Player<'a> {
             theirs.store(true, Ordering::Relaxed);
         });
         let number = self.director.lab.client_number(client.node()).expect("the task runs on a client");
+        // A clerk would first try the servers that it is cut off from, and its request would come late.
+        if let Some([server]) = only.as_deref().filter(|_| self.network.is_some()) {
+            self.lab.network().redirect(client.node(), Some(self.lab.node(*server)));
+        }
         self.director.writers.push(client);
         self.set_client_links();
         self.wait(for_declared_timeouts(NEXT_LIMIT_MS), |director| {
@@ -207,7 +265,7 @@ impl<'a> Player<'a> {
     fn set_network(&mut self, network: Network) {
         let (share, ms) = (|percent| percent as f64 / 100.0, |duration: Duration| duration.as_millis() as u64);
         let profile = FaultProfile {
-            delay_ms_max: ms(network.delay),
+            delay_ms_max: ms(network.delay).max(1),
             loss: share(network.loss),
             duplicate: share(network.duplicate),
             tail: (share(network.late.0), ms(network.late.1)),
@@ -217,6 +275,12 @@ impl<'a> Player<'a> {
         };
         self.lab.allow_slack(profile.slack());
         profile.apply_to(self.lab);
+        if Duration::from_millis(profile.delay_ms_max) != network.delay {
+            let delay = network.delay.min(DELAY_MIN)..network.delay + Duration::from_micros(1);
+            for server in 0..self.lab.count() {
+                self.lab.change_links_from(server, |link| link.delay = delay.clone());
+            }
+        }
         self.network = Some(network);
         self.set_client_links();
     }
@@ -239,6 +303,7 @@ impl<'a> Player<'a> {
         (0..self.lab.count()).for_each(|server| self.lab.thaw(server));
         self.director.repair();
         self.lab.connect_clients();
+        self.director.writers.iter().for_each(|client| self.lab.network().redirect(client.node(), None));
         self.set_network(Network::default());
     }
 }

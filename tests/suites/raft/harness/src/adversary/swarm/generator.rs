@@ -1,19 +1,11 @@
-//! Generates a random script for a lab part, in search of the mistakes for which nobody has written a scenario.
-//!
-//! This is swarm testing (Groce and others, 2012). A seed first draws which *features* are on: a few kinds of faults,
-//! of moments and of client calls, and the limits that the programs are given. With few features on, each feature occurs
-//! often, and none hides the effect of another. The script then has several *blocks*. Each block combines moments with
-//! actions, a few steps deep, and ends with the repair of all faults.
-//!
-//! A script uses only the features of its own part and of the parts that this part requires. Clocks never drift here,
-//! because a Raft may read under a lease.
+//! Draws the features of a swarm test's script, and the blocks that combine those features freely.
 
 use labsim::time::Duration;
 use scenario_file::{
     Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target,
 };
 
-use super::rng::Rng;
+use super::super::rng::Rng;
 
 /// The names that a block gives to its leaders, in the order in which they are elected.
 const LEADERS: [&str; 5] = ["A", "B", "C", "D", "E"];
@@ -44,33 +36,12 @@ enum Cue {
     Configuration,
 }
 
-/// Generates the script that the swarm test of `part` plays under `seed`. `has_service` adds the key-value service to
-/// part 2E; the parts of lab 3 always have it.
-pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
-    let mut script = Script::default();
-    (script.named_part, script.seed) = (Some(part), Some(seed));
-    let has_service = has_service || part >= Part::Service;
-    let mut generator =
-        Generator::new(script, has_service, Rng::of_swarm(seed, 2 * part as u64 + u64::from(has_service)));
-    generator.draw_settings();
-    // A snapshot in pieces of one byte takes a round trip for each byte, and a long log takes long to save.
-    let is_costly = generator.script.get(Setting::PieceBytes) == Some(1) || generator.has_long_tails;
-    let blocks = if is_costly {
-        4
-    } else if has_service {
-        13
-    } else {
-        9
-    };
-    (1..=blocks).for_each(|block| generator.block(block == blocks));
-    generator.script
-}
-
-struct Generator {
-    rng: Rng,
-    script: Script,
-    part: Part,
-    has_service: bool,
+/// Draws the steps of one script.
+pub(super) struct Generator {
+    pub(super) rng: Rng,
+    pub(super) script: Script,
+    pub(super) part: Part,
+    pub(super) has_service: bool,
     faults: Vec<Fault>,
     cues: Vec<Cue>,
     /// True if single messages may be dropped, delayed or duplicated.
@@ -80,13 +51,13 @@ struct Generator {
     /// True if disks and new threads may be slow.
     is_slow: bool,
     /// True if leaders that are cut off accept a hundred commands or more, so that logs diverge far.
-    has_long_tails: bool,
+    pub(super) has_long_tails: bool,
     /// The number of leaders that the present block has named.
-    leaders: usize,
+    pub(super) leaders: usize,
 }
 
 impl Generator {
-    fn new(script: Script, has_service: bool, mut rng: Rng) -> Self {
+    pub(super) fn new(script: Script, has_service: bool, mut rng: Rng) -> Self {
         let part = script.part();
         let mut faults = vec![Fault::Pause, Fault::Isolate, Fault::Partition, Fault::Cut, Fault::Hold, Fault::Depose];
         // These faults have the most variants: any subset of the servers, and any message at any later time.
@@ -137,7 +108,7 @@ impl Generator {
         }
     }
 
-    fn draw_settings(&mut self) {
+    pub(super) fn draw_settings(&mut self) {
         let changes_members = self.part == Part::Membership;
         // No handout before 2E asks for a cluster of one server.
         self.set(
@@ -175,16 +146,16 @@ impl Generator {
         self.set(Setting::SnapshotsSkipped, 0.25, &[1, 3]);
     }
 
-    fn push(&mut self, step: Step) {
+    pub(super) fn push(&mut self, step: Step) {
         self.script.steps.push(step);
     }
 
-    fn act(&mut self, action: Action) {
+    pub(super) fn act(&mut self, action: Action) {
         self.push(Step::Do(vec![action]));
     }
 
     /// Draws a time that is shorter than a heartbeat interval, somewhat longer, or longer than an election.
-    fn time(&mut self) -> Duration {
+    pub(super) fn time(&mut self) -> Duration {
         let (least, most) = self.rng.one_of(&[(1, 40), (1, 40), (100, 250), (100, 250), (400, 1000)]);
         Duration::from_millis(self.rng.from(least, most))
     }
@@ -194,13 +165,13 @@ impl Generator {
         self.push(Step::Wait(time));
     }
 
-    fn wait_for_leader(&mut self) {
+    pub(super) fn wait_for_leader(&mut self) {
         let name = LEADERS.get(self.leaders).map(|name| (*name).to_owned());
         self.push(Step::WaitForLeader { is_new: self.leaders > 0, name });
         self.leaders = LEADERS.len().min(self.leaders + 1);
     }
 
-    fn last_leader(&self) -> Target {
+    pub(super) fn last_leader(&self) -> Target {
         Target::Named(LEADERS[self.leaders - 1].to_owned())
     }
 
@@ -210,7 +181,7 @@ impl Generator {
         Target::Named(LEADERS[if self.rng.chance(0.6) { previous } else { self.rng.count(0, previous) }].to_owned())
     }
 
-    fn any_server(&mut self) -> Target {
+    pub(super) fn any_server(&mut self) -> Target {
         Target::Server(self.rng.count(0, self.script.servers() - 1))
     }
 
@@ -224,7 +195,7 @@ impl Generator {
     }
 
     /// Adds one block: a leader, steps that lie in wait, a few faults with calls between them, and the repairs.
-    fn block(&mut self, is_last: bool) {
+    pub(super) fn block(&mut self, is_last: bool) {
         self.leaders = 0;
         self.wait_for_leader();
         self.network();
@@ -257,6 +228,10 @@ impl Generator {
             self.succeed_leader();
         }
         self.calls();
+        self.end_block();
+    }
+
+    pub(super) fn end_block(&mut self) {
         if self.faults.contains(&Fault::Hold) {
             self.act(Action::Release);
         }
@@ -267,7 +242,7 @@ impl Generator {
         }
     }
 
-    fn network(&mut self) {
+    pub(super) fn network(&mut self) {
         let ms = Duration::from_millis;
         let mut network = Network { delay: ms(self.rng.one_of(&[1, 5, 5, 27])), ..Network::default() };
         if self.is_rough && self.rng.chance(0.6) {
@@ -303,7 +278,7 @@ impl Generator {
     }
 
     /// Adds a fault, now or at the next moment of some kind, and then gives the cluster time to react.
-    fn fault(&mut self) {
+    pub(super) fn fault(&mut self) {
         let mut target = match self.rng.count(0, 9) {
             0..7 => self.last_leader(),
             7 => self.earlier_leader(),
@@ -355,11 +330,11 @@ impl Generator {
         self.wait_for_leader();
     }
 
-    fn fault_of(&mut self, target: Target) -> Vec<Action> {
+    pub(super) fn fault_of(&mut self, target: Target) -> Vec<Action> {
         let time = self.time();
         let duration = self.rng.chance(0.25).then_some(time);
         let [inbound, outbound] = [(Target::All, target.clone()), (target.clone(), Target::All)]
-            .map(|(from, to)| Link { from, to, duration });
+            .map(|(from, to)| Link { from, to, is_two_way: false, duration });
         match self.rng.one_of(&self.faults) {
             Fault::Crash if self.rng.chance(0.1) => vec![Action::Crash(Target::All, Some(time))],
             Fault::Crash => vec![Action::Crash(target, self.rng.chance(0.6).then_some(time))],
@@ -445,9 +420,9 @@ impl Generator {
         }
     }
 
-    fn start_election(&mut self) {
+    pub(super) fn start_election(&mut self) {
         let duration = Some(Duration::from_millis(self.rng.from(500, 900)));
-        self.act(Action::Cut(Link { from: self.last_leader(), to: Target::All, duration }));
+        self.act(Action::Cut(Link { from: self.last_leader(), to: Target::All, is_two_way: false, duration }));
     }
 
     fn change_members(&mut self) {
@@ -463,7 +438,7 @@ impl Generator {
         !self.has_service && self.part.includes(Part::Logs) && self.script.get(Setting::PieceBytes).is_none()
     }
 
-    fn give(&mut self, to: Target) {
+    pub(super) fn give(&mut self, to: Target) {
         if self.part.includes(Part::Logs) {
             let most = self.rng.one_of(&[1, 3, 3, 12]);
             let (count, bytes) =
@@ -473,7 +448,7 @@ impl Generator {
     }
 
     /// Adds what clients do between two faults: they call the last leader, and may call an earlier leader too.
-    fn calls(&mut self) {
+    pub(super) fn calls(&mut self) {
         if self.part == Part::Membership && self.rng.chance(0.6) {
             self.change_members();
         }
@@ -515,10 +490,10 @@ impl Generator {
     }
 }
 
-fn of(subject: Target, event: Event) -> Moment {
-    Moment { subject, event, after: Duration::ZERO }
+pub(super) fn of(subject: Target, event: Event) -> Moment {
+    Moment { subject, event, after: Duration::ZERO, times: 1 }
 }
 
-fn message(phase: Phase, rpc: Rpc) -> Event {
+pub(super) fn message(phase: Phase, rpc: Rpc) -> Event {
     Event::Message { phase, rpc, number: None, peer: None }
 }

@@ -1,0 +1,166 @@
+//! Notices that a majority of the servers reach each other while a fault lasts, and still elect nobody.
+//!
+//! Plain Raft promises little under a partial cut. It may lose its leaders again and again. A leader that can send but not
+//! receive keeps its followers from campaigning, and such a candidate collects their votes for ever. So a stalemate ends
+//! with any election. It gets a warning only if one member of the majority keeps refusing another, and none votes for an
+//! outsider.
+
+use std::cmp::Reverse;
+
+use labsim::links;
+use labsim::time::Duration;
+use scenario_file::{Repeat, Step};
+
+use super::super::director::{Director, Leader};
+use super::super::script_state::Ballots;
+use crate::check::{Code, Finding};
+use crate::harness::{Lab, for_declared_timeouts};
+
+/// How long a majority may stay without a leader, in milliseconds. That is ten of the usual election timeouts.
+pub(super) const STALEMATE_LIMIT_MS: u64 = 5000;
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
+/// The longest delay of a link that counts as working.
+const DELAY_MAX: Duration = Duration::from_millis(50);
+/// For how long a server has to refuse a candidate to be named, in milliseconds. A few refusals are part of any election.
+const REFUSING_MS: u64 = 4000;
+/// The time without a refusal after which a script no longer waits for a verdict, in milliseconds.
+const REFUSAL_GAP_MS: u64 = 1500;
+
+/// Samples the links of a cluster while a script waits. It takes no step of the simulator.
+#[derive(Default)]
+pub(super) struct StalemateWatcher {
+    next_sample: Duration,
+    present: Option<Stalemate>,
+}
+
+/// A time in which the same majority reaches each other, and no leader reaches a majority.
+#[derive(Clone)]
+pub(super) struct Stalemate {
+    pub(super) since: Duration,
+    pub(super) majority: Vec<usize>,
+    last_leader: Option<Leader>,
+    is_reported: bool,
+}
+
+impl StalemateWatcher {
+    /// Returns the stalemate that the last sample has shown.
+    pub(super) fn present(&self) -> Option<&Stalemate> {
+        self.present.as_ref()
+    }
+
+    /// Returns true if a stalemate may still get a warning, so that the script should keep waiting for a leader.
+    pub(super) fn is_pending(&self, director: &Director<'_>) -> bool {
+        let Some(stalemate) = self.present.as_ref().filter(|stalemate| !stalemate.is_reported) else { return false };
+        let is_recent = |ballots: &Ballots| labsim::elapsed() < ballots.last_refusal + declared(REFUSAL_GAP_MS);
+        stalemate.refusals(director).iter().any(|(_, ballots)| is_recent(ballots))
+    }
+
+    pub(super) fn sample(&mut self, director: &Director<'_>) {
+        let (lab, now, last_leader) = (director.lab, labsim::elapsed(), director.last_leader());
+        if now < self.next_sample {
+            return;
+        }
+        self.next_sample = now + SAMPLE_INTERVAL;
+        if last_leader.is_some_and(|leader| reaches_majority(lab, leader.server)) || !is_judgeable(director) {
+            self.present = None;
+            return;
+        }
+        match &mut self.present {
+            Some(stalemate) if stalemate.last_leader == last_leader && reach_each_other(lab, &stalemate.majority) => {
+                if stalemate.is_overdue() && !stalemate.is_reported {
+                    stalemate.is_reported = stalemate.warn(director);
+                }
+            }
+            _ => {
+                director.injector.with_script(|state| state.ballots.clear());
+                let begin = |majority| Stalemate { since: now, majority, last_leader, is_reported: false };
+                self.present = connected_majority(lab).map(begin);
+            }
+        }
+    }
+}
+
+impl Stalemate {
+    pub(super) fn is_overdue(&self) -> bool {
+        labsim::elapsed() >= self.since + declared(STALEMATE_LIMIT_MS)
+    }
+
+    /// Says which servers have reached each other for how long.
+    pub(super) fn sentence(&self, lab: &Lab) -> String {
+        format!(
+            "{} are a majority and have reached each other since {:.3}s; {} s later nobody has been elected",
+            lab.listed(self.majority.iter().copied()),
+            self.since.as_secs_f64(),
+            (labsim::elapsed() - self.since).as_secs()
+        )
+    }
+
+    /// Returns each voter and candidate of the majority between which a vote was refused. Returns none if a member of the
+    /// majority has voted for an outsider.
+    fn refusals(&self, director: &Director<'_>) -> Vec<((usize, usize), Ballots)> {
+        let mut all = director.injector.with_script(|state| Vec::from_iter(state.ballots.clone()));
+        all.retain(|((voter, _), _)| self.majority.contains(voter));
+        let is_member = |candidate: &usize| self.majority.contains(candidate);
+        let is_distracted = all.iter().any(|((_, candidate), ballots)| ballots.has_granted && !is_member(candidate));
+        all.retain(|((_, candidate), ballots)| !is_distracted && ballots.refusals > 0 && is_member(candidate));
+        all
+    }
+
+    /// Reports the servers that have kept refusing a candidate, and returns true if there are any.
+    fn warn(&self, director: &Director<'_>) -> bool {
+        let (lab, mut refusals) = (director.lab, self.refusals(director));
+        refusals.retain(|(_, ballots)| ballots.last_refusal - ballots.first_refusal >= declared(REFUSING_MS));
+        // A voter that never grants its vote is the likelier cause.
+        refusals.sort_by_key(|(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
+        let Some(&((voter, _), _)) = refusals.first() else { return false };
+        let message = format!("{}, and S{voter} keeps refusing its vote", self.sentence(lab));
+        let mut finding = Finding::quoting(Code::MajorityWithoutLeader, message).waited_since(self.since).by_omission();
+        finding.node = Some(voter as u32);
+        for ((voter, candidate), ballots) in refusals {
+            finding.notes.push(format!("S{voter} has refused S{candidate} {} times", ballots.refusals));
+        }
+        if let Some(Leader { server, term }) = self.last_leader.filter(|leader| reaches(lab, leader.server, voter)) {
+            finding.notes.push(format!("S{server}, the leader of term {term}, reaches S{voter} and no majority"));
+        }
+        lab.report(finding);
+        true
+    }
+}
+
+/// Scales a time in milliseconds to the election timeouts that the program declares.
+fn declared(ms: u64) -> Duration {
+    Duration::from_millis(for_declared_timeouts(ms))
+}
+
+/// Returns false if the links do not tell who reaches whom, or if the tests cannot tell what a majority is.
+fn is_judgeable(director: &Director<'_>) -> bool {
+    let has_standing_fault = director.injector.with_script(|state| {
+        state.armed.iter().any(|step| matches!(state.script.steps[*step], Step::On(Repeat::Always, ..)))
+    });
+    !has_standing_fault && director.lab.has_fixed_members()
+}
+
+/// Returns true if both servers run, and the link between them delivers each message soon.
+fn reaches(lab: &Lab, from: usize, to: usize) -> bool {
+    let works = || {
+        let link = links::get(lab.node(from), lab.node(to));
+        link.up && !link.held && link.loss + link.reorder == 0.0 && link.delay.end <= DELAY_MAX
+    };
+    lab.is_running(from) && lab.is_running(to) && (from == to || works())
+}
+
+fn reach_each_other(lab: &Lab, servers: &[usize]) -> bool {
+    servers.iter().all(|from| servers.iter().all(|to| reaches(lab, *from, *to)))
+}
+
+/// Returns true if `server` and some others are a majority, and its links to them work in both directions.
+pub(super) fn reaches_majority(lab: &Lab, server: usize) -> bool {
+    (0..lab.count()).filter(|peer| reaches(lab, server, *peer) && reaches(lab, *peer, server)).count() > lab.count() / 2
+}
+
+/// Returns a bare majority of servers that reach each other.
+fn connected_majority(lab: &Lab) -> Option<Vec<usize>> {
+    let sets = (0..1_u32 << lab.count()).filter(|set| set.count_ones() as usize == lab.count() / 2 + 1);
+    let servers_of = |set: u32| Vec::from_iter((0..lab.count()).filter(|server| set >> server & 1 == 1));
+    sets.map(servers_of).find(|servers| reach_each_other(lab, servers))
+}

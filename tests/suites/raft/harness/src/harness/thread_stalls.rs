@@ -1,0 +1,211 @@
+//! Stalls threads of the program under test between two critical sections, until their server's state has changed.
+//!
+//! An *order* lasts for a bounded time, and says which threads of one server stall meanwhile. A drawn order tells critical
+//! sections apart by their thread's name and by the order in which it first sees them. So a new line in the program, such
+//! as a `println!`, does not change which threads stall.
+
+use std::panic::Location;
+
+use course_config::layout;
+use labsim::decision::{self, Kind, Name};
+use labsim::rand::Stream;
+use labsim::stall::{self, Stall, Unlock};
+use labsim::time::Duration;
+use raft_interface::{EntryId, Index, RoleName, Term};
+use scenario_file::{StateField, ThreadStall, Threads};
+
+use super::{RaftGroup, server_id};
+use crate::student::student;
+
+/// The name of the threads on which a script calls `start`. No other thread of a test ever stalls inside a server.
+pub(crate) const START_THREAD: &str = "start";
+
+/// The probability that a drawn order stalls a thread when it first sees the thread's critical section. It falls with the
+/// square of the visits, so that a rare section stalls about as often as the section of a loop.
+const FIRST_VISIT_CHANCE: f64 = 0.3;
+/// How long a thread may stay after the awaited change, in microseconds. The threads of the change then race with it or not.
+const LAGS_US: [u64; 4] = [0, 0, 1_000, 30_000];
+/// The limits for a thread that a drawn order stalls without an awaited change, in milliseconds.
+const DRAWN_MS_MAX: [u64; 3] = [40, 250, 3_000];
+
+/// The orders and the stalled threads of a group.
+#[derive(Default)]
+pub(super) struct ThreadStalls {
+    is_installed: bool,
+    orders: Vec<Order>,
+    stalled: Vec<StalledThread>,
+}
+
+struct Order {
+    server: usize,
+    /// The life of the server's node. A crash ends the order.
+    life: u32,
+    threads: Threads,
+    until: Option<StateField>,
+    end: Duration,
+    /// The owner of the order's random numbers and decisions.
+    owner: u64,
+    sections: Vec<Section>,
+    /// True once an order for a single thread has stalled it.
+    is_done: bool,
+}
+
+/// A critical section, as the threads of one name pass it.
+struct Section {
+    thread: String,
+    place: &'static Location<'static>,
+    visits: u64,
+}
+
+struct StalledThread {
+    server: usize,
+    stall: Stall,
+    end: Duration,
+    /// The field whose change ends the stall, with its value at the unlock. `None` also if the server shows no state.
+    awaited: Option<(StateField, FieldValue)>,
+    lag: Duration,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FieldValue {
+    Term(Term),
+    Role(RoleName),
+    Log(EntryId, EntryId),
+    AppliedIndex(Index),
+}
+
+impl RaftGroup {
+    /// Stalls threads of `server` from now on, as `stall` says. `owner` identifies the action for shrinking.
+    pub(crate) fn stall_threads(&self, server: usize, stall: &ThreadStall, owner: u64) {
+        let life = self.node(server).life(); // This may switch threads, so it comes before the lock.
+        let mut stalls = self.shared.thread_stalls.lock();
+        stalls.orders.push(Order {
+            server,
+            life,
+            threads: stall.threads.clone(),
+            until: stall.until,
+            end: labsim::elapsed() + stall.duration,
+            owner,
+            sections: Vec::new(),
+            is_done: false,
+        });
+        if !std::mem::replace(&mut stalls.is_installed, true) {
+            let (of_unlocks, of_views) = (self.downgrade(), self.downgrade());
+            stall::at_unlocks(move |unlock| of_unlocks.get()?.stall_after(unlock));
+            // The watchers have subscribed earlier, so their model has each view before this listener runs.
+            student().subscribe(Box::new(move |_, _, _| of_views.get().iter().for_each(Self::end_awaited_stalls)));
+        }
+    }
+
+    /// Returns true if a thread of `server` may stall now.
+    pub(crate) fn may_stall(&self, server: usize) -> bool {
+        let is_in_force = |order: &Order| order.server == server && !order.is_done && labsim::elapsed() < order.end;
+        self.shared.thread_stalls.lock().orders.iter().any(is_in_force)
+    }
+
+    /// Ends the orders for `server`, and lets its stalled threads go on.
+    pub(super) fn end_thread_stalls(&self, server: usize) {
+        let stalled = {
+            let mut stalls = self.shared.thread_stalls.lock();
+            stalls.orders.retain(|order| order.server != server);
+            Vec::from_iter(stalls.stalled.extract_if(.., |thread| thread.server == server))
+        };
+        stalled.iter().for_each(|thread| thread.stall.end_within(Duration::ZERO));
+        if stalled.iter().any(|thread| labsim::elapsed() < thread.end) {
+            self.shared.excuse_timing(server);
+        }
+    }
+
+    /// Returns for how long the thread of `unlock` stalls, if it does.
+    fn stall_after(&self, unlock: &Unlock<'_>) -> Option<Duration> {
+        let server = self.layout().server(unlock.node?)? as usize;
+        if !self.may_stall(server) || unlock.is_visit && unlock.thread != START_THREAD {
+            return None;
+        }
+        let (now, mut stalls) = (labsim::elapsed(), self.shared.thread_stalls.lock());
+        stalls
+            .orders
+            .retain(|order| !order.is_done && now < order.end && self.node(order.server).is_in_life(order.life));
+        let mut orders = stalls.orders.iter_mut().filter(|order| order.server == server);
+        let (order, mut draws) = orders.find_map(|order| order.choose(unlock).map(|draws| (&*order, draws)))?;
+        let mut end = order.end;
+        if order.threads == Threads::Drawn && order.until.is_none() {
+            let most = Duration::from_millis(one_of(&mut draws, &DRAWN_MS_MAX));
+            end = end.min(now + draws.between(Duration::ZERO..most));
+        }
+        let awaited = order.until.and_then(|field| Some((field, self.value_of(server, field)?)));
+        let lag = Duration::from_micros(one_of(&mut draws, &LAGS_US));
+        stalls.stalled.retain(|thread| now < thread.end);
+        stalls.stalled.push(StalledThread { server, stall: unlock.stall, end, awaited, lag });
+        drop(stalls);
+        self.shared.excuse_timing(server);
+        Some(end - now)
+    }
+
+    fn end_awaited_stalls(&self) {
+        for thread in &mut self.shared.thread_stalls.lock().stalled {
+            if thread.awaited.is_some_and(|(field, before)| self.value_of(thread.server, field) != Some(before)) {
+                thread.awaited = None;
+                thread.stall.end_within(thread.lag);
+            }
+        }
+    }
+
+    fn value_of(&self, server: usize, field: StateField) -> Option<FieldValue> {
+        let watchers = self.shared.watchers.lock();
+        let known = watchers.server(server_id(server));
+        let view = known.last_view?;
+        Some(match field {
+            StateField::Role => FieldValue::Role(view.role),
+            StateField::Log => FieldValue::Log(known.log.base, known.log.last()),
+            StateField::AppliedIndex => FieldValue::AppliedIndex(view.last_applied),
+            _ => FieldValue::Term(view.term),
+        })
+    }
+}
+
+impl ThreadStalls {
+    /// Returns the time by which all threads of `server` that have stalled so far go on.
+    pub(super) fn end_of(&self, server: usize) -> Duration {
+        self.stalled.iter().filter(|thread| thread.server == server).map(|thread| thread.end).max().unwrap_or_default()
+    }
+}
+
+impl Order {
+    /// Decides whether the thread of `unlock` stalls. If it does, returns the random numbers for that stall.
+    fn choose(&mut self, unlock: &Unlock<'_>) -> Option<Stream> {
+        let is_other = matches!(&self.threads, Threads::Named(name) if name != unlock.thread);
+        if is_other || layout::is_given(unlock.section.file()) {
+            return None;
+        }
+        let (position, visits) = self.count_visit(unlock);
+        let name = unlock.thread.bytes().fold(self.server as u64, |hash, byte| hash.wrapping_mul(31) ^ u64::from(byte));
+        let number = name << 32 | position << 20 | visits;
+        let mut draws = Stream::new(labsim::seed().unwrap_or_default(), "stalls", self.owner, number);
+        if self.threads != Threads::Drawn {
+            self.is_done = true;
+            return Some(draws);
+        }
+        let text = || format!("S{}'s thread `{}` stalls after {}", self.server, unlock.thread, unlock.section);
+        let is_drawn = draws.chance(FIRST_VISIT_CHANCE / (visits * visits) as f64);
+        (is_drawn && decision::keeps(Name(Kind::Fault, self.owner, number), text)).then_some(draws)
+    }
+
+    /// Returns the position of the unlock's section among the sections of its thread, and the number of its visits so far.
+    fn count_visit(&mut self, unlock: &Unlock<'_>) -> (u64, u64) {
+        let mut position = 0;
+        for section in self.sections.iter_mut().filter(|section| section.thread == unlock.thread) {
+            if section.place == unlock.section {
+                section.visits += 1;
+                return (position, section.visits);
+            }
+            position += 1;
+        }
+        self.sections.push(Section { thread: unlock.thread.to_owned(), place: unlock.section, visits: 1 });
+        (position, 1)
+    }
+}
+
+fn one_of(draws: &mut Stream, choices: &[u64]) -> u64 {
+    choices[draws.below(choices.len() as u64) as usize]
+}

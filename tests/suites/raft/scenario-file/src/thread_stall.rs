@@ -1,0 +1,60 @@
+//! Defines the action that stalls threads between two critical sections.
+
+use std::time::Duration;
+
+use crate::Target;
+
+/// Stops threads of a server just after an unlock, while its other threads go on.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ThreadStall {
+    /// The threads that stall.
+    pub threads: Threads,
+    /// The server of the threads.
+    pub server: Target,
+    /// The part of the server's state whose change lets a stalled thread go on.
+    pub until: Option<StateField>,
+    /// The time from the action on after which no thread stalls any longer.
+    pub duration: Duration,
+}
+
+impl ThreadStall {
+    /// The duration of a stall whose line names none.
+    pub const USUAL_DURATION: Duration = Duration::from_secs(2);
+
+    /// Creates a stall from its fields.
+    pub fn new(threads: Threads, server: Target, until: Option<StateField>, duration: Duration) -> Self {
+        Self { threads, server, until, duration }
+    }
+}
+
+/// The threads that a [`ThreadStall`] stops.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Threads {
+    /// The next thread that unlocks.
+    Next,
+    /// The next thread with this name that unlocks.
+    Named(String),
+    /// The seed chooses the threads, and the critical sections after which they stall.
+    Drawn,
+}
+
+/// A part of a server's state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum StateField {
+    /// The current term.
+    Term,
+    /// The role.
+    Role,
+    /// The first or the last entry of the log.
+    Log,
+    /// The index of the last applied entry.
+    AppliedIndex,
+}
+
+impl StateField {
+    pub(crate) const WORDS: [(&str, Self); 4] =
+        [("term", Self::Term), ("role", Self::Role), ("log", Self::Log), ("applied index", Self::AppliedIndex)];
+}

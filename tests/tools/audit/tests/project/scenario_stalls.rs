@@ -1,0 +1,53 @@
+//! Plays stalls of single threads against the solution, and checks when they begin and end.
+
+use serde_json::json;
+
+use super::scenario_steps::{Played, ms, with_leader};
+
+/// Returns the times at which the only stall of a run begins and ends.
+fn only_stall(run: &Played) -> [f64; 2] {
+    assert_eq!(run.all(&json!({"kind": "stall"})).len(), 1);
+    ["stall", "stall_end"].map(|kind| ms(run.first(&json!({"kind": kind, "target": run.servers()[0]}))))
+}
+
+#[test]
+fn a_call_of_start_stalls_until_the_term_changes_while_its_server_goes_on() {
+    let run = with_leader(
+        "stall a thread of A named start until its term changes for 5s\ngive A a command\nwait 300ms\n\
+         depose the leader\nwait 1s",
+    );
+    let ([begin, end], a) = (only_stall(&run), run.servers()[0]);
+    let deposed = ms(run.first(&json!({"kind": "role", "server": a, "before": "leader"})));
+    assert!((deposed..deposed + 31.0).contains(&end), "{begin} to {end}, deposed at {deposed}");
+    assert!(ms(run.first(&json!({"kind": "commit", "server": a}))) < begin + 300.0);
+    assert!(ms(run.first(&json!({"kind": "return"}))) >= end);
+    assert!(run.first(&json!({"kind": "stall"}))["place"].to_string().contains("raft/src/"));
+}
+
+#[test]
+fn a_stall_ends_with_its_time_or_with_a_heal() {
+    for (steps, lasts) in
+        [("for 700ms\ngive A a command\nwait 1s", 700.0), ("\ngive A a command\nwait 200ms\nheal\nwait 3s", 201.0)]
+    {
+        let [begin, end] =
+            only_stall(&with_leader(&format!("stall a thread of A named start until its role changes {steps}")));
+        assert!((end - begin - lasts).abs() < 3.0, "{steps}: {begin} to {end}");
+    }
+}
+
+#[test]
+fn no_check_of_time_blames_a_leader_whose_sender_stalls() {
+    let run = with_leader("stall a thread of A named replicator for 2s\nwait 3s");
+    let [begin, end] = only_stall(&run);
+    assert!(end - begin > 1800.0 && run.all(&json!({"kind": "role", "role": "leader"})).len() > 1);
+}
+
+#[test]
+fn drawn_stalls_reach_the_threads_of_raft_and_of_a_service() {
+    let round = "stall some threads of all for 300ms\nwrite at A\nwrite at A\nwait 400ms\n";
+    let run = with_leader(&round.repeat(6));
+    for folder in ["\"raft/src/", "\"kvraft/"] {
+        let stalls = run.all(&json!({"kind": "stall"}));
+        assert!(stalls.iter().any(|stall| stall["place"].to_string().starts_with(folder)), "{folder}");
+    }
+}
