@@ -36,10 +36,10 @@ fn a_stall_ends_with_its_time_or_with_a_heal() {
 }
 
 #[test]
-fn no_check_of_time_blames_a_leader_whose_sender_stalls() {
-    let run = with_leader("stall a thread of A named replicator for 2s\nwait 3s");
-    let [begin, end] = only_stall(&run);
-    assert!(end - begin > 1800.0 && run.all(&json!({"kind": "role", "role": "leader"})).len() > 1);
+fn no_check_of_time_blames_a_candidate_whose_election_thread_stalls() {
+    let run = with_leader("isolate B, stall a thread of B named elections for 3s\nwait 3s");
+    let [begin, end] = ["stall", "stall_end"].map(|kind| ms(run.first(&json!({"kind": kind}))));
+    assert!(end - begin > 2000.0, "{begin} to {end}");
 }
 
 #[test]

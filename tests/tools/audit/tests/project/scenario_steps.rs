@@ -190,12 +190,13 @@ fn commands_members_and_clients_reach_the_servers() {
     let run = Played::script("servers 4\nmembers 3\nwait for a leader\nask the leader for members S2 S3\nwait 1s");
     run.first(&json!({"kind": "members", "stage": "stable", "new": [2, 3]}));
 
-    let run = with_leader("write\nread\nwrite at B\nread at B");
+    let run = with_leader("write\nread\nwrite at B\nread at B\nwait 200ms");
     assert!(run.first(&json!({"kind": "invoke", "client": 0}))["what"].to_string().contains("Append"));
     assert!(run.all(&json!({"kind": "result"}))[1]["outcome"].to_string().contains("0.0,"));
     assert!(run.first(&json!({"kind": "result", "ending": "value"}))["returned"].to_string().contains("0.0,"));
     for client in [2, 3] {
-        assert_eq!(run.first(&json!({"kind": "send", "from": 3 + client}))["to"], run.servers()[1]);
+        let requests = run.between(&json!({"kind": "send", "from": 3 + client}), 0.0, 200.0);
+        assert!(requests.len() > 3 && requests.iter().all(|request| request["to"] == run.servers()[1]));
     }
 }
 
