@@ -245,7 +245,9 @@ fn actions(words: &mut Words<'_>) -> Result<Vec<Action>, String> {
 
 fn action(words: &mut Words<'_>) -> Result<Action, String> {
     let Some(verb) = ACTIONS.into_iter().find(|verb| words.take(verb)) else { return Err(unknown_action(words)) };
+    // A server may have the name `Thread`.
     if verb == "stall"
+        && !words.clone().take("thread for")
         && let Some(threads) = words.one_of(&[("thread", Threads::Next), ("some threads", Threads::Drawn)])
     {
         return thread_stall(words, threads).map(Action::StallThreads);

@@ -63,6 +63,12 @@ fn lines_are_read_as_people_and_editors_write_them() {
 }
 
 #[test]
+fn a_server_may_have_the_name_thread() {
+    let steps = "name S0 Thread, stall Thread for 1s\n";
+    assert!(parse(steps).to_string().ends_with(steps));
+}
+
+#[test]
 fn a_capital_a_is_an_article_only_before_a_role() {
     let plain = parse("wait for a leader as A\npartition A the leader\nisolate the leader");
     assert_eq!(parse("Wait For A Leader As A\nPartition A The Leader\nisolate The Leader"), plain);

@@ -34,7 +34,7 @@ impl ThreadStall {
 pub enum Threads {
     /// The next thread that unlocks.
     Next,
-    /// The next thread with this name that unlocks.
+    /// The next thread that unlocks, and whose name has this first word.
     Named(String),
     /// The seed chooses the threads, and the critical sections after which they stall.
     Drawn,

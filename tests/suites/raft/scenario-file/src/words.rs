@@ -15,6 +15,7 @@ const ALIKE: f64 = 0.8;
 const QUOTED_MAX: usize = 40;
 
 /// The words of one line that are not read yet. Each error is a sentence for the file's author.
+#[derive(Clone)]
 pub(crate) struct Words<'a> {
     /// The words in reverse order, so that the next word is the last element.
     rest: Vec<&'a str>,

@@ -269,7 +269,9 @@ fn a_leader_is_demanded_only_of_a_majority_that_reaches_each_other() {
         lab.write("expect.scenario", format!("wait for a leader as A\n{fault}\nexpect a leader"));
         lab.run("run expect.scenario --seed 0")
     };
-    assert!(!run("isolate A").exits(0).stdout.contains("note:"));
+    for fault in ["isolate A", "stall A for 10s", "crash all, restart all", "network loss 10%"] {
+        assert!(!run(fault).exits(0).stdout.contains("note:"), "{fault}");
+    }
     assert!(run("isolate all").exits(0).stdout.contains("line 3: no leader was demanded"));
     // A leader that only sends keeps its followers from campaigning, unless it has check-quorum.
     let deaf = run("cut to A");

@@ -174,7 +174,8 @@ impl ThreadStalls {
 impl Order {
     /// Decides whether the thread of `unlock` stalls. If it does, returns the random numbers for that stall.
     fn choose(&mut self, unlock: &Unlock<'_>) -> Option<Stream> {
-        let is_other = matches!(&self.threads, Threads::Named(name) if name != unlock.thread);
+        let first_word = unlock.thread.split(' ').next().unwrap_or_default();
+        let is_other = matches!(&self.threads, Threads::Named(name) if name != first_word);
         if is_other || layout::is_given(unlock.section.file()) {
             return None;
         }

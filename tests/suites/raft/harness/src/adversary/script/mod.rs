@@ -11,6 +11,7 @@
 //! | `moments.rs` | recognises the moments that steps wait for |
 //! | `triggered_steps.rs` | takes the actions of a step whose moment has come, or leaves them to the player |
 //! | `faults.rs` | injects the faults that take no time |
+//! | `reachability.rs` | says which servers reach each other |
 //! | `stalemate.rs` | warns of a majority that elects nobody while a fault lasts |
 //! | `decisions.rs` | lets shrinking leave out steps, and lists the steps that remain |
 //! | `call_numbers.rs` | records the number by which a step can name each message |
@@ -21,6 +22,7 @@ mod decisions;
 mod faults;
 mod moments;
 mod player;
+mod reachability;
 mod stalemate;
 mod triggered_steps;
 

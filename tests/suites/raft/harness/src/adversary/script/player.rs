@@ -14,7 +14,8 @@ use super::super::injector::Injector;
 use super::super::script_state::{Context, Position};
 use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
-use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, reaches_majority};
+use super::reachability::{connected_majority, is_linked_to_majority, reach_each_other, reached_since};
+use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, is_judgeable};
 use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 
 /// The key that `read` and `write` use. The clients that call all the time use it too.
@@ -162,24 +163,24 @@ impl<'a> Player<'a> {
         found
     }
 
-    /// Waits for a leader that reaches a majority. Fails the run if a majority could have elected such a leader in time.
+    /// Waits for a leader with links to a majority. Fails the run if a majority has reached each other all the time in vain.
     fn expect_leader(&mut self, at: Position) {
-        let lab = self.lab;
-        let leader = |director: &Director<'_>| {
-            director.present_leader(None, 0).filter(|leader| reaches_majority(lab, leader.server))
-        };
-        let mut found = self.wait(for_declared_timeouts(STALEMATE_LIMIT_MS), leader);
-        while let Some(stalemate) = self.stalemates.present().filter(|_| found.is_none()) {
-            if stalemate.is_overdue() {
-                lab.fail_waiting("NoLeader", stalemate.since, &stalemate.majority, &stalemate.sentence(lab));
-            }
-            found = self.wait(FURTHER_WAIT_MS, leader);
+        let (lab, since) = (self.lab, labsim::elapsed());
+        let mut majority = connected_majority(lab);
+        let found = self.wait(for_declared_timeouts(STALEMATE_LIMIT_MS), |director| {
+            majority.take_if(|majority| !is_judgeable(director) || !reach_each_other(lab, majority));
+            let leads = |server| lab.status(server).is_some_and(|(_, leads)| leads);
+            (0..lab.count()).find(|server| is_linked_to_majority(lab, *server) && leads(*server))
+        });
+        if found.is_some() {
+            return;
         }
-        let line = self.injector.with_script(|state| state.script.lines.get(at.step).copied());
-        if let Some(line) = line.filter(|_| found.is_none()) {
-            lab.warn(format!(
-                "line {line}: no leader was demanded, since no majority has had working links throughout"
-            ));
+        if let Some(majority) = majority {
+            let message = format!("{} none of them leads", reached_since(lab, &majority, since));
+            lab.fail_waiting("NoLeader", since, &majority, &message);
+        }
+        if let Some(line) = self.injector.with_script(|state| state.script.lines.get(at.step).copied()) {
+            lab.warn(format!("line {line}: no leader was demanded, since no majority was free of faults throughout"));
         }
     }
 

@@ -7,20 +7,18 @@
 
 use std::cmp::Reverse;
 
-use labsim::links;
 use labsim::time::Duration;
-use scenario_file::{Repeat, Step};
+use scenario_file::{Action, Repeat, Step};
 
 use super::super::director::{Director, Leader};
 use super::super::script_state::Ballots;
+use super::reachability::{connected_majority, reach_each_other, reached_since, reaches, reaches_majority};
 use crate::check::{Code, Finding};
-use crate::harness::{Lab, for_declared_timeouts};
+use crate::harness::for_declared_timeouts;
 
 /// How long a majority may stay without a leader, in milliseconds. That is ten of the usual election timeouts.
 pub(super) const STALEMATE_LIMIT_MS: u64 = 5000;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
-/// The longest delay of a link that counts as working.
-const DELAY_MAX: Duration = Duration::from_millis(50);
 /// For how long a server has to refuse a candidate to be named, in milliseconds. A few refusals are part of any election.
 const REFUSING_MS: u64 = 4000;
 /// The time without a refusal after which a script no longer waits for a verdict, in milliseconds.
@@ -34,20 +32,14 @@ pub(super) struct StalemateWatcher {
 }
 
 /// A time in which the same majority reaches each other, and no leader reaches a majority.
-#[derive(Clone)]
-pub(super) struct Stalemate {
-    pub(super) since: Duration,
-    pub(super) majority: Vec<usize>,
+struct Stalemate {
+    since: Duration,
+    majority: Vec<usize>,
     last_leader: Option<Leader>,
     is_reported: bool,
 }
 
 impl StalemateWatcher {
-    /// Returns the stalemate that the last sample has shown.
-    pub(super) fn present(&self) -> Option<&Stalemate> {
-        self.present.as_ref()
-    }
-
     /// Returns true if a stalemate may still get a warning, so that the script should keep waiting for a leader.
     pub(super) fn is_pending(&self, director: &Director<'_>) -> bool {
         let Some(stalemate) = self.present.as_ref().filter(|stalemate| !stalemate.is_reported) else { return false };
@@ -81,18 +73,8 @@ impl StalemateWatcher {
 }
 
 impl Stalemate {
-    pub(super) fn is_overdue(&self) -> bool {
+    fn is_overdue(&self) -> bool {
         labsim::elapsed() >= self.since + declared(STALEMATE_LIMIT_MS)
-    }
-
-    /// Says which servers have reached each other for how long.
-    pub(super) fn sentence(&self, lab: &Lab) -> String {
-        format!(
-            "{} are a majority and have reached each other since {:.3}s; {} s later nobody has been elected",
-            lab.listed(self.majority.iter().copied()),
-            self.since.as_secs_f64(),
-            (labsim::elapsed() - self.since).as_secs()
-        )
     }
 
     /// Returns each voter and candidate of the majority between which a vote was refused. Returns none if a member of the
@@ -113,7 +95,8 @@ impl Stalemate {
         // A voter that never grants its vote is the likelier cause.
         refusals.sort_by_key(|(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
         let Some(&((voter, _), _)) = refusals.first() else { return false };
-        let message = format!("{}, and S{voter} keeps refusing its vote", self.sentence(lab));
+        let reached = reached_since(lab, &self.majority, self.since);
+        let message = format!("{reached} nobody has been elected, and S{voter} keeps refusing its vote");
         let mut finding = Finding::quoting(Code::MajorityWithoutLeader, message).waited_since(self.since).by_omission();
         finding.node = Some(voter as u32);
         for ((voter, candidate), ballots) in refusals {
@@ -132,35 +115,11 @@ fn declared(ms: u64) -> Duration {
     Duration::from_millis(for_declared_timeouts(ms))
 }
 
-/// Returns false if the links do not tell who reaches whom, or if the tests cannot tell what a majority is.
-fn is_judgeable(director: &Director<'_>) -> bool {
+/// Returns false if the links do not tell who reaches whom, if a clock may drift, or if the members may change.
+pub(super) fn is_judgeable(director: &Director<'_>) -> bool {
     let has_standing_fault = director.injector.with_script(|state| {
         state.armed.iter().any(|step| matches!(state.script.steps[*step], Step::On(Repeat::Always, ..)))
+            || state.script.actions().any(|action| matches!(action, Action::Drift(..)))
     });
     !has_standing_fault && director.lab.has_fixed_members()
-}
-
-/// Returns true if both servers run, and the link between them delivers each message soon.
-fn reaches(lab: &Lab, from: usize, to: usize) -> bool {
-    let works = || {
-        let link = links::get(lab.node(from), lab.node(to));
-        link.up && !link.held && link.loss + link.reorder == 0.0 && link.delay.end <= DELAY_MAX
-    };
-    lab.is_running(from) && lab.is_running(to) && (from == to || works())
-}
-
-fn reach_each_other(lab: &Lab, servers: &[usize]) -> bool {
-    servers.iter().all(|from| servers.iter().all(|to| reaches(lab, *from, *to)))
-}
-
-/// Returns true if `server` and some others are a majority, and its links to them work in both directions.
-pub(super) fn reaches_majority(lab: &Lab, server: usize) -> bool {
-    (0..lab.count()).filter(|peer| reaches(lab, server, *peer) && reaches(lab, *peer, server)).count() > lab.count() / 2
-}
-
-/// Returns a bare majority of servers that reach each other.
-fn connected_majority(lab: &Lab) -> Option<Vec<usize>> {
-    let sets = (0..1_u32 << lab.count()).filter(|set| set.count_ones() as usize == lab.count() / 2 + 1);
-    let servers_of = |set: u32| Vec::from_iter((0..lab.count()).filter(|server| set >> server & 1 == 1));
-    sets.map(servers_of).find(|servers| reach_each_other(lab, servers))
 }
