@@ -15,7 +15,7 @@
 //! | `pre_vote_detection.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `configuration_tracker.rs` | | the configuration by which each server has to count |
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
-//! | `timing_excuses.rs` | | which findings do not count for a server that was paused, or whose clock drifts |
+//! | `timing_excuses.rs` | | which findings do not count for a server that was paused or stalled, or whose clock drifts |
 //! | `late_replies.rs` | | which replies a server has certainly seen |
 //! | `view_repair.rs` | a view has a value that no server can have | |
 //! | `startup_views.rs` | | which view of a starting server is the first that counts |

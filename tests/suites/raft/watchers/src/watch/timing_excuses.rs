@@ -1,7 +1,9 @@
-//! Decides which findings do not count because their server was paused, or because its clock has drifted.
+//! Decides which findings do not count because their server was paused or stalled, or because its clock has drifted.
 //!
 //! A paused server misses every deadline, and afterwards finds its timers expired and its messages old. It must stay safe
-//! all the same, so safety violations always count.
+//! all the same, so safety violations always count. A safety check that rests on a deadline asks `was_paused` itself.
+//!
+//! A server with a stalled thread or service counts as paused here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
