@@ -8,12 +8,12 @@ use indicatif::ProgressBar;
 
 use tests::check::{Class, Kind};
 use tests::cli::{print, processors, progress_bar, workspace};
-use tests::run::{Job, parse_seed};
+use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::bank::{
-    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, block_line, block_seeds, first_finding,
-    run_block,
+    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield, block_line,
+    block_seeds, first_finding, run_block,
 };
 
 /// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
@@ -31,6 +31,9 @@ pub(crate) struct Bugs {
     /// Run the steps of the handouts instead, up to each bug's part, and show the first step that finds the bug
     #[arg(long, conflicts_with_all = ["swarm", "blocks", "from", "shrink", "harm", "search_harm"])]
     steps: bool,
+    /// Run each test of a bug's part under these seeds, 0..N or A..B, and show how many bugs each test finds for its CPU time
+    #[arg(long, value_name = "N or A..B", conflicts_with_all = ["steps", "blocks", "from", "shrink", "harm", "search_harm"])]
+    by_test: Option<SeedRange>,
     /// How many times to test each bug, each time with a new block of as many seeds as grading uses
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     blocks: u32,
@@ -54,7 +57,7 @@ pub(crate) struct Bugs {
     /// How many test runs to execute in parallel [default: one for each processor]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// Print JSON instead of the table: one line for each bug and block of seeds
+    /// Print JSON instead of the table: one line for each bug and block of seeds, or with --by-test for each bug and test
     #[arg(long)]
     json: bool,
 }
@@ -66,6 +69,9 @@ impl Bugs {
         let bugs = self.choose(&bank)?;
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);
+        }
+        if let Some(seeds) = self.by_test {
+            return self.compare_tests(registry, &root, &bugs, seeds);
         }
         if self.steps {
             return self.try_steps(registry, &root, &bugs);
@@ -104,7 +110,7 @@ impl Bugs {
 
     /// Searches for the harm of each bug that breaks a safety rule first, and prints a row for each such bug.
     fn search_all(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
-        let (copy, workers) = (ScratchCopy::open(root)?, self.jobs.map_or_else(processors, usize::from));
+        let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
         if !self.json {
             print(&format!("{}\n", ShownHarm::HEADING));
         }
@@ -124,9 +130,38 @@ impl Bugs {
         Ok(ExitCode::SUCCESS)
     }
 
+    /// Runs all tests of each bug's part, and prints what each test has found.
+    fn compare_tests(
+        &self,
+        registry: &Registry,
+        root: &Path,
+        bugs: &[&Bug],
+        seeds: SeedRange,
+    ) -> Result<ExitCode, String> {
+        let (copy, bar) = (ScratchCopy::open(root)?, progress_bar(bugs.len() as u64));
+        let mut trials = Vec::new();
+        for bug in bugs {
+            bar.set_message(bug.name.clone());
+            let (tests, program) = (self.chosen_tests(registry, bug)?, copy.build(bug, self.assertions())?);
+            for trial in TestTrial::of_each(bug, &program, &tests, seeds, self.workers())? {
+                if self.json {
+                    bar.suspend(|| print(&format!("{}\n", serde_json::json!(trial))));
+                }
+                trials.push(trial);
+            }
+            bar.inc(1);
+        }
+        bar.finish_and_clear();
+        if !self.json {
+            let rows = String::from_iter(TestYield::of_each(&trials).iter().map(|row| format!("{row}\n")));
+            print(&format!("{}\n{rows}", TestYield::HEADING));
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+
     /// Prints for each bug of a part with steps the first step that fails, or else the first that warns.
     fn try_steps(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
-        let (copy, workers) = (ScratchCopy::open(root)?, self.jobs.map_or_else(processors, usize::from));
+        let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
         let (mut tried, mut red, mut warned) = (0, 0, 0);
         for bug in bugs {
             let steps = steps_up_to(registry, &bug.part);
@@ -152,6 +187,17 @@ impl Bugs {
             ));
         }
         Ok(ExitCode::SUCCESS)
+    }
+
+    /// Returns the tests of the bug's part, or with `--swarm` only its swarm tests.
+    fn chosen_tests(&self, registry: &Registry, bug: &Bug) -> Result<Vec<&'static LabTest>, String> {
+        let mut tests = tests_of(registry, bug)?;
+        tests.retain(|test| !self.swarm || test.generated_script(0).is_some());
+        Ok(tests)
+    }
+
+    fn workers(&self) -> usize {
+        self.jobs.map_or_else(processors, usize::from)
     }
 
     fn assertions(&self) -> Assertions {
@@ -193,8 +239,7 @@ impl Bugs {
         bug: &'a Bug,
         bar: &ProgressBar,
     ) -> Result<Row<'a>, String> {
-        let mut tests = tests_of(registry, bug)?;
-        tests.retain(|test| !self.swarm || test.generated_script(0).is_some());
+        let tests = self.chosen_tests(registry, bug)?;
         let width = block_seeds(&tests);
         let first_seed = |nth: u32| u64::from(nth).checked_mul(width).and_then(|seeds| self.from.checked_add(seeds));
         if first_seed(self.blocks).is_none() {
@@ -206,7 +251,7 @@ impl Bugs {
         bar.set_message(format!("{}: builds", bug.name));
         let program = copy.build(bug, self.assertions())?;
         bar.set_message(bug.name.clone());
-        let workers = self.jobs.map_or_else(processors, usize::from);
+        let workers = self.workers();
         let mut blocks = Vec::new();
         for first_seed in (0..self.blocks).filter_map(first_seed) {
             let mut block = run_block(&program, &tests, first_seed, workers)?;

@@ -59,6 +59,11 @@ impl Bug {
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
     }
 
+    /// Returns whether a report that names `rule` diagnoses this bug correctly.
+    pub(super) fn is_named_by(&self, rule: RuleId) -> bool {
+        self.named_by.iter().any(|id| id == rule.as_str())
+    }
+
     /// Returns whether the command-line argument `word` selects this bug: by its number, a piece of its name, or its
     /// part.
     pub fn matches(&self, word: &str) -> bool {

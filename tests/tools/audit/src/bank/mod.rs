@@ -18,6 +18,7 @@ mod lost_points;
 mod result_table;
 mod scratch_copy;
 mod shrink_measurement;
+mod test_yield;
 
 pub use self::bug::{Bug, load, load_hard};
 pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};
@@ -27,6 +28,7 @@ pub use self::lost_points::Harm;
 pub use self::result_table::{HEADING, Row, block_line};
 pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits};
 pub use self::shrink_measurement::Shrunk;
+pub use self::test_yield::{TestTrial, TestYield};
 
 /// The path of the edit file that removes the solution's own assertions before a bug is tested.
 pub const ASSERTIONS: &str = "tests/suites/raft/bugs/assertions.edit";

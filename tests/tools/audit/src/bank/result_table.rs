@@ -87,7 +87,7 @@ impl Row<'_> {
 
 fn is_named(bug: &Bug, block: &Block) -> bool {
     let rule = block.detection.as_ref().and_then(|detection| detection.finding.rule_id());
-    rule.is_some_and(|rule| bug.named_by.iter().any(|id| id == rule.as_str()))
+    rule.is_some_and(|rule| bug.is_named_by(rule))
 }
 
 #[derive(Serialize)]

@@ -1,0 +1,124 @@
+//! Measures which test finds which planted bug, and for how much CPU time. The course's default seeds follow from it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::ControlFlow;
+use std::path::Path;
+
+use serde::Serialize;
+
+use super::bug::Bug;
+use super::detection_trial::setting;
+use ::tests::run::{Job, Jobs, Run, SeedRange, supervise_runs};
+use ::tests::suites::LabTest;
+use ::tests::watch::Strictness;
+
+/// The runs of one test on a program with one planted bug.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct TestTrial {
+    bug: String,
+    test: &'static str,
+    runs: u64,
+    /// The number of runs with a failure or a warning.
+    found: u64,
+    /// The number of runs whose finding has a rule that diagnoses the bug.
+    named: u64,
+    cpu_us: u64,
+}
+
+impl TestTrial {
+    /// Runs each of `tests` under all of `seeds`, in `workers` processes of the `lab` binary `program`, which has `bug`.
+    pub fn of_each(
+        bug: &Bug,
+        program: &Path,
+        tests: &[&'static LabTest],
+        seeds: SeedRange,
+        workers: usize,
+    ) -> Result<Vec<Self>, String> {
+        let untried =
+            |test: &&LabTest| Self { bug: bug.name.clone(), test: test.name, runs: 0, found: 0, named: 0, cpu_us: 0 };
+        let mut trials = Vec::from_iter(tests.iter().map(untried));
+        let jobs = tests.iter().flat_map(|test| seeds.iter().map(move |seed| Job { test, seed })).collect::<Jobs>();
+        let each = |Run { result, finding, .. }: Run| {
+            let trial = trials.iter_mut().find(|trial| trial.test == result.test.name).expect("each test has a trial");
+            let rule = finding.as_ref().and_then(|finding| finding.rule_id());
+            trial.runs += 1;
+            trial.found += u64::from(finding.is_some());
+            trial.named += u64::from(rule.is_some_and(|rule| bug.is_named_by(rule)));
+            trial.cpu_us += u64::try_from(result.cpu.as_micros()).unwrap_or(u64::MAX);
+            ControlFlow::Continue(())
+        };
+        supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
+        Ok(trials)
+    }
+}
+
+/// What one test has found among all planted bugs of its part. It prints as a row of a Markdown table.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct TestYield {
+    test: &'static str,
+    /// The number of bugs that the test was run on.
+    tried: usize,
+    /// The number of bugs that at least one run has found.
+    found: usize,
+    /// The number of bugs that no other test has found.
+    found_alone: usize,
+    runs: u64,
+    finding_runs: u64,
+    cpu_us: u64,
+}
+
+impl TestYield {
+    /// The first two lines of the table.
+    pub const HEADING: &str = "| test | bugs found | by no other test | runs that find | CPU ms of a run | \
+                               findings per CPU-second |\n|---|---|---|---|---|---|";
+
+    /// Sums the trials of each test. The tests keep the order of their first trials.
+    pub fn of_each(trials: &[TestTrial]) -> Vec<Self> {
+        let mut finders = BTreeMap::<&str, usize>::new();
+        for trial in trials.iter().filter(|trial| trial.found > 0) {
+            *finders.entry(&trial.bug).or_default() += 1;
+        }
+        let mut sums = Vec::<Self>::new();
+        for trial in trials {
+            let position = sums.iter().position(|sum| sum.test == trial.test).unwrap_or_else(|| {
+                sums.push(Self { test: trial.test, ..Self::default() });
+                sums.len() - 1
+            });
+            let sum = &mut sums[position];
+            sum.tried += 1;
+            sum.found += usize::from(trial.found > 0);
+            sum.found_alone += usize::from(trial.found > 0 && finders[trial.bug.as_str()] == 1);
+            sum.runs += trial.runs;
+            sum.finding_runs += trial.found;
+            sum.cpu_us += trial.cpu_us;
+        }
+        sums
+    }
+}
+
+impl fmt::Display for TestYield {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { test, tried, found, found_alone, runs, finding_runs, cpu_us } = self;
+        let cpu_ms = *cpu_us as f64 / 1e3;
+        let (run_ms, rate) = (cpu_ms / *runs as f64, *finding_runs as f64 * 1e3 / cpu_ms);
+        write!(
+            f,
+            "| {test} | {found} of {tried} | {found_alone} | {finding_runs} of {runs} | {run_ms:.1} | {rate:.1} |"
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_is_credited_with_the_bugs_that_it_finds_alone() {
+        let trial =
+            |bug: &str, test, found| TestTrial { bug: bug.into(), test, runs: 5, found, named: 0, cpu_us: 50_000 };
+        let trials = [trial("01", "z", 5), trial("01", "a", 1), trial("02", "z", 0), trial("02", "a", 2)];
+        let rows = Vec::from_iter(TestYield::of_each(&trials).iter().map(TestYield::to_string));
+        assert_eq!(rows, ["| z | 1 of 2 | 0 | 5 of 10 | 10.0 | 50.0 |", "| a | 2 of 2 | 1 | 3 of 10 | 10.0 | 30.0 |"]);
+    }
+}
