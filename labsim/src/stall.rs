@@ -5,6 +5,7 @@
 //!
 //! Boundary: stops and resumes threads. The caller decides which thread stalls, and what it waits for.
 
+use std::panic::Location;
 use std::time::Duration;
 
 use crate::dispatch;
@@ -41,6 +42,18 @@ pub use crate::sim::{Stall, Unlock};
 pub fn at_unlocks(policy: impl FnMut(&Unlock<'_>) -> Option<Duration> + 'static) {
     // The former policy is dropped with the cell free.
     let _former = dispatch::in_simulation(|core| core.set_stall_policy(Box::new(policy)));
+}
+
+/// Stalls the calling thread for at most `limit`, on the simulation's clock. First it passes the stall's handle to `begins`,
+/// which must not wait, lock or fail. So an observer, which may take no step, can wake a thread that waits for it.
+///
+/// On OS threads this is [`thread::sleep`](crate::thread::sleep), and `begins` is not called.
+#[track_caller]
+pub fn current_thread(limit: Duration, begins: impl FnOnce(Stall)) {
+    let place = Location::caller();
+    if dispatch::in_simulation(|core| core.stall_running_thread(limit, place, begins)).is_none() {
+        crate::thread::sleep(limit);
+    }
 }
 
 impl Stall {

@@ -73,6 +73,14 @@ impl Core {
         self.record_stall("stall_end", &unlock);
     }
 
+    pub(crate) fn stall_running_thread(&self, limit: Duration, place: CallSite, begins: impl FnOnce(Stall)) {
+        if !self.is_muted(place) {
+            self.no_lock_held("sleeps", place);
+            begins(Stall { simulation: self.id, waiter: self.next_wait() });
+            self.sleep_in_world(limit, place);
+        }
+    }
+
     fn record_stall(&self, kind: &'static str, unlock: &Unlock<'_>) {
         if self.config.record {
             let fields = vec![("target", unlock.node.into()), ("place", self.recorded_place(unlock.section))];

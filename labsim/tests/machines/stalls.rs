@@ -92,3 +92,20 @@ fn a_stalled_visit_does_not_outlive_its_node() {
     });
     assert!(!outcome.result.unwrap());
 }
+
+#[test]
+fn a_thread_stalls_itself_until_its_handle_is_used_or_its_time_is_over() {
+    let outcome = simulate(Config::seed(1), || {
+        stall::current_thread(5 * SECOND, |stall| stall.end_within(SECOND));
+        let unused = labsim::elapsed().as_secs(); // The handle had no effect before the stall began.
+        let handle = Arc::new(std::sync::OnceLock::<Stall>::new());
+        let theirs = Arc::clone(&handle);
+        thread::spawn("waker", move || {
+            thread::sleep(SECOND);
+            theirs.get().unwrap().end_within(SECOND);
+        });
+        stall::current_thread(5 * SECOND, |stall| handle.set(stall).unwrap());
+        (unused, labsim::elapsed().as_secs())
+    });
+    assert_eq!(outcome.result.unwrap(), (5, 7));
+}

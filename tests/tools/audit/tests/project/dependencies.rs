@@ -119,9 +119,9 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("tables", &["world"]),
     ("engines", &["sim", "real"]),
     ("dispatch", &["dispatch", "interposed"]),
-    ("services", &["rand", "time", "record", "environment", "watch", "note", "stall"]),
+    ("services", &["rand", "time", "record", "environment", "watch", "note"]),
     ("decisions", &["decision", "shrink"]),
-    ("threads", &["sync", "thread", "channel", "std_like"]),
+    ("threads", &["sync", "thread", "stall", "channel", "std_like"]),
     ("machines", &["disk", "node", "links"]),
     ("runs", &["run", "check"]),
 ];

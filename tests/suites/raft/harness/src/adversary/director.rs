@@ -25,6 +25,7 @@ pub(super) use super::injector::Leader;
 use super::injector::{Injector, Later, SIDE_LANE};
 use super::rng::Rng;
 use super::triggers::{FaultAction, Trigger};
+use super::wake_up::TICK;
 use crate::check::{Code, Finding};
 use crate::harness::{ClientHandle, Lab, Service, command, for_declared_timeouts};
 
@@ -36,15 +37,23 @@ pub(super) const NEXT_LIMIT_MS: u64 = 2000;
 /// leader is elected while the old one can still send, even if it cannot receive.
 pub(super) const DEAF_LIMIT_MS: u64 = 600;
 
-/// How often the adversary checks a condition that it waits for. This is short compared with a message's delay, and
-/// cheap at about 17,000 checks per run.
-const CHECK_INTERVAL: Duration = Duration::from_millis(1);
+/// The longest sleep of a director that waits for its injector's news. It counts the RPCs at least this often.
+const SLEEP_MAX: Duration = Duration::from_millis(20);
 
 /// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
 const CALLS_MAX: u64 = 80_000;
 /// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
 /// for the final recovery check, even with long election timeouts.
 pub(super) const LAST_SCENARIO: Duration = Duration::from_secs(55);
+
+/// What can make the condition true that a director waits for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Awaited {
+    /// Only the director's own actions, and what the injector announces.
+    News,
+    /// Anything, so the director looks every millisecond.
+    Anything,
+}
 
 /// The interface through which the adversary's scenarios inject faults, offer commands and wait. It runs on the
 /// test's own thread.
@@ -128,14 +137,25 @@ impl<'a> Director<'a> {
     /// Waits `ms` milliseconds, and meanwhile performs scheduled actions such as restarts. Shrinking a failed run never
     /// removes this pause.
     pub(super) fn sleep(&mut self, ms: u64) {
-        self.wait(ms, |_| None::<()>);
+        self.wait_for(Awaited::News, ms, |_| None::<()>);
     }
 
     /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile performs scheduled actions, such as
     /// restarts.
-    pub(super) fn wait<T>(&mut self, limit_ms: u64, mut check: impl FnMut(&Self) -> Option<T>) -> Option<T> {
+    pub(super) fn wait<T>(&mut self, limit_ms: u64, check: impl FnMut(&Self) -> Option<T>) -> Option<T> {
+        self.wait_for(Awaited::Anything, limit_ms, check)
+    }
+
+    /// Waits as [`wait`](Self::wait) does, and calls `check` only as often as `awaited` requires.
+    pub(super) fn wait_for<T>(
+        &mut self,
+        awaited: Awaited,
+        limit_ms: u64,
+        mut check: impl FnMut(&Self) -> Option<T>,
+    ) -> Option<T> {
         let deadline = labsim::elapsed() + Duration::from_millis(limit_ms);
         loop {
+            let news_count = self.injector.wake_up.news_count();
             self.do_due_actions();
             if let Some(found) = check(self) {
                 return Some(found);
@@ -144,8 +164,19 @@ impl<'a> Director<'a> {
             if left.is_zero() {
                 return None;
             }
-            self.lab.run_for(left.min(CHECK_INTERVAL));
+            match awaited {
+                Awaited::News => self.injector.wake_up.sleep(left.min(self.idle_time()), news_count),
+                Awaited::Anything => self.lab.run_for(left.min(TICK)),
+            }
         }
+    }
+
+    /// Returns how long this director may sleep before an action is due, in whole ticks.
+    fn idle_time(&self) -> Duration {
+        let scheduled = self.injector.state.lock().later.first_key_value().map(|((at, _), _)| *at);
+        let due = scheduled.into_iter().chain(self.client.as_ref().map(|(_, _, due)| *due)).min();
+        let idle = due.map_or(SLEEP_MAX, |due| due.saturating_sub(labsim::elapsed()).min(SLEEP_MAX));
+        TICK * idle.as_nanos().div_ceil(TICK.as_nanos()).max(1) as u32
     }
 
     fn do_due_actions(&mut self) {
@@ -193,7 +224,7 @@ impl<'a> Director<'a> {
     /// Waits up to `limit_ms` for a leader, other than the server `but`, whose term is above `after`. Returns `None` on
     /// a timeout.
     pub(super) fn leader_but(&mut self, but: Option<usize>, after: Term, limit_ms: u64) -> Option<Leader> {
-        self.wait(for_declared_timeouts(limit_ms), |director| director.present_leader(but, after))
+        self.wait_for(Awaited::News, for_declared_timeouts(limit_ms), |director| director.present_leader(but, after))
     }
 
     /// Returns the leader that [`leader_but`](Self::leader_but) would accept, if there is such a leader now.

@@ -10,6 +10,7 @@ use raft_interface::Term;
 
 use super::script_state::ScriptState;
 use super::triggers::{Armed, FaultAction};
+use super::wake_up::WakeUp;
 use crate::harness::{Lab, ServerEvent, WeakLab};
 use crate::watch::RaftMessage;
 
@@ -46,6 +47,8 @@ pub(super) struct Injector {
     own: Weak<Self>,
     /// The injector's mutable state. It is never locked during a call to a server or to the simulator.
     pub(super) state: Mutex<State>,
+    /// Tells the director of a new leader, a scheduled action or a triggered step.
+    pub(super) wake_up: WakeUp,
 }
 
 pub(super) struct State {
@@ -66,7 +69,7 @@ impl Injector {
     pub(super) fn new(lab: &Lab) -> Arc<Self> {
         let (armed, apart) = (Armed::new(lab.count()), vec![false; lab.count()]);
         let state = Mutex::new(State { armed, leader: None, apart, later: BTreeMap::new(), listed: 0, script: None });
-        Arc::new_cyclic(|own| Self { lab: lab.downgrade(), own: Weak::clone(own), state })
+        Arc::new_cyclic(|own| Self { lab: lab.downgrade(), own: Weak::clone(own), state, wake_up: WakeUp::default() })
     }
 
     /// Returns a handle to this injector that another thread can own.
@@ -79,6 +82,7 @@ impl Injector {
         let state = &mut *self.state.lock();
         state.listed += 1;
         state.later.insert((labsim::elapsed() + after, state.listed), (server, action));
+        self.wake_up.announce();
     }
 
     /// Replaces the director's scheduled `action` on `server` with the same action after `after`, or with none.
@@ -96,6 +100,7 @@ impl Injector {
                 && state.leader.is_none_or(|leader| leader.term < wire.term())
             {
                 state.leader = Some(Leader { server: wire.from.0 as usize, term: wire.term() });
+                self.wake_up.announce();
             }
             if let (ServerEvent::Message(reply), Some(script)) = (event, &mut state.script)
                 && reply.leaves

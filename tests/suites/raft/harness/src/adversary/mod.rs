@@ -45,6 +45,7 @@ pub mod script;
 mod script_state;
 mod swarm;
 mod triggers;
+mod wake_up;
 
 pub use self::aimed_faults::aimed_faults;
 pub use self::allowed::Allowed;

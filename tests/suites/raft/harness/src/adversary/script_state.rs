@@ -71,6 +71,8 @@ impl Ballots {
 #[derive(Default)]
 pub(super) struct ScriptState {
     pub(super) script: Arc<Script>,
+    /// True if the script lets a clock drift.
+    pub(super) has_drift: bool,
     /// The positions of the steps that wait for their moments.
     pub(super) armed: Vec<usize>,
     /// The positions of the steps that were armed, and whose moments have never come.

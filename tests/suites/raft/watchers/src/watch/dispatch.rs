@@ -34,15 +34,14 @@ use testbed::topology::{GroupLayout, Topology};
 macro_rules! ask {
     ($watchers:expr, |$each:ident, $model:ident| $judgement:expr) => {{
         let $model = &$watchers.model;
-        let mut fatal = None;
-        'asking: {
+        let fatal = 'asking: {
             for_each_watcher!($watchers, |$each| {
-                fatal = fatal_finding(|| $judgement, $watchers.log.as_ref(), $model);
-                if fatal.is_some() {
-                    break 'asking;
+                if let Some(finding) = fatal_finding(|| $judgement, $watchers.log.as_ref(), $model) {
+                    break 'asking Some(finding);
                 }
             });
-        }
+            None
+        };
         if let Some(finding) = fatal {
             return Err(*finding);
         }

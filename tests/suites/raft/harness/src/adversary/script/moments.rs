@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use labrpc::{CallPhase, ObservedMessage};
 use labsim::node::Node;
-use scenario_file::{Change, Event, Moment, Phase, Repeat, Rpc, Script, Step, Target};
+use scenario_file::{Action, Change, Event, Moment, Phase, Repeat, Rpc, Script, Step, Target};
 
 use super::super::injector::{Injector, Leader, State};
 use super::super::script_state::{Call, Context, Party, ScriptState};
@@ -27,8 +27,12 @@ impl Injector {
     /// Creates an injector that observes `lab` for the steps of `script`. `is_added` is true if they are added to a test.
     pub(super) fn of_script(lab: &Lab, script: &Arc<Script>, is_added: bool) -> Arc<Self> {
         let injector = Self::new(lab);
-        injector.state.lock().script =
-            Some(ScriptState { script: Arc::clone(script), lacks_player: is_added, ..ScriptState::default() });
+        injector.state.lock().script = Some(ScriptState {
+            script: Arc::clone(script),
+            has_drift: script.actions().any(|action| matches!(action, Action::Drift(..))),
+            lacks_player: is_added,
+            ..ScriptState::default()
+        });
         let [of_events, of_messages, of_views, of_syncs] = [(); 4].map(|()| Arc::clone(&injector));
         lab.on_event_for_script(move |event| of_events.observe(event));
 
@@ -63,6 +67,7 @@ impl Injector {
         if let Some(term) = self.lab.get().and_then(|lab| lab.term_if_alone(server)) {
             let leader = &mut self.state.lock().leader;
             *leader = leader.filter(|known| known.term > term).or(Some(Leader { server, term }));
+            self.wake_up.announce();
         }
     }
 

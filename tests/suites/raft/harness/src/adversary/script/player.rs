@@ -8,7 +8,7 @@ use labsim::time::Duration;
 use raft_interface::Term;
 use scenario_file::{Action, Network, Repeat, Script, Step, Target};
 
-use super::super::director::{Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
+use super::super::director::{Awaited, Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
 use super::super::fault_profile::{DELAY_MIN, FaultProfile};
 use super::super::injector::Injector;
 use super::super::script_state::{Context, Position};
@@ -59,7 +59,7 @@ impl<'a> Player<'a> {
 
     /// Takes the triggered actions and the repairs of steps that are added to a test, until the run ends.
     pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) {
-        Self::new(Director::beside_test(lab, injector)).wait(u64::from(u32::MAX), |_| None::<()>);
+        Self::new(Director::beside_test(lab, injector)).wait(Awaited::News, u64::from(u32::MAX), |_| None::<()>);
     }
 
     pub(super) fn into_director(self) -> Director<'a> {
@@ -92,7 +92,7 @@ impl<'a> Player<'a> {
     fn play_step(&mut self, position: usize, step: &Step) -> Option<()> {
         match step {
             Step::Wait(duration) if keeps_wait(position, step) => {
-                self.wait(duration.as_micros().div_ceil(1000) as u64, |_| None::<()>);
+                self.wait(Awaited::News, duration.as_micros().div_ceil(1000) as u64, |_| None::<()>);
             }
             Step::Wait(_) => {}
             Step::WaitForLeader { is_new, name } => {
@@ -116,7 +116,7 @@ impl<'a> Player<'a> {
                     let is_over = |director: &Director<'_>| {
                         director.injector.with_script(|state| !state.armed.contains(&position)).then_some(())
                     };
-                    self.wait(for_declared_timeouts(NEXT_LIMIT_MS), is_over);
+                    self.wait(Awaited::News, for_declared_timeouts(NEXT_LIMIT_MS), is_over);
                     self.injector.with_script(|state| state.armed.retain(|armed| *armed != position));
                 }
             }
@@ -125,11 +125,16 @@ impl<'a> Player<'a> {
     }
 
     /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile takes triggered actions and repairs.
-    fn wait<T>(&mut self, limit_ms: u64, mut check: impl FnMut(&Director<'_>) -> Option<T>) -> Option<T> {
+    fn wait<T>(
+        &mut self,
+        awaited: Awaited,
+        limit_ms: u64,
+        mut check: impl FnMut(&Director<'_>) -> Option<T>,
+    ) -> Option<T> {
         let (deadline, is_free) = (labsim::elapsed() + Duration::from_millis(limit_ms), !self.is_busy);
         loop {
             let left_ms = deadline.saturating_sub(labsim::elapsed()).as_millis() as u64;
-            let found = self.director.wait(left_ms, |director| {
+            let found = self.director.wait_for(awaited, left_ms, |director| {
                 // A test to which steps are added makes its own demands.
                 if self.network.is_some() {
                     self.stalemates.sample(director);
@@ -156,9 +161,9 @@ impl<'a> Player<'a> {
 
     fn wait_for_leader(&mut self, after: Term) -> Option<Leader> {
         let leader = |director: &Director<'_>| director.present_leader(None, after);
-        let mut found = self.wait(for_declared_timeouts(NEXT_LIMIT_MS), leader);
+        let mut found = self.wait(Awaited::News, for_declared_timeouts(NEXT_LIMIT_MS), leader);
         while found.is_none() && self.stalemates.is_pending(&self.director) {
-            found = self.wait(FURTHER_WAIT_MS, leader);
+            found = self.wait(Awaited::News, FURTHER_WAIT_MS, leader);
         }
         found
     }
@@ -167,7 +172,7 @@ impl<'a> Player<'a> {
     fn expect_leader(&mut self, at: Position) {
         let (lab, since) = (self.lab, labsim::elapsed());
         let mut majority = connected_majority(lab);
-        let found = self.wait(for_declared_timeouts(STALEMATE_LIMIT_MS), |director| {
+        let found = self.wait(Awaited::Anything, for_declared_timeouts(STALEMATE_LIMIT_MS), |director| {
             majority.take_if(|majority| !is_judgeable(director) || !reach_each_other(lab, majority));
             let leads = |server| lab.status(server).is_some_and(|(_, leads)| leads);
             (0..lab.count()).find(|server| is_linked_to_majority(lab, *server) && leads(*server))
@@ -257,7 +262,7 @@ impl<'a> Player<'a> {
         }
         self.director.writers.push(client);
         self.set_client_links();
-        self.wait(for_declared_timeouts(NEXT_LIMIT_MS), |director| {
+        self.wait(Awaited::Anything, for_declared_timeouts(NEXT_LIMIT_MS), |director| {
             let is_heard = || director.injector.with_script(|state| state.heard_clients.contains(&number));
             (is_done.load(Ordering::Relaxed) || only.is_some() && is_heard()).then_some(())
         });

@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 
 use labsim::time::Duration;
-use scenario_file::{Action, Repeat, Step};
+use scenario_file::{Repeat, Step};
 
 use super::super::director::{Director, Leader};
 use super::super::script_state::Ballots;
@@ -119,7 +119,7 @@ fn declared(ms: u64) -> Duration {
 pub(super) fn is_judgeable(director: &Director<'_>) -> bool {
     let has_standing_fault = director.injector.with_script(|state| {
         state.armed.iter().any(|step| matches!(state.script.steps[*step], Step::On(Repeat::Always, ..)))
-            || state.script.actions().any(|action| matches!(action, Action::Drift(..)))
+            || state.has_drift
     });
     !has_standing_fault && director.lab.has_fixed_members()
 }

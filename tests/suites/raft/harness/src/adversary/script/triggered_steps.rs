@@ -31,6 +31,7 @@ impl Injector {
                 }
             }
         }
+        self.wake_up.announce();
         if lacks_player {
             lab.allow_other_restarts();
             let (lab, injector) = (lab.clone(), self.shared());
