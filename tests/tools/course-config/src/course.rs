@@ -74,6 +74,14 @@ pub struct Seeds {
     pub tests: BTreeMap<String, NonZeroU32>,
 }
 
+impl Seeds {
+    /// Returns the number of seeds of the course's test with this name.
+    pub fn of(&self, test: &str) -> u64 {
+        let is_generated = ["adversary_", "swarm_"].iter().any(|start| test.starts_with(start));
+        self.tests.get(test).unwrap_or(if is_generated { &self.adversary } else { &self.default }).get().into()
+    }
+}
+
 /// What a hand-in, which is the `src` of each crate that a student writes, may use and contain.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -306,7 +314,9 @@ impl Course {
                 return Err(format!("part {name} needs `{needed}`, which is not a part above it"));
             }
         }
-        match self.seeds.tests.keys().find(|test| !self.parts.iter().any(|part| part.tests.contains_key(*test))) {
+        // The seeds of a dropped part may stay in the file.
+        let known_parts = || self.parts.iter().chain(self.labs.iter().flat_map(|lab| &lab.parts));
+        match self.seeds.tests.keys().find(|test| !known_parts().any(|part| part.tests.contains_key(*test))) {
             Some(test) => Err(format!("`[seeds]` names the test `{test}`, which no part lists")),
             None => Ok(()),
         }
@@ -362,6 +372,13 @@ mod tests {
         assert_eq!(names(&course), ["2a", "mr"]);
         let part = &course.parts[1];
         assert_eq!((part.optional, &*part.title, part.tests["a_mr"], part.tests["b_mr"]), (true, "t", 7, 2));
+    }
+
+    #[test]
+    fn a_dropped_part_may_keep_its_seeds() {
+        let seeds = "[seeds]\ndefault = 1\nadversary = 1\ntests = { a_2b = 7 }";
+        let course = with_labs(&format!("version = 2\npart = [{{ name = '2b', dropped = true }}]\n{seeds}"));
+        assert_eq!(names(&course), ["2a", "mr"]);
     }
 
     #[test]

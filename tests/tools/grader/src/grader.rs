@@ -1,6 +1,6 @@
 //! Grades one hand-in: compiles as much of it as compiles, runs the tests of those parts, and says what went wrong.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -83,6 +83,8 @@ pub(crate) struct Build<'a> {
     pub(crate) compiler_messages: String,
     /// The CPU time of the attempts that have failed.
     wasted_cpu: Duration,
+    /// How many seconds the runs of each test have taken in the latest sweep.
+    pub(crate) test_seconds: BTreeMap<String, f64>,
 }
 
 impl MachineOptions {
@@ -164,6 +166,7 @@ impl Grader {
             sources: Files::new(),
             compiler_messages: String::new(),
             wasted_cpu: Duration::ZERO,
+            test_seconds: BTreeMap::new(),
         };
         let Contents { files, notes, advice, is_guessed } = match contents {
             Ok(contents) => contents,
@@ -310,6 +313,7 @@ impl Grader {
             Some(program) => self.sweep(program, &build.runnable, assignment, searches, deadline, &mut problems)?,
             None => Sweep::default(),
         };
+        build.test_seconds = std::mem::take(&mut sweep.test_seconds);
         if sweep.is_out_of_time {
             problems
                 .push((Status::Hangs, "the time limit was reached, and the runs after it count as failed".to_owned()));

@@ -22,6 +22,8 @@ pub(crate) struct Sweep {
     pub(crate) is_out_of_time: bool,
     /// The number of runs to which the machine has given no result.
     pub(crate) unknown_runs: u64,
+    /// How many seconds the runs of each test have taken.
+    pub(crate) test_seconds: BTreeMap<String, f64>,
 }
 
 #[derive(Deserialize)]
@@ -75,6 +77,7 @@ impl Sweep {
             "fail" => test.failed += 1,
             _ => self.unknown_runs += 1,
         }
+        *self.test_seconds.entry(run.test.clone()).or_default() += run.wall_us.unwrap_or(0) as f64 / 1e6;
         let failure = (run.verdict == "fail").then_some(&run.finding);
         if let Some(finding) =
             failure.filter(|finding| worst_classes.get(&run.test).is_none_or(|worst| finding.class < *worst))

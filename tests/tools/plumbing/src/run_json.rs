@@ -27,6 +27,8 @@ pub struct Run {
     pub warnings: Vec<Finding>,
     /// Present if the run has broken a safety rule that limits the part only with harm.
     pub continuation: Option<IgnoredAny>,
+    /// How long the run has taken, in microseconds.
+    pub wall_us: Option<u64>,
 }
 
 /// The keys of a failure or a warning that the tools read.

@@ -51,9 +51,7 @@ impl Workspace {
 
     /// Returns the number of seeds that a graded run gives the test with this name.
     pub(crate) fn graded_seeds(&self, test: &str) -> u64 {
-        let seeds = &self.course.seeds;
-        let is_adversary = ["adversary_", "swarm_"].iter().any(|start| test.starts_with(start));
-        seeds.tests.get(test).unwrap_or(if is_adversary { &seeds.adversary } else { &seeds.default }).get().into()
+        self.course.seeds.of(test)
     }
 
     /// Returns the folders of the crates that the student writes.

@@ -60,7 +60,7 @@ pub(super) struct RunCommand {
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
     /// Run each test with the seeds 0..N, or A..B, where the end is excluded; `A..` is the default number of seeds,
-    /// from A on [default: 20, and 40 for adversary tests]
+    /// from A on [default: the numbers in tests/course.toml]
     #[arg(long, value_name = "N or A..B", value_parser = Seeds::parse, allow_negative_numbers = true)]
     seeds: Option<Seeds>,
     /// Make only share I of N of the runs, on one of several machines; `cargo lab report` joins the shards

@@ -21,7 +21,7 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// The time after the start of `lab run` during which its progress bar stays at zero.
+/// The time after the start of `lab run` during which its progress bar stays at zero, and no red run is announced.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
 /// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
@@ -169,6 +169,7 @@ impl Sweep {
         let bar = &progress.bar;
         let mut after = Aftermath::default();
         let mut reported = BTreeSet::new();
+        let mut owes_first_error = !json && !style.is_verbose;
 
         // The current run of each worker: if a sweep is killed, these are on the screen.
         let mut at_work = BTreeMap::new();
@@ -218,6 +219,15 @@ impl Sweep {
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
             }
+            // A sweep that soon ends has its report early enough.
+            let is_long = begun.elapsed() > BAR_AFTER && card.total().runs < all_runs;
+            if is_long
+                && owes_first_error
+                && let Some(error) = mistakes.first_error()
+            {
+                bar.suspend(|| eprintln!("{error}"));
+                owes_first_error = false;
+            }
             progress.remind(|| {
                 format!("{} of {all_runs} runs are made, {} failed", card.total().runs, card.total().failed)
             });
@@ -225,6 +235,11 @@ impl Sweep {
         };
         let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
         let mut pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
+        // Programs that read the lines of `--json` find the runs of each test together. So does the check of determinism,
+        // which compares a process that has just run the test with a process that has not.
+        if !json && plan.mode != Mode::Twice {
+            *jobs = jobs.likeliest_first();
+        }
         let fault = pool.sweep(jobs, fail_fast, begins, each).err();
         drop(pool);
         *wall += begun.elapsed();

@@ -150,6 +150,12 @@ impl Mistakes {
         })
     }
 
+    /// Formats the first error briefly, for a sweep that goes on. Returns `None` if there is no error yet.
+    pub(crate) fn first_error(&self) -> Option<String> {
+        let error = self.0.iter().find(|mistake| !mistake.is_warning)?;
+        Some(error.brief() + "  = note: the other runs go on; Ctrl-C stops them\n")
+    }
+
     /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
     pub(crate) fn keep_warnings(&mut self) {
         self.0.retain(|mistake| mistake.is_warning);
@@ -419,6 +425,16 @@ mod tests {
         let text = rendered(mistakes);
         assert_eq!(text.matches("= report: ").count(), 1, "{text}");
         assert!(codes.iter().all(|code| text.contains(code.name()) && text.contains(&code.reason()[..30])), "{text}");
+    }
+
+    #[test]
+    fn the_first_error_is_announced_with_its_command_and_a_warning_is_not() {
+        let mut mistakes = Mistakes::default();
+        mistakes.add(run(0, 3, None, vec![finding(Code::WaitUnderLock, 7)]));
+        assert_eq!(mistakes.first_error(), None);
+        mistakes.add(run(1, 4, Some(finding(Code::TwoLeaders, 1)), Vec::new()));
+        let text = mistakes.first_error().unwrap();
+        assert!(text.starts_with("error[two-leaders]") && text.contains("--seed 4\n"), "{text}");
     }
 
     #[test]

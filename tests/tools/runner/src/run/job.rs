@@ -1,5 +1,6 @@
 //! Defines what is to be run: a test case, a job (a test case with a seed), and a list of jobs.
 
+use std::cmp::Reverse;
 use std::fmt;
 
 use grading::suites::{LabTest, Registry, Setup};
@@ -163,8 +164,7 @@ impl fmt::Display for Job {
     }
 }
 
-/// A list of jobs: all seeds of one test, then all seeds of the next test. It stores ranges of seeds, so it may list more
-/// jobs than would fit in memory.
+/// An ordered list of jobs. It stores ranges of seeds, so it may list more jobs than would fit in memory.
 #[derive(Clone, Debug, Default)]
 pub struct Jobs {
     /// The seed range of each test case, with the number of jobs that come before that range.
@@ -183,6 +183,24 @@ impl Jobs {
             jobs.ranges.push((jobs.len(), case, seeds));
         }
         jobs
+    }
+
+    /// Reorders the jobs so that a red run comes early. Most mistakes show under the first seed of some test, so these runs
+    /// come first. Then each part continues with the tests to which the course gives most seeds, since they find the rare
+    /// mistakes. A list with steps of a handout keeps its order, because each step builds on the steps before it.
+    pub(crate) fn likeliest_first(&self) -> Self {
+        if self.ranges.iter().any(|(_, case, _)| case.test.handout_step().is_some()) {
+            return self.clone();
+        }
+        let (mut firsts, mut rests) = (Vec::new(), Vec::new());
+        for (_, case, seeds) in &self.ranges {
+            firsts.push((*case, SeedRange::only(seeds.first)));
+            rests.push((*case, SeedRange { first: seeds.first.saturating_add(1), ..*seeds }));
+        }
+        for part in rests.chunk_by_mut(|(one, _), (other, _)| one.test.part.name == other.test.part.name) {
+            part.sort_by_key(|(case, _)| Reverse(case.test.seeds()));
+        }
+        Self { is_graded: self.is_graded, ..Self::new(firsts.into_iter().chain(rests), self.strictness) }
     }
 
     /// Returns the number of jobs.
@@ -211,5 +229,30 @@ impl Jobs {
     /// Iterates over the jobs in order.
     pub fn iter(&self) -> impl Iterator<Item = Job> {
         (0..).map_while(|index| self.get(index))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn likeliest_first(tests: &[&str]) -> Vec<String> {
+        let registry = Registry::labs();
+        let range = |name: &&str| (TestCase::find(&registry, name).unwrap(), SeedRange { first: 7, end: 9 });
+        let jobs = Jobs::new(tests.iter().map(range), Strictness::Lenient).likeliest_first();
+        jobs.iter().map(|job| format!("{} {}", job.case, job.seed)).collect()
+    }
+
+    #[test]
+    fn each_test_has_its_first_seed_and_then_each_part_begins_with_its_generated_tests() {
+        let jobs = likeliest_first(&["reelection_2a", "swarm_2a", "swarm_2b"]);
+        let firsts = ["reelection_2a 7", "swarm_2a 7", "swarm_2b 7"];
+        assert_eq!(jobs, [firsts, ["swarm_2a 8", "reelection_2a 8", "swarm_2b 8"]].concat());
+    }
+
+    #[test]
+    fn steps_keep_their_order() {
+        let jobs = likeliest_first(&["step_leads_2a", "swarm_2a"]);
+        assert_eq!(jobs, ["step_leads_2a 7", "step_leads_2a 8", "swarm_2a 7", "swarm_2a 8"]);
     }
 }

@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use super::results_file::{self, Outcome};
-use super::schedule::Schedule;
+use super::schedule::{self, Schedule};
 use super::{SECRET, SETTINGS, Settings, WORKSPACE};
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade};
@@ -126,7 +126,8 @@ impl Autograder {
         let left = deadline.saturating_duration_since(Instant::now());
         let fitting = (left * 2 / 3).div_duration_f64(start.elapsed()) as u64;
         if fitting.min(most) > 1 && grade.status != Status::Hangs {
-            let more = if fitting >= most { usual } else { self.grader.assignment(0, Some(fitting.min(least))) };
+            let needed = self.settings.seed_count.unwrap_or_else(|| schedule::mean_seeds(seeds, &build.test_seconds));
+            let more = if fitting >= needed { usual } else { self.grader.assignment(0, Some(fitting.min(least))) };
             let more_grade = self.sweep(build, TITLE, &more, Searches::Made, deadline)?;
             // If the deadline has only cut a search short, all runs are there.
             if Instant::now() < deadline || more_grade.status == Status::Graded {

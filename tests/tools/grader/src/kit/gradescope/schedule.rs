@@ -1,8 +1,9 @@
 //! Divides the time of an autograder, and estimates whether that time is enough.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use course_config::Course;
+use course_config::{Course, Seeds};
 
 /// The number of seeds for which a lab states the CPU-seconds of its parts.
 const COSTED_SEEDS: u64 = 20;
@@ -48,6 +49,12 @@ impl Schedule {
     }
 }
 
+/// Returns how many times a graded run is longer than one seed of each test, which has taken `test_seconds`.
+pub(super) fn mean_seeds(seeds: &Seeds, test_seconds: &BTreeMap<String, f64>) -> u64 {
+    let graded: f64 = test_seconds.iter().map(|(test, seconds)| seeds.of(test) as f64 * seconds).sum();
+    (graded / test_seconds.values().sum::<f64>()).ceil() as u64
+}
+
 /// Returns a warning if a right hand-in could lose points for lack of time.
 pub(super) fn warning(timeout_minutes: u32, course: &Course, parts: &[String], seed_count: u64) -> Option<String> {
     let cost_of = |name: &String| course.part(name).and_then(|part| part.cpu_seconds).unwrap_or(OTHER_PART_COST);
@@ -60,9 +67,22 @@ pub(super) fn warning(timeout_minutes: u32, course: &Course, parts: &[String], s
         None => "grade fewer --parts or --seeds".to_owned(),
     };
     Some(format!(
-        "a time-out of {timeout_minutes} minutes is too short with half a CPU: the graded runs take about {} \
+        "a time-out of {timeout_minutes} minutes is too short with half a CPU: the graded runs may take {} \
          CPU-seconds, and a run that is not done in time counts as failed; {advice}, or choose a larger container on \
          Gradescope",
         cpu.as_secs()
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_seeds_of_a_slow_test_weigh_more() {
+        let text = b"[seeds]\ndefault = 20\nadversary = 100\ntests = { reliable_churn_2c = 5 }";
+        let seeds = Course::parse(Some(text), Vec::new()).unwrap().seeds;
+        let times = [("reliable_churn_2c", 8.0), ("persist1_2c", 1.0), ("swarm_2c", 1.0)];
+        assert_eq!(mean_seeds(&seeds, &times.map(|(test, seconds)| (test.to_owned(), seconds)).into()), 16);
+    }
 }

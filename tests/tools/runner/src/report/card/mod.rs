@@ -191,7 +191,7 @@ impl Card {
         let position = |case: &TestCase| order.iter().position(|test| test.name == case.test.name && case.is_whole());
         let mut rows =
             Vec::from_iter(self.rows.iter().filter_map(|(name, row)| Some((TestCase::find(registry, name)?, row))));
-        rows.sort_by_key(|(case, _)| position(case).unwrap_or(usize::MAX));
+        rows.sort_by_cached_key(|(case, _)| position(case).unwrap_or(usize::MAX));
         rows
     }
 

@@ -22,8 +22,8 @@ const WASTED_TIME_MIN: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct FailFast {
     is_disabled: bool,
-    /// The current test, and how many of its latest runs in a row had to be stopped.
-    streak: Option<(String, u32)>,
+    /// For each test, how many of its latest runs in a row had to be stopped.
+    streaks: BTreeMap<String, u32>,
     /// The tests that hung so often that their remaining seeds are skipped. Each has the kind of its last failure, and
     /// whether the user has been told of the skipping.
     given_up: BTreeMap<String, (Kind, bool)>,
@@ -47,10 +47,10 @@ impl FailFast {
     /// Counts one run of `test` towards the hangs in a row after which its other seeds are skipped. `stopped` is the
     /// kind of failure if the run hung, and `None`, which resets the count, if it did not.
     pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
-        let before = self.streak.take().filter(|(last, _)| last == test).map_or(0, |(_, count)| count);
+        let before = self.streaks.remove(test).unwrap_or(0);
         match stopped {
             Some(kind) if before + 1 == STOPPED_MAX => _ = self.given_up.insert(test.to_owned(), (kind, false)),
-            Some(_) => self.streak = Some((test.to_owned(), before + 1)),
+            Some(_) => _ = self.streaks.insert(test.to_owned(), before + 1),
             None => {}
         }
     }
@@ -111,6 +111,16 @@ mod tests {
             let is_tried = |run: &Run| (!fail_fast.has_given_up(run.job)).then(|| fail_fast.learn(run)).is_some();
             assert_eq!(runs.chars().map(run).take_while(is_tried).count(), expected, "{runs}");
         }
+    }
+
+    #[test]
+    fn runs_of_other_tests_do_not_break_a_row() {
+        let mut fail_fast = FailFast::default();
+        for _ in 0..STOPPED_MAX {
+            fail_fast.learn(&run('s'));
+            fail_fast.learn_of("backup_2b", None);
+        }
+        assert!(fail_fast.has_given_up(run('.').job));
     }
 
     #[test]
