@@ -32,7 +32,7 @@ impl Core {
     }
 
     pub(crate) fn resume(&self, life: Life) {
-        self.schedule.borrow_mut().thaw(life);
+        self.schedule.borrow_mut().thaw(life, self.now.get());
         self.mix(RESUMED | u64::from(life.number));
     }
 
@@ -68,11 +68,12 @@ impl Schedule {
         ready.retain(|slot| slots[slot as usize].status == Status::Ready);
     }
 
-    fn thaw(&mut self, life: Life) {
+    fn thaw(&mut self, life: Life, now: u64) {
         self.paused.retain(|paused| *paused != life);
         let Schedule { slots, ready, .. } = self;
-        for (number, slot) in (0..).zip(slots) {
-            if slot.life == Some(life) && slot.status == Status::Paused {
+        for (number, slot) in (0..).zip(slots).filter(|(_, slot)| slot.life == Some(life)) {
+            slot.resumed_at = now;
+            if slot.status == Status::Paused {
                 slot.status = Status::Ready;
                 ready.push(number, ready.rank(&mut slot.scheduling, &mut slot.draws));
             }

@@ -118,6 +118,8 @@ pub(super) struct Slot {
     pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
+    /// When the thread's node was last resumed after a pause. A value from the slot's former thread is below `since`.
+    pub(super) resumed_at: u64,
     /// Whether the thread's current wait has no time-out, so that only another thread can end it.
     pub(super) waits_for_ever: bool,
     /// Whether the detector of missed notifications (`check_waits`) has woken the thread, only so that it evaluates its
@@ -195,6 +197,7 @@ impl Slot {
             why: WaitKind::Ready,
             place,
             since: 0,
+            resumed_at: 0,
             waits_for_ever: false,
             woken_to_check: false,
             timed_out: false,

@@ -51,17 +51,19 @@ impl Core {
                     continue;
                 }
                 let waited = now - thread.since;
+                // During a pause, no other thread of the node could end this wait.
+                let waited_awake = now - thread.since.max(thread.resumed_at);
                 let too_long = match thread.why {
                     WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
                         let mut is_slow = || {
                             slow_locks.contains(&lock)
                                 || self.has_slow_holder(slot, stuck_after) && slow_locks.insert(lock)
                         };
-                        waited >= wait_limit
-                            || waited >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
+                        waited_awake >= wait_limit
+                            || waited_awake >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
                     }
                     WaitKind::Failed => false,
-                    _ => waited >= wait_limit,
+                    _ => waited_awake >= wait_limit,
                 };
                 if too_long {
                     stuck = Some((slot, waited));
@@ -127,8 +129,8 @@ impl Core {
         let last = *self.involved(slot).last().expect("the chain begins with `slot`");
         let holder = &self.schedule.borrow().slots[last as usize];
         let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != WaitKind::World;
-        !is_blocked
-            || !matches!(holder.why, WaitKind::Lock(_)) && self.now.get() - holder.since < SLOW_HOLDER * stuck_after
+        let blocked_for = self.now.get() - holder.since.max(holder.resumed_at);
+        !is_blocked || !matches!(holder.why, WaitKind::Lock(_)) && blocked_for < SLOW_HOLDER * stuck_after
     }
 
     /// Returns true if the run has failed or is ending for another reason, so that the calling thread should not go on.

@@ -366,3 +366,36 @@ fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
     }
     assert_eq!(hashes.len(), 200);
 }
+
+/// Pauses a node for 20 s while one of its threads waits for a lock. After the pause the holder syncs for `rest`.
+fn wait_for_a_lock_across_a_pause(rest: std::time::Duration) -> Result<(), FailureKind> {
+    let outcome = simulate(Config::seed(1), move || {
+        let node = Node::new("worker");
+        let lock = Arc::new(Mutex::new(()));
+        let same_lock = Arc::clone(&lock);
+        node.disk().set_sync_delay(rest..rest + MS);
+        let waiter = node.spawn("waiter", move || {
+            thread::sleep(MS);
+            drop(same_lock.lock());
+        });
+        node.spawn("holder", move || {
+            let _held = lock.lock();
+            labsim::sync::brief_wait(|| thread::sleep(10 * MS));
+            node.disk().save(vec![1], Vec::new());
+        });
+        thread::sleep(5 * MS);
+        node.pause();
+        thread::sleep(20_000 * MS);
+        node.resume();
+        while !waiter.is_finished() {
+            thread::sleep(100 * MS);
+        }
+    });
+    outcome.result.map_err(|failure| failure.kind)
+}
+
+#[test]
+fn a_pause_does_not_count_as_time_spent_waiting_for_a_lock() {
+    assert_eq!(wait_for_a_lock_across_a_pause(2000 * MS), Ok(()));
+    assert_eq!(wait_for_a_lock_across_a_pause(8000 * MS), Err(FailureKind::Stuck));
+}
