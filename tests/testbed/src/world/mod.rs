@@ -41,7 +41,7 @@ use crate::events;
 use crate::finding_log::FindingLog;
 use crate::topology::Topology;
 
-/// The time limit of every test, in simulated time, or in real time when the test runs on OS threads.
+/// The time limit of a test whose lab states no other limit. It is simulated time, or real time on OS threads.
 pub const TIME_LIMIT: Duration = Duration::from_secs(120);
 
 /// How thoroughly the watchers check the rules during a run: not at all, with spot checks of what servers have
@@ -93,6 +93,7 @@ struct TestbedState {
     is_disturbed: AtomicBool,
     /// True once a scenario file has added a step to the test, and may restart a server that the test has crashed.
     has_other_restarts: AtomicBool,
+    time_limit: Mutex<Duration>,
     log: RunLog,
 }
 
@@ -131,6 +132,7 @@ impl Testbed {
             is_reliable,
             is_disturbed: AtomicBool::new(false),
             has_other_restarts: AtomicBool::new(false),
+            time_limit: Mutex::new(TIME_LIMIT),
             log,
         };
         Self { state: Arc::new(state), scope: None }
@@ -207,6 +209,12 @@ impl Testbed {
     #[doc(hidden)]
     pub fn allow_other_restarts(&self) {
         self.state.has_other_restarts.store(true, Ordering::Relaxed);
+    }
+
+    /// Tells the testbed when the simulator will end the run.
+    #[doc(hidden)]
+    pub fn set_time_limit(&self, limit: Duration) {
+        *self.state.time_limit.lock() = limit;
     }
 
     /// Returns the number of a new fault rule, from 1 on.

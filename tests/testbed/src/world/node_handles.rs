@@ -6,7 +6,7 @@ use labsim::node::Node;
 use labsim::time::Duration;
 
 use super::group::server_id;
-use super::{Group, TIME_LIMIT, Testbed, WeakTestbed};
+use super::{Group, Testbed, WeakTestbed};
 use crate::check::{Code, Finding};
 use crate::topology::Topology;
 
@@ -108,9 +108,10 @@ impl Testbed {
     pub fn join_client<T>(&self, client: ClientHandle<T>) -> T {
         let since = labsim::elapsed();
         let name = client.node.name();
+        let limit = *self.state.time_limit.lock();
         self.wait_for(client, || {
-            if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
-                let message = format!("the run ends at {} s, and client {name} is not done", TIME_LIMIT.as_secs());
+            if labsim::elapsed() + 2 * CHECK_INTERVAL >= limit {
+                let message = format!("the run ends at {} s, and client {name} is not done", limit.as_secs());
                 self.end(Finding::quoting(Code::TestFails, message).waited_since(since));
             }
         })

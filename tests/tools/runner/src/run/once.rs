@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding};
-use grading::harness::{RunArtifacts, Setup, TIME_LIMIT, Watching};
+use grading::harness::{RunArtifacts, Setup, Watching};
 use grading::student::STUDENTS;
 use grading::suites::RunLimits;
 use grading::watch::FindingLog;
@@ -170,7 +170,8 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
 }
 
 fn config(job: Job, options: RunOptions<'_>) -> Config {
-    let RunLimits { cpu: cpu_limit, busy_steps, .. } = job.case.test.limits(job.case.setup().under(job.seed).service);
+    let RunLimits { cpu: cpu_limit, busy_steps, time, .. } =
+        job.case.test.limits(job.case.setup().under(job.seed).service);
     // The tests of this limit set the variable, so that they need not wait for the default.
     let cpu_limit =
         variable("LAB_CPU_LIMIT_MS").and_then(|ms| ms.parse().ok()).map_or(cpu_limit, Duration::from_millis);
@@ -184,7 +185,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         trace: options.trace,
         record: options.record,
         stacks: variable("LAB_STACKS").is_some_and(|value| value != "0"),
-        time_limit: options.trial.map_or(TIME_LIMIT, |trial| trial.time_limit.min(TIME_LIMIT)),
+        time_limit: options.trial.map_or(time, |trial| trial.time_limit.min(time)),
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits
     }

@@ -22,6 +22,7 @@ impl LabTest {
             labsim::environment::set(own);
         }
         let lab = self.lab(setup, artifacts);
+        lab.set_time_limit(self.limits(setup.service).time);
         // A scenario file names only the servers of a test's setup, so a page must not offer one for other servers.
         if lab.count() > 0 {
             script::record_call_numbers(&lab);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grading::harness::TIME_LIMIT;
+use grading::suites::RunLimits;
 
 use crate::run::Mode;
 
@@ -32,7 +32,7 @@ impl Limits {
             // In `Mode::Twice`, each of the two runs has this time.
             Mode::Simulated | Mode::Recorded | Mode::Twice => self.wall,
             // Such a run has its own limit on the same clock, and must be able to reach it.
-            Mode::Real => TIME_LIMIT + self.wall,
+            Mode::Real => RunLimits::longest_time() + self.wall,
         }
     }
 }
@@ -50,7 +50,7 @@ mod tests {
     #[test]
     fn a_run_in_real_time_reaches_its_own_limit_first() {
         let limits = Limits::default();
-        assert!(limits.wall_of(Mode::Real) > TIME_LIMIT + Duration::from_secs(30));
+        assert!(limits.wall_of(Mode::Real) > RunLimits::USUAL.time + Duration::from_secs(30));
         assert_eq!(limits.wall_of(Mode::Simulated), Duration::from_secs(60));
     }
 }
