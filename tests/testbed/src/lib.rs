@@ -39,7 +39,7 @@ mod world;
 pub use self::actor::{Actor, Inbox};
 pub use self::check::{Code, CodeDefinition, Finding};
 pub use self::clients::{Client, Clients, keeps_call, takes_part};
-pub use self::events::narrate;
+pub use self::events::{narrate, narrate_as};
 pub use self::fault_rule::{Fault, FaultRule, InjectedRule, Leg, MessageId, Messages};
 pub use self::finding_log::report;
 pub use self::history::{History, Operation, Return};

@@ -1,7 +1,8 @@
 //! Tells a failure that spans several groups, from events that carry their own sentences.
 //!
 //! A lab's watcher knows which of its events have led to a finding. It
-//! gives each event a `narration`, and cites the events by their times. A client's call is cited by its start.
+//! gives each event a `narration`, and cites the events by their times. A client's call is cited by its start, or by
+//! its return if the testbed's `Clients` have recorded it.
 //!
 //! That watcher sees only messages. So the story adds where a Raft server with the wrong answer has its state from. For that,
 //! an event may name the Raft `group` that has executed a command, and the kind of that command as its `step`.
@@ -122,15 +123,22 @@ fn narrated(event: &Event) -> Option<Step> {
     Some(stepped(event, event.text_of("narration")?))
 }
 
-/// Describes the call that begins with the event `invoke`, at its result if it has one.
-fn call(record: &Record, invoke: &Event) -> Option<Step> {
+/// Describes the call that begins or ends with the event `cited`, at its result if it has one.
+fn call(record: &Record, cited: &Event) -> Option<Step> {
+    let invoke = match call_results::reply_of_any_service(cited) {
+        Some(_) => record.events.iter().find(|event| cited.number_of("invoke") == Some(event.number))?,
+        None => cited,
+    };
     let client = invoke.number_of("client").filter(|_| invoke.kind == "invoke")?;
     let what = shortened(invoke.text_of("what")?, CALL_CHARS_MAX);
     let is_result = |event: &&Event| event.kind == "result" && event.number_of("invoke") == Some(invoke.number);
     let Some(result) = record.events.iter().find(is_result) else {
         return Some(stepped(invoke, format!("C{client} calls {what}")));
     };
-    let value = call_results::quoted_value(result).map_or_else(String::new, |value| format!(" {}", end_of(&value)));
+    let value = match call_results::reply_of_any_service(result) {
+        Some(reply) => format!(" {}", shortened(reply, CALL_CHARS_MAX)),
+        None => call_results::quoted_value(result).map_or_else(String::new, |value| format!(" {}", end_of(&value))),
+    };
     let (seconds, millis) = (invoke.at.as_secs(), invoke.at.subsec_millis());
     Some(stepped(result, format!("C{client}'s {what}, called at {seconds}.{millis:03}, returns{value}")))
 }

@@ -19,3 +19,9 @@ pub(crate) fn quoted_value(result: &Event) -> Option<String> {
     }
     Some(result.text_of("outcome")?.strip_prefix("Value(Some(")?.strip_suffix("))")?.to_owned())
 }
+
+/// Returns the reply in the words of its lab, if `event` is the result of a call that is not a key-value clerk's.
+pub(crate) fn reply_of_any_service(event: &Event) -> Option<&str> {
+    let outcome = event.text_of("outcome").filter(|_| event.kind == "result" && event.field("ending").is_none())?;
+    (outcome != "Done" && !outcome.starts_with("Value(")).then_some(outcome)
+}
