@@ -6,6 +6,10 @@
 #[rustfmt::skip]
 use kv_tests as _;
 #[rustfmt::skip]
+use mapreduce_checks as _;
+#[rustfmt::skip]
+use paxos_checks as _;
+#[rustfmt::skip]
 use raft_tests as _;
 #[rustfmt::skip]
 use shard_adapter as _;

@@ -20,5 +20,7 @@ pub const PARTS: &[Part] = &[
     Part { name: "4a", title: "moving shards" },
     Part { name: "4b", title: "a controller fails" },
     Part { name: "4c", title: "several controllers" },
+    Part { name: "mr", title: "MapReduce" },
+    Part { name: "px", title: "Paxos for each key" },
     Part { name: "tk", title: "a ticket server" },
 ];

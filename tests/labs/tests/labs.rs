@@ -1401,6 +1401,265 @@ fn step_late_controller_4c() {
 }
 
 #[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn adversary_mr() {
+    cargo_test("adversary_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn crashes_mr() {
+    cargo_test("crashes_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn early_exit_mr() {
+    cargo_test("early_exit_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn late_workers_mr() {
+    cargo_test("late_workers_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn lossy_mr() {
+    cargo_test("lossy_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn no_needless_work_mr() {
+    cargo_test("no_needless_work_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn odd_input_mr() {
+    cargo_test("odd_input_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn parallel_mr() {
+    cargo_test("parallel_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn word_count_mr() {
+    cargo_test("word_count_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_asks_mr() {
+    cargo_test("step_asks_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_one_map_mr() {
+    cargo_test("step_one_map_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_one_job_mr() {
+    cargo_test("step_one_job_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_many_partitions_mr() {
+    cargo_test("step_many_partitions_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_waits_for_maps_mr() {
+    cargo_test("step_waits_for_maps_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_exits_mr() {
+    cargo_test("step_exits_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_reassigns_mr() {
+    cargo_test("step_reassigns_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_half_written_mr() {
+    cargo_test("step_half_written_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_late_report_mr() {
+    cargo_test("step_late_report_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn step_lost_reply_mr() {
+    cargo_test("step_lost_reply_mr");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn adversary_px() {
+    cargo_test("adversary_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn basic_px() {
+    cargo_test("basic_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn duel_px() {
+    cargo_test("duel_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn half_accepted_px() {
+    cargo_test("half_accepted_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn minority_down_px() {
+    cargo_test("minority_down_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn no_majority_px() {
+    cargo_test("no_majority_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn racing_puts_px() {
+    cargo_test("racing_puts_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn restarts_px() {
+    cargo_test("restarts_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_promise_px() {
+    cargo_test("step_promise_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_accept_px() {
+    cargo_test("step_accept_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_refuse_px() {
+    cargo_test("step_refuse_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_restart_px() {
+    cargo_test("step_restart_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_create_px() {
+    cargo_test("step_create_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_majority_px() {
+    cargo_test("step_majority_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_outbid_px() {
+    cargo_test("step_outbid_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_highest_ballot_px() {
+    cargo_test("step_highest_ballot_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_write_back_px() {
+    cargo_test("step_write_back_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn step_maybe_px() {
+    cargo_test("step_maybe_px");
+}
+
+#[test]
 #[cfg(has_part = "tk")]
 #[cfg_attr(unwritten = "tk", ignore = "not written yet; `cargo test tk` runs it")]
 fn crashes_tk() {

@@ -1,0 +1,240 @@
+//! Plays a scenario: starts the coordinator, starts, wakes and replaces the workers, and waits for the end.
+//!
+//! The event `job` has the names of the `inputs`, and the number of `reduces`. The event `claim` says that `done` has
+//! returned true, or that a worker has returned `Ok`.
+
+use std::sync::{Arc, OnceLock};
+
+use labsim::node::Node;
+use labsim::record::{self, Value};
+use labsim::thread;
+use labsim::time::Duration;
+use mapreduce::Coordinator;
+use testbed::{CodeDefinition, Finding, Group, Testbed};
+
+use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY, JOB_NEVER_ENDS, WORKER_FAILS, WORKER_NEVER_RETURNS};
+use crate::faults::{PAUSE_MAX, Wake};
+use crate::ledger::{Ledger, SharedLedger, Worker, WorkerError, WorkerState};
+use crate::machine::{FAULTS_END, Machine, REPLACEMENT_DELAY};
+use crate::network;
+use crate::scenario::{Goal, Scenario};
+
+/// How long the job may take after the last fault, and how long a worker may outlive the coordinator.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// How long the coordinator goes on answering after `done` has returned true.
+const GRACE: Duration = Duration::from_secs(2);
+/// The interval at which `done` is called, and at which the director looks after the workers.
+const TICK: Duration = Duration::from_millis(200);
+/// A length that no run reaches, since one of the director's own limits comes first.
+pub(crate) const RUN_TIME_MAX: Duration =
+    FAULTS_END.saturating_add(PAUSE_MAX).saturating_add(PATIENCE.saturating_mul(3));
+/// The most characters that a report shows of a worker's error.
+const ERROR_CHARS_MAX: usize = 120;
+
+struct Director {
+    coordinator: Group,
+    ledger: SharedLedger,
+}
+
+/// Runs the student's coordinator and workers through a scenario.
+pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
+    scenario.faults = scenario.faults.into_iter().filter_map(|fault| fault.kept(testbed)).collect();
+    let goal = scenario.goal;
+    let director = Director::start(testbed, scenario);
+    director.wait_until(|ledger| ledger.done_at.is_some() || ledger.is_cut_short, Ledger::explain_endless_job);
+    if goal < Goal::Exit {
+        return;
+    }
+
+    let stop = labsim::elapsed() + GRACE;
+    director.wait_until(|_| labsim::elapsed() >= stop, |_| unreachable!("the grace is shorter than the patience"));
+    let stopped_at = testbed::narrate(|| "The test stops the coordinator".to_owned());
+    director.coordinator.stop(0);
+    let have_returned = |ledger: &Ledger| !ledger.workers.iter().any(Worker::is_alive);
+    director.wait_until(have_returned, |ledger| ledger.explain_endless_worker(stopped_at));
+    let warning = director.ledger.lock().check_unused_calls();
+    warning.into_iter().for_each(testbed::report);
+}
+
+impl Director {
+    fn start(testbed: &Testbed, scenario: Scenario) -> Self {
+        let inputs = Vec::from_iter(scenario.workload.inputs.iter().map(|input| input.name.clone()));
+        let reduces = scenario.workload.reduces;
+        let polls_done = scenario.goal >= Goal::Done;
+        let starts = scenario.starts.clone();
+        record::emit_as(record::Class::Milestone, "job", || {
+            vec![
+                ("inputs", Value::List(inputs.iter().cloned().map(Value::from).collect())),
+                ("reduces", reduces.into()),
+            ]
+        });
+
+        let ledger = SharedLedger::new(Ledger::new(scenario).into());
+        let methods = Arc::new(OnceLock::new());
+        let (shared, offered) = (Arc::clone(&ledger), Arc::clone(&methods));
+        let coordinator = testbed.only_group(1, move |host| {
+            let files = Machine { ledger: Arc::clone(&shared), node: host.node(), worker: None };
+            let coordinator = Coordinator::new(inputs.clone(), reduces, Arc::new(files));
+            let service = coordinator.service();
+            offered.get_or_init(|| Vec::from_iter(service.names()));
+            let ledger = Arc::clone(&shared);
+            thread::spawn("done", move || run_owner(&coordinator, polls_done, &ledger));
+            service
+        });
+        for (number, until) in starts.into_iter().enumerate() {
+            let worker = Worker::new(Node::new(format!("W{number}")), WorkerState::Down { until });
+            ledger.lock().workers.push(worker);
+        }
+        network::install(testbed, &ledger, coordinator.node(0), methods.get().cloned().unwrap_or_default());
+        Self { coordinator, ledger }
+    }
+
+    /// Looks after the workers until a condition holds. Ends the run if that takes too long after the last fault.
+    fn wait_until(&self, holds: impl Fn(&Ledger) -> bool, explain: impl Fn(&Ledger) -> Finding) {
+        let begun = labsim::elapsed();
+        loop {
+            let ledger = self.ledger.lock();
+            if holds(&ledger) {
+                return;
+            }
+            if labsim::elapsed() >= ledger.last_fault.unwrap_or_default().max(begun) + PATIENCE {
+                let finding = explain(&ledger);
+                drop(ledger);
+                self.coordinator.end(finding);
+            }
+            let workers = ledger.workers.len();
+            drop(ledger);
+            (0..workers).for_each(|worker| self.tend(worker));
+            record::quietly(|| thread::sleep(TICK));
+        }
+    }
+
+    /// Starts or wakes a worker if its time has come.
+    fn tend(&self, number: usize) {
+        let mut ledger = self.ledger.lock();
+        let is_done = ledger.done_at.is_some();
+        let worker = &mut ledger.workers[number];
+        let node = worker.node;
+        match &mut worker.state {
+            WorkerState::Down { until } if *until <= labsim::elapsed() && !is_done => {
+                *worker = Worker::new(node, WorkerState::Running);
+                drop(ledger);
+                if !node.is_up() {
+                    node.restart();
+                }
+                let end = self.coordinator.network().end(node, self.coordinator.node(0));
+                let machine = Arc::new(Machine { ledger: Arc::clone(&self.ledger), node, worker: Some(number) });
+                node.spawn("worker", move || run_worker(end, &machine, number));
+            }
+            WorkerState::Paused { until, pause } if *until <= labsim::elapsed() => {
+                let ends_alone = pause.ends_alone && !is_done;
+                worker.own_fault = pause.next.take().map(|next| *next);
+                worker.state = WorkerState::Running;
+                ledger.note_fault(|| format!("W{number} wakes up"));
+                let mut victims = Vec::new();
+                for other in ledger.workers.iter_mut().filter(|other| ends_alone && other.node != node) {
+                    other.state = WorkerState::Gone;
+                    victims.push(other.node);
+                }
+                drop(ledger);
+                victims.into_iter().for_each(Node::crash);
+                node.resume();
+            }
+            // On OS threads a pause may begin just after the director has ended it.
+            WorkerState::Running if !labsim::is_simulated() => node.resume(),
+            _ => {}
+        }
+    }
+}
+
+/// Calls `done` until it returns true, and keeps the coordinator from being dropped until its node is stopped.
+fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, ledger: &SharedLedger) {
+    if polls_done {
+        while !coordinator.done() {
+            record::quietly(|| thread::sleep(TICK));
+        }
+        let at = judge_claim(ledger, "`done` returns true", DONE_TOO_EARLY);
+        let mut ledger = ledger.lock();
+        ledger.done_at = Some(at);
+        ledger.end_pauses(Wake::Done);
+    }
+    record::quietly(|| thread::sleep(RUN_TIME_MAX));
+}
+
+/// Runs the student's worker, and judges its result. The worker's other threads end with it, as those of a process do.
+fn run_worker(coordinator: labrpc::ClientEnd, machine: &Arc<Machine>, number: usize) {
+    let result = mapreduce::worker(coordinator, Arc::clone(machine) as _, Arc::clone(machine) as _);
+    match result.map_err(|error| error.to_string()) {
+        Ok(()) => {
+            judge_claim(&machine.ledger, &format!("W{number} returns Ok"), EXIT_TOO_EARLY);
+            machine.ledger.lock().workers[number].state = WorkerState::Gone;
+        }
+        Err(error) => {
+            let finding = machine.ledger.lock().note_error(number, &error);
+            finding.into_iter().for_each(testbed::report);
+        }
+    }
+    machine.node.crash();
+}
+
+fn judge_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) -> Duration {
+    let at = testbed::narrate_as("claim", || claim.to_owned(), || vec![("is_highlight", true.into())]);
+    let finding = ledger.lock().check_claim(claim, at, too_early);
+    finding.into_iter().for_each(testbed::report);
+    at
+}
+
+impl Ledger {
+    /// Treats a worker's error as a crash. Returns a finding if the test has given the worker no reason for an error.
+    fn note_error(&mut self, number: usize, error: &str) -> Option<Finding> {
+        let error = String::from_iter(error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX));
+        let text = format!("W{number} returns the error \"{error}\"");
+        let at = testbed::narrate(|| text.clone());
+        let worker = &mut self.workers[number];
+        worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
+        let read = worker.reads.last().filter(|_| worker.is_reading);
+        let mut evidence = read.map_or_else(Vec::new, |read| read.evidence.clone());
+        evidence.extend(worker.active_at.into_iter().chain([at]));
+        if self.last_fault.is_some() || self.find_defect().is_none() {
+            self.errors.push(WorkerError { text, at, evidence });
+            return None;
+        }
+        let busy = Vec::from_iter(self.workers.iter().filter(|other| other.is_computing));
+        evidence.extend(busy.iter().filter_map(|other| other.active_at));
+        let notes = busy.iter().map(|other| format!("{} is still inside of {}", other.node.name(), other.task));
+        let finding = WORKER_FAILS.finding(format!("{text}, although the test has caused no fault"));
+        Some(finding.evidence(evidence).notes(notes.collect()))
+    }
+
+    fn explain_endless_job(&self) -> Finding {
+        let missed = match self.scenario.goal {
+            Goal::Reply => "no call of a worker has got a reply",
+            Goal::MapCall => "no worker has called map",
+            Goal::Done | Goal::Exit => "`done` has not returned true",
+        };
+        let since = if self.last_fault.is_some() { "the last fault" } else { "the start" };
+        let mut message = format!("{missed} {} s after {since}", PATIENCE.as_secs());
+        let mut evidence = Vec::from_iter(self.last_fault_events());
+        let mut notes = Vec::new();
+        let errors = Vec::from_iter(self.errors.iter().filter(|error| Some(error.at) > self.last_fault));
+        if let Some(first) = errors.first() {
+            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
+            evidence.extend(&first.evidence);
+        } else {
+            evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
+        }
+        match self.find_defect() {
+            _ if self.scenario.goal < Goal::Done => {}
+            Some(defect) => notes.push(defect.message),
+            None => message += ", although the outputs have all keys",
+        }
+        JOB_NEVER_ENDS.finding(message).evidence(evidence).notes(notes).by_omission()
+    }
+
+    fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
+        let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
+        let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
+        let evidence = self.last_fault_events().chain(self.done_at).chain([stopped_at]);
+        WORKER_NEVER_RETURNS.finding(message).evidence(evidence).waited_since(stopped_at)
+    }
+}

@@ -1,0 +1,100 @@
+//! The graded tests of MapReduce. Each test checks the outputs, and that the job and its workers end.
+
+use grading::lab_test;
+use grading::suites::{LabTest, Setup};
+use labsim::time::Duration;
+use testbed::Testbed;
+
+use crate::PART;
+use crate::director::play;
+use crate::faults::Function::{Map, Reduce};
+use crate::faults::{Fault, Pause, Point, Wake, pick};
+use crate::scenario::{Demand, Scenario};
+use crate::workload::Workload;
+
+pub(crate) const TESTS: &[LabTest] = &[
+    lab_test!(PART, word_count_mr).shows("three workers give the output of a sequential run"),
+    lab_test!(PART, odd_input_mr).shows("keys and values may be any text, and inputs and partitions may be empty"),
+    lab_test!(PART, parallel_mr).shows("map tasks run at the same time, and so do reduce tasks"),
+    lab_test!(PART, no_needless_work_mr).shows("without faults, each task runs once"),
+    lab_test!(PART, early_exit_mr).shows("nobody leaves while the last task runs"),
+    lab_test!(PART, crashes_mr).shows("workers may crash at any file operation"),
+    lab_test!(PART, late_workers_mr).shows("a worker that wakes up late does no harm"),
+    lab_test!(PART, lossy_mr).shows("requests and replies may be lost"),
+    lab_test!(PART, adversary_mr, Setup::ADVERSARY_TESTBED).shows("a random job survives random faults"),
+];
+
+/// The time of a slow task. With its file operations it stays below the 6 s that the handout names.
+pub(crate) const SLOW_TASK: Duration = Duration::from_millis(5800);
+
+fn word_count_mr(testbed: &Testbed) {
+    play(testbed, Scenario::new(Workload::words(testbed, 6, 4), 3));
+}
+
+fn odd_input_mr(testbed: &Testbed) {
+    play(testbed, Scenario::new(Workload::odd(testbed), 3));
+}
+
+fn parallel_mr(testbed: &Testbed) {
+    let workload = Workload::words(testbed, 5, 5).taking(testbed, 10..100);
+    play(testbed, Scenario { demand: Some(Demand::Parallel), ..Scenario::new(workload, 3) });
+}
+
+/// Each phase lasts longer than the coordinator's time-out, and no task does.
+fn no_needless_work_mr(testbed: &Testbed) {
+    let workload = Workload::words(testbed, 5, 5).taking(testbed, 4000..SLOW_TASK.as_millis() as u64);
+    let mut scenario = Scenario { demand: Some(Demand::NoNeedlessWork), ..Scenario::new(workload, 2) };
+    scenario.starts.fill(Duration::from_secs(testbed.below(12)));
+    play(testbed, scenario);
+}
+
+fn early_exit_mr(testbed: &Testbed) {
+    let mut workload = Workload::words(testbed, 3, 3).taking(testbed, 10..100);
+    workload.inputs[testbed.below(3) as usize].map_time = SLOW_TASK;
+    workload.reduce_times[testbed.below(3) as usize] = SLOW_TASK;
+    play(testbed, Scenario::new(workload, 4));
+}
+
+fn crashes_mr(testbed: &Testbed) {
+    let mut faults = Vec::from([Map, Map, Reduce, Reduce].map(|task| Fault::any_crash(testbed, task)));
+    faults.push(Fault::crash(Point::InRepeatedCall).during(pick(testbed, &[Map, Reduce])));
+    faults.push(Fault::crash(Point::AfterRemove).skipping(testbed.below(4)));
+    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 4, 3), 3) });
+}
+
+fn late_workers_mr(testbed: &Testbed) {
+    let faults = match testbed.below(3) {
+        0 => vec![late_map_worker()],
+        _ => vec![Fault::any_pause(testbed, Map), Fault::any_pause(testbed, Reduce)],
+    };
+    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 3, 4), pick(testbed, &[2, 3])) });
+}
+
+/// Returns a pause of a map task that lasts until the reduce tasks run. If the woken worker then changes a file that a
+/// reduce task has yet to read, it crashes.
+pub(crate) fn late_map_worker() -> Fault {
+    let pause = Pause::until(Wake::ReduceCall).then(Fault::crash(Point::AfterOverwrite));
+    Fault::crash(Point::InFunction).during(Map).pausing(pause)
+}
+
+fn lossy_mr(testbed: &Testbed) {
+    let loss = pick(testbed, &[0.1, 0.2, 0.5]);
+    play(testbed, Scenario { loss, ..Scenario::new(Workload::words(testbed, 4, 3), 3) });
+}
+
+fn adversary_mr(testbed: &Testbed) {
+    let size = |most: u64| 1 + testbed.below(most) as usize;
+    let mut scenario = Scenario::new(Workload::words(testbed, size(5), size(5)), size(4));
+    scenario.starts.fill_with(|| Duration::from_secs(pick(testbed, &[0, 0, 0, 3, 12])));
+    scenario.loss = pick(testbed, &[0.0, 0.0, 0.05, 0.2]);
+    for _ in 0..size(6) {
+        let task = pick(testbed, &[Map, Reduce]);
+        scenario.faults.push(match testbed.below(8) {
+            0 => Fault::crash(Point::InRepeatedCall).pausing(Pause::of_any_length(testbed)),
+            1 => Fault::crash(Point::AfterRemove).skipping(testbed.below(4)),
+            2..4 => Fault::any_crash(testbed, task),
+            _ => Fault::any_pause(testbed, task),
+        });
+    }
+    play(testbed, scenario);
+}

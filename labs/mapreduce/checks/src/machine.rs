@@ -1,0 +1,89 @@
+//! The node of a worker or of the coordinator, as the files and the job see it. Faults happen here, on the thread of the
+//! student's code that has reached their point.
+
+use std::panic::Location;
+
+use labsim::node::Node;
+use labsim::record::{self, Field};
+use labsim::time::Duration;
+
+use crate::faults::{Fault, Point};
+use crate::ledger::{Ledger, SharedLedger, WorkerState};
+
+/// The time after which a crashed worker is replaced.
+pub(crate) const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
+/// No crash and no pause begins after this time, so that a run ends within its limit.
+pub(crate) const FAULTS_END: Duration = Duration::from_secs(240);
+
+/// A line of the student's code.
+pub(crate) type Place = &'static Location<'static>;
+
+/// Implements `Files` and `Job` for one node.
+pub(crate) struct Machine {
+    pub(crate) ledger: SharedLedger,
+    pub(crate) node: Node,
+    /// The number of the worker, or `None` for the coordinator, which has no faults.
+    pub(crate) worker: Option<usize>,
+}
+
+impl Machine {
+    /// Records what this machine does, as a sentence without its subject. Returns the time of the event.
+    pub(crate) fn narrate(
+        &self,
+        ledger: &mut Ledger,
+        kind: &'static str,
+        action: &str,
+        place: Place,
+        fields: impl FnOnce() -> Vec<Field>,
+    ) -> Duration {
+        let fields = || [fields(), vec![("place", record::place(place))]].concat();
+        let at = testbed::narrate_as(kind, || format!("{} {action}", self.node.name()), fields);
+        if let Some(worker) = self.worker {
+            ledger.workers[worker].active_at = Some(at);
+        }
+        at
+    }
+
+    /// Crashes or pauses the worker if a fault waits for a point of one of these kinds. `position` describes the point.
+    pub(crate) fn pass(&self, kinds: &[Point], position: impl FnOnce() -> String) {
+        let Some(worker) = self.worker else { return };
+        let mut ledger = self.ledger.lock();
+        let Some(fault) = ledger.take_due_fault(worker, kinds) else { return };
+        let now = labsim::elapsed();
+        match fault.pause {
+            Some(pause) => {
+                ledger.note_fault(|| format!("The test pauses W{worker} {}", position()));
+                ledger.workers[worker].state = WorkerState::Paused { until: now + pause.length, pause };
+                drop(ledger);
+                self.node.pause();
+            }
+            None => {
+                ledger.note_fault(|| format!("The test kills W{worker} {}", position()));
+                ledger.workers[worker].state = WorkerState::Down { until: now + REPLACEMENT_DELAY };
+                drop(ledger);
+                self.node.crash();
+            }
+        }
+    }
+}
+
+impl Ledger {
+    fn take_due_fault(&mut self, worker: usize, kinds: &[Point]) -> Option<Fault> {
+        let worker = &mut self.workers[worker];
+        // On OS threads, a second thread of a stopped worker may still come here.
+        if !matches!(worker.state, WorkerState::Running) || labsim::elapsed() >= FAULTS_END {
+            return None;
+        }
+        let task = worker.task;
+        worker.own_fault.take_if(|fault| fault.is_due(kinds, task)).or_else(|| {
+            let index = self.scenario.faults.iter_mut().position(|fault| fault.is_due(kinds, task))?;
+            Some(self.scenario.faults.remove(index))
+        })
+    }
+}
+
+/// Ends a run of one of the first steps, whose goal the calling worker has reached. The rest of its code is not written yet.
+pub(crate) fn cut_short(ledger: &SharedLedger, worker: Node) {
+    ledger.lock().is_cut_short = true;
+    worker.crash();
+}

@@ -1,0 +1,111 @@
+//! Loses the calls of workers, and counts these calls. It never looks into a message.
+
+use std::collections::VecDeque;
+
+use labrpc::{CallPhase, Diversion, ObservedMessage};
+use labsim::links;
+use labsim::node::Node;
+use labsim::time::Duration;
+use parking_lot::Mutex;
+use testbed::{Code, Fault, FaultRule, Finding, MessageId, Testbed};
+
+use crate::codes::BUSY_POLLING;
+use crate::ledger::{Ledger, SharedLedger};
+use crate::machine;
+use crate::scenario::Goal;
+
+/// The time of a message. It makes a worker that polls without a pause affordable.
+const LINK_DELAY: Duration = Duration::from_millis(10);
+/// The most calls of one worker that are lost in a row. The handout states it.
+const LOSSES_IN_A_ROW_MAX: u32 = 5;
+/// No message is lost after this time.
+const LOSSES_END: Duration = Duration::from_secs(90);
+/// An idle worker gets a warning if it makes this many calls within [`POLL_WINDOW`]. The links allow 100 calls in turn.
+const POLLS_MAX: usize = 90;
+const POLL_WINDOW: Duration = Duration::from_secs(2);
+
+/// What is known of the calls of one worker.
+#[derive(Clone, Default)]
+struct Caller {
+    messages: u64,
+    losses_in_a_row: u32,
+    /// The times of the latest calls.
+    polls: VecDeque<Duration>,
+}
+
+/// Sets up the links between the coordinator and the workers. `methods` are the methods of the coordinator.
+pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Node, methods: Vec<&'static str>) {
+    testbed.network().set_long_delays(false);
+    let workers = Vec::from_iter(shared.lock().workers.iter().map(|worker| worker.node));
+    for (from, to) in workers.iter().flat_map(|worker| [(*worker, coordinator), (coordinator, *worker)]) {
+        // The delay hardly varies, so that the handlers of workers that start together overlap.
+        links::change(from, to, |link| link.delay = LINK_DELAY..LINK_DELAY + Duration::from_nanos(1));
+    }
+    testbed.watch_messages(move |message| check_method(message, &methods));
+
+    let callers = Mutex::new(vec![Caller::default(); workers.len()]);
+    let weak = testbed.weak();
+    let shared = SharedLedger::clone(shared);
+    testbed.network().observe(move |message| {
+        let Some(worker) = workers.iter().position(|worker| *worker == message.caller) else { return };
+        let mut ledger = shared.lock();
+        let warning = callers.lock()[worker].count_poll(&ledger, worker, message);
+        let loss = callers.lock()[worker].draw_loss(&mut ledger, worker, message);
+        let goal = ledger.scenario.goal;
+        drop(ledger);
+        if let Some((loss, testbed)) = loss.zip(weak.get()) {
+            testbed.network().divert(message.call, message.moment, loss);
+        }
+        warning.into_iter().for_each(testbed::report);
+        if goal == Goal::Reply && message.moment == CallPhase::ReplyArrives {
+            machine::cut_short(&shared, message.caller);
+        }
+    });
+}
+
+fn check_method(message: &ObservedMessage<'_>, methods: &[&str]) -> Option<Finding> {
+    (!methods.contains(&message.method)).then(|| {
+        let call = format!("{} calls the method {:?}", message.caller.name(), message.method);
+        Finding::quoting(Code::UnknownMethod, format!("{call}, and the coordinator's service has only {methods:?}"))
+    })
+}
+
+impl Caller {
+    fn draw_loss(&mut self, ledger: &mut Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Diversion> {
+        if message.moment == CallPhase::ReplyArrives {
+            self.losses_in_a_row = 0;
+        }
+        let now = labsim::elapsed();
+        if !message.leaves() || now >= LOSSES_END {
+            return None;
+        }
+        self.messages += 1;
+        if self.losses_in_a_row >= LOSSES_IN_A_ROW_MAX {
+            return None;
+        }
+        let mut rule = FaultRule::on(()).chance(ledger.scenario.loss).then(Fault::Lose);
+        let loss = rule.apply(message, || MessageId::new("calls of workers", worker as u64, self.messages))?;
+        self.losses_in_a_row += 1;
+        ledger.last_fault = Some(now);
+        Some(loss)
+    }
+
+    fn count_poll(&mut self, ledger: &Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Finding> {
+        if message.moment != CallPhase::RequestLeaves {
+            return None;
+        }
+        let now = labsim::elapsed();
+        self.polls.push_back(now);
+        if self.polls.len() < POLLS_MAX {
+            return None;
+        }
+        let first = self.polls.pop_front()?;
+        if first + POLL_WINDOW < now || ledger.workers[worker].active_at > Some(first) {
+            return None;
+        }
+        self.polls.clear();
+        let seconds = (now - first).as_secs_f64();
+        let text = format!("W{worker} makes {POLLS_MAX} calls in {seconds:.1} s, and begins no work meanwhile");
+        Some(BUSY_POLLING.finding(&text).evidence([testbed::narrate(|| text)]))
+    }
+}

@@ -1,0 +1,161 @@
+//! Judges the outputs of a job, and finds the events that explain a wrong output.
+//!
+//! Each call of reduce returns another text, and each call of map gives its values another text. So a line of an output
+//! leads to one call of reduce, and from there to the calls of map.
+
+use std::collections::BTreeMap;
+
+use labsim::time::Duration;
+use mapreduce_interface::{decode, output_name, partition};
+use testbed::{CodeDefinition, Finding};
+
+use crate::codes::{MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
+use crate::ledger::{Flaw, Ledger, ReduceCall};
+
+/// The most characters that a message shows of a text from the student's program.
+const QUOTED_CHARS_MAX: usize = 40;
+
+/// One way in which the outputs differ from those of a sequential run.
+pub(crate) struct Defect {
+    /// The code of a wrong line, or `None` if a line is only missing.
+    code: Option<CodeDefinition>,
+    pub(crate) message: String,
+    pub(crate) evidence: Vec<Duration>,
+}
+
+impl Ledger {
+    /// Judges the outputs at the event `at`, with which the program says that they are complete. `claim` describes that
+    /// event, and `too_early` is the code for a missing key.
+    pub(crate) fn check_claim(&mut self, claim: &str, at: Duration, too_early: CodeDefinition) -> Option<Finding> {
+        self.finished_at.get_or_insert(at);
+        let Defect { code, message, evidence } = self.find_defect()?;
+        let finding = match code {
+            Some(code) => code.finding(message),
+            None => too_early.finding(format!("{claim}, but {message}")),
+        };
+        Some(finding.evidence(evidence.into_iter().chain(self.last_fault_events()).chain([at])))
+    }
+
+    /// Judges the outputs after the file operation `at`, if the program has said that they are complete.
+    pub(crate) fn check_change(&self, operation: &str, at: Duration) -> Option<Finding> {
+        let finished_at = self.finished_at?;
+        let Defect { code, message, mut evidence } = self.find_defect()?;
+        let message = match code {
+            Some(_) => message,
+            None => {
+                evidence.clear();
+                format!("no output has the key {:?} any more", self.check_lines().ok()??)
+            }
+        };
+        evidence.extend(self.last_fault_events().chain([finished_at, at]));
+        Some(OUTPUT_DAMAGED.finding(format!("{operation} after the job has finished: {message}")).evidence(evidence))
+    }
+
+    /// Warns of the first call of reduce that had wrong values although its result was still needed. A late worker may
+    /// find its files cleared away, which is harmless if its result is dropped.
+    pub(crate) fn check_unused_calls(&self) -> Option<Finding> {
+        let calls = || self.reduce_calls.values();
+        let is_late = |call: &ReduceCall| {
+            calls().any(|other| other.key == call.key && other.at < call.at && other.flaw.is_none())
+        };
+        let call = calls().filter(|call| call.flaw.is_some() && !is_late(call)).min_by_key(|call| call.at)?;
+        let Flaw { message, evidence } = call.flaw.as_ref()?;
+        Some(WRONG_VALUES_UNUSED.finding(format!("{message}; the result is in no output")).evidence(evidence.clone()))
+    }
+
+    pub(crate) fn find_defect(&self) -> Option<Defect> {
+        match self.check_lines() {
+            Ok(missing) => missing.map(|key| self.explain_missing(key)),
+            Err(defect) => Some(defect),
+        }
+    }
+
+    /// Checks each line of each output. Returns a key that no output has, if there is such a key.
+    fn check_lines(&self) -> Result<Option<&'static str>, Defect> {
+        let mut homes: BTreeMap<String, String> = BTreeMap::new();
+        for name in (0..self.scenario.workload.reduces).map(output_name) {
+            let Some(file) = self.files.get(&name) else { continue };
+            let wrong = |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone() };
+            let pairs =
+                decode(&file.bytes).map_err(|error| wrong(format!("the output {name} is unreadable: {error}")))?;
+            let mut attempts = BTreeMap::new();
+            for (key, value) in pairs {
+                let Some(call) = self.reduce_calls.get(&value).filter(|call| call.key == key) else {
+                    let pair = format!("the value {} for the key {}", quoted(&value), quoted(&key));
+                    return Err(wrong(format!("the output {name} has {pair}, which no call of reduce has returned")));
+                };
+                self.check_sources(&name, call, &mut attempts)?;
+                if let Some(first) = homes.insert(key, name.clone()) {
+                    let places =
+                        if first == name { format!("twice in {name}") } else { format!("in {first} and in {name}") };
+                    let mut defect = wrong(format!("the key {:?} is {places}", call.key));
+                    defect.evidence.extend(self.files.history(&first));
+                    return Err(defect);
+                }
+            }
+        }
+        Ok(self.scenario.workload.keys().into_iter().find(|key| !homes.contains_key(*key)))
+    }
+
+    /// Checks the values behind a line of `output`. `attempts` has, for each input, the call of map behind the earlier lines.
+    fn check_sources(
+        &self,
+        output: &str,
+        call: &ReduceCall,
+        attempts: &mut BTreeMap<usize, Duration>,
+    ) -> Result<(), Defect> {
+        if let Some(Flaw { message, evidence }) = &call.flaw {
+            let message = format!("{message}; the result is in {output}");
+            return Err(Defect { code: Some(WRONG_VALUES), message, evidence: evidence.clone() });
+        }
+        for &(input, attempt) in &call.sources {
+            let first = *attempts.entry(input).or_insert(attempt);
+            if first != attempt {
+                let input = &self.scenario.workload.inputs[input].name;
+                let message = format!("the output {output} is made from values of two calls of map({input:?})");
+                return Err(Defect { code: Some(MIXED_ATTEMPTS), message, evidence: vec![first, attempt, call.at] });
+            }
+        }
+        Ok(())
+    }
+
+    /// Says how far a key has come on its way from the inputs to the outputs.
+    fn explain_missing(&self, key: &str) -> Defect {
+        let workload = &self.scenario.workload;
+        let mut evidence = self.files.history(&output_name(partition(key, workload.reduces)));
+        let is_unmapped =
+            |input: &usize| workload.inputs[*input].count_of(key) > 0 && self.maps_of(*input).count() == 0;
+        let progress = if let Some(call) = self.last_reduce_of(key) {
+            evidence.push(call.at);
+            match self.file_with_result_of(key) {
+                Some(name) => {
+                    evidence.extend(self.files.history(name).last());
+                    format!("its result is in the file {name}")
+                }
+                None => format!("W{} has called reduce for it", call.worker),
+            }
+        } else if let Some(input) = (0..workload.inputs.len()).find(is_unmapped) {
+            format!("nobody has called map({:?})", workload.inputs[input].name)
+        } else {
+            "nobody has called reduce for it".to_owned()
+        };
+        Defect { code: None, message: format!("no output has the key {key:?}; {progress}"), evidence }
+    }
+
+    fn file_with_result_of(&self, key: &str) -> Option<&str> {
+        let has_result = |bytes: &[u8]| {
+            let pairs = decode(bytes).unwrap_or_default();
+            pairs.iter().any(|(own, value)| own == key && self.reduce_calls.contains_key(value))
+        };
+        let (name, _) = self.files.names.iter().find(|(_, inode)| has_result(&self.files.files[**inode].bytes))?;
+        Some(name)
+    }
+}
+
+/// Quotes a text from the student's program, which may be long.
+pub(crate) fn quoted(text: &str) -> String {
+    match text.char_indices().nth(QUOTED_CHARS_MAX) {
+        Some((end, _)) => format!("{:?}..", &text[..end]),
+        None => format!("{text:?}"),
+    }
+}

@@ -1,0 +1,239 @@
+//! Implements the shared files. Each operation takes time, may meet a fault, is recorded, and is judged.
+//!
+//! The event `file` has the fields `operation` and `name`. A rename also has `to`. Unless the file is missing, `inode`
+//! is its number, and `size` is its length after the operation. The first half of an append has the operation `half`.
+
+use std::io;
+use std::panic::Location;
+
+use labsim::time::Duration;
+use labsim::{record, sync, thread};
+use mapreduce_interface::{Files, check_name};
+
+use crate::faults::Point;
+use crate::file_table::Inode;
+use crate::ledger::{Ledger, Read};
+use crate::machine::{Machine, Place};
+
+/// The time of an operation, and of each half of an append.
+const OPERATION_TIME: Duration = Duration::from_millis(1);
+
+/// An operation that has happened, as its event describes it.
+struct Operation<'a> {
+    verb: &'static str,
+    name: &'a str,
+    to: Option<&'a str>,
+    /// The file, unless it is missing.
+    inode: Option<Inode>,
+    /// The operation in words, without its subject.
+    action: String,
+    place: Place,
+}
+
+/// A change of a file's bytes.
+#[derive(Clone, Copy)]
+enum Write<'a> {
+    Create,
+    FirstHalf(&'a [u8]),
+    /// The rest of an append, with the file and the event of its first half.
+    SecondHalf(&'a [u8], Inode, Duration),
+}
+
+impl Files for Machine {
+    fn create(&self, name: &str) -> io::Result<()> {
+        check_name(name)?;
+        if self.begin(Point::BeforeOperation, || format!("creates {name}")) {
+            self.write(name, Write::Create, Location::caller());
+        }
+        Ok(())
+    }
+
+    fn create_unique(&self, prefix: &str) -> io::Result<String> {
+        check_name(&format!("{prefix}x"))?;
+        if !self.begin(Point::BeforeOperation, || "creates a file".to_owned()) {
+            return Ok(format!("{prefix}x"));
+        }
+        let mut ledger = self.ledger.lock();
+        let name = ledger.files.unique_name(prefix);
+        ledger.files.open(&name);
+        drop(ledger);
+        self.write(&name, Write::Create, Location::caller());
+        Ok(name)
+    }
+
+    fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        check_name(name)?;
+        if self.begin(Point::BeforeOperation, || format!("appends to {name}")) {
+            let (first, second) = bytes.split_at(middle_of(bytes));
+            let (inode, at) = self.write(name, Write::FirstHalf(first), Location::caller());
+            take_time();
+            self.write(name, Write::SecondHalf(second, inode, at), Location::caller());
+        }
+        Ok(())
+    }
+
+    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
+        self.begin(Point::BeforeOperation, || format!("reads {name}"));
+        let mut ledger = self.ledger.lock();
+        let found = ledger.files.find(name);
+        let inode = found.as_ref().ok().copied();
+        let action = match inode {
+            Some(inode) => format!("reads {name}, which has {} bytes", ledger.files.files[inode].bytes.len()),
+            None => format!("tries to read {name}, which is missing"),
+        };
+        let operation = Operation { verb: "read", name, to: None, inode, action, place: Location::caller() };
+        let at = self.record(&mut ledger, &operation);
+        self.note_read(&mut ledger, name, at);
+        let file = &mut ledger.files.files[found?];
+        file.is_read |= self.worker.is_some();
+        let bytes = file.bytes.clone();
+        drop(ledger);
+        self.pass(&[Point::AfterOperation], || format!("after it has read {name}"));
+        Ok(bytes)
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        check_name(to)?;
+        if self.begin(Point::BeforeRename, || format!("renames {from} to {to}")) {
+            self.move_file(from, Some(to), Location::caller())?;
+        }
+        Ok(())
+    }
+
+    fn remove(&self, name: &str) -> io::Result<()> {
+        if self.begin(Point::BeforeOperation, || format!("removes {name}")) {
+            self.move_file(name, None, Location::caller())?;
+        }
+        Ok(())
+    }
+
+    fn list(&self) -> io::Result<Vec<String>> {
+        self.begin(Point::BeforeOperation, || "lists the files".to_owned());
+        let mut ledger = self.ledger.lock();
+        let names = Vec::from_iter(ledger.files.names.keys().cloned());
+        let action = format!("lists {} files", names.len());
+        self.narrate(&mut ledger, "file", &action, Location::caller(), || vec![("operation", "list".into())]);
+        drop(ledger);
+        self.pass(&[Point::AfterOperation], || "after it has listed the files".to_owned());
+        Ok(names)
+    }
+}
+
+impl Machine {
+    /// Lets the time of an operation pass, and then the point before its effect. Returns false in a destructor of a
+    /// crashed worker, which must change nothing: a real crash runs no destructors.
+    fn begin(&self, kind: Point, action: impl FnOnce() -> String) -> bool {
+        if record::is_dying() {
+            return false;
+        }
+        take_time();
+        self.pass(&[Point::BeforeOperation, kind], || format!("before it {}", action()));
+        true
+    }
+
+    /// Changes the bytes of a file. Returns the file, and the time of the event.
+    fn write(&self, name: &str, write: Write<'_>, place: Place) -> (Inode, Duration) {
+        let mut ledger = self.ledger.lock();
+        let inode = if let Write::SecondHalf(_, inode, _) = write { inode } else { ledger.files.open(name) };
+        let input = self.worker.and_then(|worker| ledger.workers[worker].input);
+        let file = &mut ledger.files.files[inode];
+        let overwrites = file.has_unread_data_of_another(self.node);
+        let (verb, action) = match write {
+            Write::Create => match std::mem::take(&mut file.bytes).len() {
+                0 => ("create", format!("creates {name}")),
+                size => ("create", format!("creates {name} anew, and so drops its {size} bytes")),
+            },
+            Write::FirstHalf(bytes) => {
+                file.bytes.extend(bytes);
+                ("half", format!("begins to append to {name}, which then has {} bytes", file.bytes.len()))
+            }
+            Write::SecondHalf(bytes, _, first_half) => {
+                file.bytes.extend(bytes);
+                file.changes.pop_if(|last| *last == first_half);
+                ("append", format!("appends to {name}, which then has {} bytes", file.bytes.len()))
+            }
+        };
+        file.writer = Some(self.node);
+        file.input = input;
+        let operation = Operation { verb, name, to: None, inode: Some(inode), action, place };
+        let at = self.record(&mut ledger, &operation);
+        ledger.files.files[inode].note_change(at);
+        drop(ledger);
+        let kind = if let Write::FirstHalf(_) = write { Point::InAppend } else { Point::AfterOperation };
+        self.end(&operation, at, kind, overwrites);
+        (inode, at)
+    }
+
+    /// Renames a file, or removes it if `to` is `None`.
+    fn move_file(&self, name: &str, to: Option<&str>, place: Place) -> io::Result<()> {
+        let mut ledger = self.ledger.lock();
+        let found = ledger.files.find(name);
+        let (verb, kind) = if to.is_some() { ("rename", Point::AfterRename) } else { ("remove", Point::AfterRemove) };
+        let action = match (&found, to) {
+            (Err(_), _) => format!("tries to {verb} {name}, which is missing"),
+            (Ok(_), Some(to)) => format!("renames {name} to {to}"),
+            (Ok(_), None) => format!("removes {name}"),
+        };
+        let operation = Operation { verb, name, to, inode: found.as_ref().ok().copied(), action, place };
+        let at = self.record(&mut ledger, &operation);
+        let inode = found?;
+        ledger.files.unlink(name, at);
+        ledger.files.names.extend(to.map(|to| (to.to_owned(), inode)));
+        ledger.files.files[inode].note_change(at);
+        let overwrites = to.is_none() && ledger.files.files[inode].has_unread_data_of_another(self.node);
+        drop(ledger);
+        self.end(&operation, at, kind, overwrites);
+        Ok(())
+    }
+
+    /// Judges the outputs after a change, and passes the point after that change.
+    fn end(&self, operation: &Operation<'_>, at: Duration, kind: Point, overwrites: bool) {
+        let changed = operation.to.unwrap_or(operation.name);
+        let finding = self.ledger.lock().check_change(&format!("{} changes {changed}", self.node.name()), at);
+        if let Some(finding) = finding {
+            testbed::report(finding.place(Some(operation.place)));
+        }
+        let kinds = [Point::AfterOperation, kind, if overwrites { Point::AfterOverwrite } else { kind }];
+        self.pass(&kinds, || match kind {
+            Point::InAppend => "in the middle of that append".to_owned(),
+            _ => format!("after that {}", operation.verb),
+        });
+    }
+
+    fn record(&self, ledger: &mut Ledger, operation: &Operation<'_>) -> Duration {
+        let size = operation.inode.map(|inode| ledger.files.files[inode].bytes.len());
+        self.narrate(ledger, "file", &operation.action, operation.place, || {
+            let mut fields = vec![("operation", operation.verb.into()), ("name", operation.name.to_owned().into())];
+            fields.extend(operation.to.map(|to| ("to", to.to_owned().into())));
+            fields.extend(operation.inode.map(|inode| ("inode", inode.into())));
+            fields.extend(size.map(|size| ("size", size.into())));
+            fields
+        })
+    }
+
+    fn note_read(&self, ledger: &mut Ledger, name: &str, at: Duration) {
+        let Some(worker) = self.worker else { return };
+        let file = ledger.files.get(name);
+        let mut evidence = ledger.files.history(name);
+        evidence.push(at);
+        let read = Read { input: file.and_then(|file| file.input), is_missing: file.is_none(), evidence };
+        let worker = &mut ledger.workers[worker];
+        if !worker.is_reading {
+            worker.reads.clear();
+        }
+        worker.reads.push(read);
+        worker.is_reading = true;
+        worker.has_spent_task_time = false;
+    }
+}
+
+fn take_time() {
+    record::quietly(|| sync::brief_wait(|| thread::sleep(OPERATION_TIME)));
+}
+
+/// Returns where an append is split. Under every other seed that is between two lines, where no decoder notices a cut.
+fn middle_of(bytes: &[u8]) -> usize {
+    let middle = bytes.len() / 2;
+    let line_end = bytes[..middle].iter().rposition(|byte| *byte == b'\n');
+    line_end.filter(|_| labsim::seed().is_some_and(|seed| seed % 2 == 0)).map_or(middle, |end| end + 1)
+}

@@ -1,0 +1,214 @@
+//! Implements the job of the tests: a word count whose values say which call has made them.
+//!
+//! The event `task` begins a call of a function. It has the fields `function`, and `subject` for the input or the key.
+//! `task` is the number of the input, or the key's usual partition. The event `task_end` ends the call.
+
+use std::collections::BTreeSet;
+use std::panic::Location;
+
+use labsim::time::Duration;
+use labsim::{record, thread};
+use mapreduce_interface::{Job, Pair, partition};
+
+use crate::codes::{TASK_REPEATED, TASKS_IN_TURN, WRONG_MAP_INPUT};
+use crate::faults::{Function, Point, Wake};
+use crate::ledger::{Flaw, Ledger, MapCall, ReduceCall};
+use crate::machine::{self, Machine, Place};
+use crate::outputs::quoted;
+use crate::scenario::{Demand, Goal};
+
+/// The time of a call of reduce in which its task does not spend its time.
+const QUICK_CALL: Duration = Duration::from_millis(1);
+/// How much longer a call takes that wakes a paused worker, so that the woken worker gets ahead.
+const HEAD_START: Duration = Duration::from_secs(1);
+/// How long the first call of a function waits for a call on another worker, if the test demands parallel tasks.
+const OVERLAP_PATIENCE: Duration = Duration::from_secs(8);
+const OVERLAP_POLL: Duration = Duration::from_millis(100);
+
+/// A call of map or reduce.
+struct Call<'a> {
+    function: Function,
+    /// The input or the key.
+    subject: &'a str,
+    task: usize,
+    time: Duration,
+    /// The last earlier call with the same subject.
+    earlier: Option<Duration>,
+    place: Place,
+}
+
+impl Job for Machine {
+    fn map(&self, name: &str, contents: &str) -> Vec<Pair> {
+        let place = Location::caller();
+        let mut ledger = self.ledger.lock();
+        let input = match ledger.find_input(name, contents) {
+            Ok(input) => input,
+            Err(flaw) => {
+                let at = self.narrate(&mut ledger, "remark", &format!("calls map({})", quoted(name)), place, Vec::new);
+                let evidence = ledger.files.history(name).into_iter().chain([at]);
+                drop(ledger);
+                let finding = WRONG_MAP_INPUT.finding(format!("{} calls map with {flaw}", self.node.name()));
+                testbed::report(finding.evidence(evidence).place(Some(place)));
+                return Vec::new();
+            }
+        };
+        let workload = &ledger.scenario.workload;
+        // Equal words get equal values, so that a program that drops duplicates gets wrong counts.
+        let value = format!("map#{}{}", ledger.map_calls.len(), workload.value_suffix);
+        let pairs = workload.inputs[input].keys.iter().map(|key| ((*key).to_owned(), value.clone())).collect();
+        let time = workload.inputs[input].map_time;
+        let earlier = ledger.maps_of(input).max();
+        let call = Call { function: Function::Map, subject: name, task: input, time, earlier, place };
+        let at = self.begin_call(&mut ledger, &call);
+        ledger.map_calls.insert(value, MapCall { input, at });
+        let goal = ledger.scenario.goal;
+        drop(ledger);
+        if goal == Goal::MapCall {
+            machine::cut_short(&self.ledger, self.node);
+        }
+        self.compute(&call, at);
+        pairs
+    }
+
+    fn reduce(&self, key: &str, values: &[String]) -> String {
+        let worker = self.worker_number();
+        let mut ledger = self.ledger.lock();
+        let workload = &ledger.scenario.workload;
+        let result = format!("{}:reduce#{}{}", values.len(), ledger.reduce_calls.len(), workload.value_suffix);
+        let task = partition(key, workload.reduces);
+        // A program with a partitioning of its own may have several slow keys in one task.
+        let task_time = workload.reduce_time(key).filter(|_| !ledger.workers[worker].has_spent_task_time);
+        ledger.workers[worker].has_spent_task_time |= task_time.is_some();
+        let time = task_time.unwrap_or(QUICK_CALL);
+        let earlier = ledger.last_reduce_of(key).map(|call| call.at);
+        let call = Call { function: Function::Reduce, subject: key, task, time, earlier, place: Location::caller() };
+        let at = self.begin_call(&mut ledger, &call);
+        let sources = values.iter().filter_map(|value| ledger.map_calls.get(value));
+        let sources = BTreeSet::from_iter(sources.map(|source| (source.input, source.at)));
+        let flaw = ledger.find_flaw(worker, key, values, at);
+        ledger.reduce_calls.insert(result.clone(), ReduceCall { worker, key: key.to_owned(), at, sources, flaw });
+        drop(ledger);
+        self.compute(&call, at);
+        result
+    }
+}
+
+impl Machine {
+    fn worker_number(&self) -> usize {
+        self.worker.expect("only workers are given the job")
+    }
+
+    fn begin_call(&self, ledger: &mut Ledger, call: &Call<'_>) -> Duration {
+        let mut others = ledger.workers.iter().filter(|other| other.node != self.node);
+        if call.earlier.is_none() && others.any(|other| other.is_computing && other.task == call.function) {
+            ledger.overlapped.insert(call.function);
+        }
+        let worker = &mut ledger.workers[self.worker_number()];
+        let is_first_of_task = std::mem::take(&mut worker.is_reading);
+        worker.task = call.function;
+        worker.input = (call.function == Function::Map).then_some(call.task);
+        worker.is_computing = true;
+        self.narrate(ledger, "task", &format!("calls {}", call.text()), call.place, || {
+            let mut fields = call.fields();
+            fields.extend(is_first_of_task.then(|| ("is_highlight", true.into())));
+            fields
+        })
+    }
+
+    /// Lets the time of a call pass, and checks the demand of the test.
+    #[track_caller]
+    fn compute(&self, call: &Call<'_>, at: Duration) {
+        let mut ledger = self.ledger.lock();
+        let mut wakes_a_worker = call.earlier.is_some() && ledger.end_pauses(Wake::RepeatedCall);
+        wakes_a_worker |= call.function == Function::Reduce && ledger.end_pauses(Wake::ReduceCall);
+        let demand = ledger.scenario.demand;
+        drop(ledger);
+        match (demand, call.earlier) {
+            (Some(Demand::Parallel), _) => self.wait_for_overlap(call, at),
+            (Some(Demand::NoNeedlessWork), Some(earlier)) => {
+                let gap = (at - earlier).as_secs_f64();
+                let message = format!("{} is called again after {gap:.1} s, although nothing has failed", call.text());
+                testbed::report(TASK_REPEATED.finding(format!("the function {message}")).evidence([earlier, at]));
+            }
+            _ => {}
+        }
+        thread::sleep(if wakes_a_worker { call.time + HEAD_START } else { call.time });
+        let kind = if call.earlier.is_some() { Point::InRepeatedCall } else { Point::InFunction };
+        self.pass(&[Point::InFunction, kind], || format!("inside of {}", call.text()));
+        self.ledger.lock().workers[self.worker_number()].is_computing = false;
+        record::emit("task_end", || call.fields());
+    }
+
+    #[track_caller]
+    fn wait_for_overlap(&self, call: &Call<'_>, at: Duration) {
+        while !self.ledger.lock().overlapped.contains(&call.function) {
+            if labsim::elapsed() >= at + OVERLAP_PATIENCE {
+                let inside = format!("{} is inside of {} for {OVERLAP_PATIENCE:?}", self.node.name(), call.text());
+                let message = format!("{inside}, and no other worker begins another {} task", call.function);
+                return testbed::report(TASKS_IN_TURN.finding(message).evidence([at]).waited_since(at));
+            }
+            thread::sleep(OVERLAP_POLL);
+        }
+    }
+}
+
+impl Call<'_> {
+    fn text(&self) -> String {
+        format!("{}({})", self.function, quoted(self.subject))
+    }
+
+    fn fields(&self) -> Vec<record::Field> {
+        let function = self.function.to_string();
+        vec![("function", function.into()), ("subject", self.subject.to_owned().into()), ("task", self.task.into())]
+    }
+}
+
+impl Ledger {
+    /// Returns the number of the input that map is called with, or else what is wrong with the arguments.
+    fn find_input(&self, name: &str, contents: &str) -> Result<usize, String> {
+        let inputs = &self.scenario.workload.inputs;
+        let number = inputs.iter().position(|input| input.name == name);
+        let number = number.ok_or_else(|| format!("the name {}, which no input has", quoted(name)))?;
+        let expected = inputs[number].contents();
+        if contents != expected {
+            return Err(format!("{} bytes that are not the {} bytes of {name}", contents.len(), expected.len()));
+        }
+        Ok(number)
+    }
+
+    /// Compares the arguments of the call of reduce at the time `at` with what map makes of the inputs.
+    fn find_flaw(&self, worker: usize, key: &str, values: &[String], at: Duration) -> Option<Flaw> {
+        let flaw = |words: String, mut evidence: Vec<Duration>| {
+            evidence.push(at);
+            Some(Flaw { message: format!("W{worker} calls reduce({}) {words}", quoted(key)), evidence })
+        };
+        let inputs = &self.scenario.workload.inputs;
+        if inputs[0].count_of(key) == 0 {
+            return flaw("although map has returned no such key".to_owned(), Vec::new());
+        }
+        let mut counts = vec![0; inputs.len()];
+        for value in values {
+            let Some(source) = self.map_calls.get(value) else {
+                let example = self.map_calls.keys().find(|whole| whole.starts_with(value.as_str()));
+                let example = example.map_or_else(String::new, |whole| format!(" (it has returned {whole:?})"));
+                return flaw(
+                    format!("with the value {}, which map has not returned{example}", quoted(value)),
+                    Vec::new(),
+                );
+            };
+            counts[source.input] += 1;
+        }
+        let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
+        let reads = || self.workers[worker].reads.iter().rev();
+        let mut suspects = Vec::from_iter(reads().filter(|read| read.input == Some(input)).take(2));
+        let mut evidence = Vec::new();
+        if suspects.is_empty() {
+            suspects.extend(reads().rfind(|read| read.is_missing));
+            evidence.extend(self.maps_of(input).max());
+        }
+        evidence.extend(suspects.iter().flat_map(|read| &read.evidence));
+        let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
+        let input = &inputs[input];
+        flaw(format!("with {values} from {}, for which map returns {}", input.name, input.count_of(key)), evidence)
+    }
+}

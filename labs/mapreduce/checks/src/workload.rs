@@ -1,0 +1,95 @@
+//! Draws the inputs of a job, and the time that its tasks take.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use labsim::time::Duration;
+use mapreduce_interface::partition;
+use testbed::Testbed;
+
+/// The keys of a usual job. With up to five reduce tasks, each task gets some of them.
+const WORDS: [&str; 12] = ["ant", "bee", "cat", "dog", "eel", "fox", "gnu", "hen", "jay", "owl", "ram", "yak"];
+/// Keys that a format of one's own is likely to split, to trim or to merge.
+const ODD_KEYS: [&str; 12] =
+    ["two words", "", " ", "a", "A", "a ", "two\nlines", "a\ttab", "a\r", r"a\n", "größe 日本", "\"a\",b:c=d;e|f/g"];
+
+/// What a job has to do.
+pub(crate) struct Workload {
+    pub(crate) inputs: Vec<Input>,
+    pub(crate) reduces: usize,
+    /// How long each reduce task takes, apart from its file operations.
+    pub(crate) reduce_times: Vec<Duration>,
+    /// The text at the end of each value.
+    pub(crate) value_suffix: &'static str,
+}
+
+/// One input file.
+pub(crate) struct Input {
+    pub(crate) name: String,
+    /// The keys that map returns for this input. A key may occur several times.
+    pub(crate) keys: Vec<&'static str>,
+    pub(crate) map_time: Duration,
+}
+
+impl Workload {
+    /// Draws a word count whose tasks take up to 1.5 s.
+    pub(crate) fn words(testbed: &Testbed, inputs: usize, reduces: usize) -> Self {
+        Self::of_keys(testbed, &WORDS, inputs, reduces)
+    }
+
+    /// Draws a job with odd names, keys and values, an empty input, and more reduce tasks than keys. Some numbers of
+    /// tasks have two digits, so that the name of one file may be the beginning of another name.
+    pub(crate) fn odd(testbed: &Testbed) -> Self {
+        let inputs = if testbed.chance(0.25) { 12 } else { 3 };
+        let mut workload = Self::of_keys(testbed, &ODD_KEYS, inputs, ODD_KEYS.len() + 1).taking(testbed, 10..100);
+        workload.value_suffix = " and\tmore\n";
+        workload.inputs[0].name = "a long book.txt".to_owned();
+        workload.inputs[1].keys.clear();
+        workload
+    }
+
+    fn of_keys(testbed: &Testbed, keys: &[&'static str], inputs: usize, reduces: usize) -> Self {
+        let input = |number| {
+            // The first input has every key.
+            let count = || if number == 0 { 1 + testbed.below(2) } else { testbed.below(3) };
+            let mut keys = Vec::from_iter(keys.iter().flat_map(|key| (0..count()).map(|_| *key)));
+            keys.sort_by_cached_key(|_| testbed.below(1000));
+            Input { name: format!("in-{number}"), keys, map_time: Duration::ZERO }
+        };
+        let inputs = (0..inputs).map(input).collect();
+        Self { inputs, reduces, reduce_times: Vec::new(), value_suffix: "" }.taking(testbed, 10..1500)
+    }
+
+    /// Draws the time of each task anew.
+    pub(crate) fn taking(mut self, testbed: &Testbed, range_ms: Range<u64>) -> Self {
+        let draw = || Duration::from_millis(range_ms.start + testbed.below(range_ms.end - range_ms.start));
+        self.inputs.iter_mut().for_each(|input| input.map_time = draw());
+        self.reduce_times = (0..self.reduces).map(|_| draw()).collect();
+        self
+    }
+
+    /// Returns the keys that the outputs must have.
+    pub(crate) fn keys(&self) -> BTreeSet<&'static str> {
+        self.inputs.iter().flat_map(|input| &input.keys).copied().collect()
+    }
+
+    /// Returns how long the reduce task of `key` takes, if that task spends its time on this key. Each task does so on
+    /// its lowest key.
+    pub(crate) fn reduce_time(&self, key: &str) -> Option<Duration> {
+        let task = partition(key, self.reduces);
+        let is_lower = |other: &&str| *other < key && partition(other, self.reduces) == task;
+        (!self.inputs[0].keys.iter().any(is_lower)).then(|| self.reduce_times[task])
+    }
+}
+
+impl Input {
+    /// Returns the text of the file.
+    pub(crate) fn contents(&self) -> String {
+        self.keys.chunks(5).map(|line| line.join(" ") + "\n").collect()
+    }
+
+    /// Returns how many values map makes of this input for `key`.
+    pub(crate) fn count_of(&self, key: &str) -> usize {
+        self.keys.iter().filter(|own| **own == key).count()
+    }
+}

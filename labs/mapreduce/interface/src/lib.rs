@@ -1,0 +1,91 @@
+//! What a coordinator and a worker are given: the shared [`Files`], the user's [`Job`], and a format for pairs.
+//!
+//! The tests implement both traits in a simulation, and the program `wordcount` implements them with a real folder.
+//!
+//! Boundary: knows no coordinator, no worker and no message.
+
+mod pairs;
+
+use std::io;
+
+pub use self::pairs::{Pair, decode, encode};
+
+/// The result of a worker. `?` converts any error into this error, and so does `Err("a text".into())`.
+pub type WorkerResult = Result<(), Box<dyn std::error::Error + Send + Sync>>;
+
+/// The user's two functions (section 2 of the paper). Two calls with the same arguments may return different values.
+pub trait Job: Send + Sync {
+    /// Turns one whole input file into intermediate pairs.
+    #[track_caller]
+    fn map(&self, name: &str, contents: &str) -> Vec<Pair>;
+
+    /// Turns all values of one key, in any order, into the key's value in the output.
+    #[track_caller]
+    fn reduce(&self, key: &str, values: &[String]) -> String;
+}
+
+/// One folder that the coordinator and all workers share, as they share GFS in the paper. It has no subfolders, so a
+/// name must not contain a slash. What is written survives every crash. The methods may be called under a lock.
+///
+/// # Errors
+///
+/// `read`, `rename` and `remove` return [`io::ErrorKind::NotFound`] if the file is missing. A real folder may fail in
+/// further ways.
+pub trait Files: Send + Sync {
+    /// Creates an empty file. If the file exists, this empties it.
+    #[track_caller]
+    fn create(&self, name: &str) -> io::Result<()>;
+
+    /// Creates an empty file under a new name that begins with `prefix`, and returns that name.
+    #[track_caller]
+    fn create_unique(&self, prefix: &str) -> io::Result<String>;
+
+    /// Adds bytes to the end of a file, which is created if it is missing. This is not atomic: a reader may see only
+    /// some of the bytes, and a crash may leave only some of them.
+    #[track_caller]
+    fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()>;
+
+    /// Returns the contents of a file.
+    #[track_caller]
+    fn read(&self, name: &str) -> io::Result<Vec<u8>>;
+
+    /// Returns the contents of a file as text. Every input of a job is text.
+    #[track_caller]
+    fn read_text(&self, name: &str) -> io::Result<String> {
+        String::from_utf8(self.read(name)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    }
+
+    /// Gives a file another name. If a file with that name exists, it is replaced atomically.
+    #[track_caller]
+    fn rename(&self, from: &str, to: &str) -> io::Result<()>;
+
+    /// Removes a file.
+    #[track_caller]
+    fn remove(&self, name: &str) -> io::Result<()>;
+
+    /// Returns the names of all files, sorted. The inputs are among them.
+    #[track_caller]
+    fn list(&self) -> io::Result<Vec<String>>;
+}
+
+/// Returns the number of the reduce task that gets a key: `hash(key) mod R` (section 3.1). All processes agree on it.
+pub fn partition(key: &str, reduces: usize) -> usize {
+    // This is FNV-1a. The hashes of std may differ between two releases of Rust.
+    let hash = key.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
+    hash as usize % reduces
+}
+
+/// Returns the name of a reduce task's output: `out-0`, `out-1` and so on.
+pub fn output_name(reduce: usize) -> String {
+    format!("out-{reduce}")
+}
+
+/// Refuses a name that no file of the shared folder can have. Each implementation of [`Files`] calls this function.
+#[doc(hidden)]
+pub fn check_name(name: &str) -> io::Result<()> {
+    if ["", ".", ".."].contains(&name) || name.contains(['/', '\\', '\0']) {
+        let message = format!("{name:?} is no name for a file: the shared folder has no subfolders");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+    }
+    Ok(())
+}

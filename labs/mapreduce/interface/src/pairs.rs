@@ -1,0 +1,103 @@
+//! The format of the outputs, which also suits intermediate files.
+//!
+//! Each pair is one line: the key, a tab, and the value. A backslash, a tab and a line break inside of a key or a value
+//! are written as `\\`, `\t` and `\n`. So two encoded lists can be appended to each other.
+
+use std::io;
+
+/// A key and its value. Each may be any text, with spaces and line breaks, and may be empty.
+pub type Pair = (String, String);
+
+/// Encodes pairs as lines.
+pub fn encode(pairs: &[Pair]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for (key, value) in pairs {
+        escape(key, &mut bytes);
+        bytes.push(b'\t');
+        escape(value, &mut bytes);
+        bytes.push(b'\n');
+    }
+    bytes
+}
+
+/// Decodes what [`encode`] has written.
+///
+/// # Errors
+///
+/// Returns [`io::ErrorKind::InvalidData`] if a line is cut off or is no pair. A file that is cut off between two lines
+/// looks like a whole file.
+pub fn decode(bytes: &[u8]) -> io::Result<Vec<Pair>> {
+    let mut pairs = Vec::new();
+    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let error = |flaw| io::Error::new(io::ErrorKind::InvalidData, format!("line {} {flaw}", pairs.len() + 1));
+        let line = line.strip_suffix(b"\n").ok_or_else(|| error("is cut off"))?;
+        let pair = decode_line(line).ok_or_else(|| error("is no pair that `encode` has written"))?;
+        pairs.push(pair);
+    }
+    Ok(pairs)
+}
+
+fn escape(text: &str, bytes: &mut Vec<u8>) {
+    for byte in text.bytes() {
+        match byte {
+            b'\\' => bytes.extend(br"\\"),
+            b'\t' => bytes.extend(br"\t"),
+            b'\n' => bytes.extend(br"\n"),
+            other => bytes.push(other),
+        }
+    }
+}
+
+fn decode_line(line: &[u8]) -> Option<Pair> {
+    let (key, value) = str::from_utf8(line).ok()?.split_once('\t')?;
+    Some((unescape(key)?, unescape(value)?))
+}
+
+fn unescape(field: &str) -> Option<String> {
+    let mut text = String::with_capacity(field.len());
+    let mut chars = field.chars();
+    while let Some(char) = chars.next() {
+        text.push(match char {
+            '\t' => return None,
+            '\\' => match chars.next()? {
+                '\\' => '\\',
+                't' => '\t',
+                'n' => '\n',
+                _ => return None,
+            },
+            other => other,
+        });
+    }
+    Some(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    const TEXT: &str = r"[tn\\\t\n\r ä]{0,5}";
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_cut_leaves_the_first_pairs_or_an_error(pairs in prop::collection::vec((TEXT, TEXT), 0..4)) {
+            let bytes = encode(&pairs);
+            for cut in 0..=bytes.len() {
+                let whole_pairs = (0..=pairs.len()).find(|count| encode(&pairs[..*count]).len() == cut);
+                prop_assert_eq!(decode(&bytes[..cut]).ok(), whole_pairs.map(|count| pairs[..count].to_vec()));
+            }
+        }
+
+        #[test]
+        fn only_encoded_pairs_are_decoded(key in TEXT, value in TEXT) {
+            let line = format!("{key}\t{value}\n");
+            if let Ok(pairs) = decode(line.as_bytes()) {
+                prop_assert_eq!(encode(&pairs), line.as_bytes());
+            }
+        }
+    }
+}

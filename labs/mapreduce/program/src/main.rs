@@ -1,0 +1,41 @@
+//! Counts the words of real files with the coordinator and the worker of this workspace, as processes over TCP.
+//!
+//! | file | has |
+//! |---|---|
+//! | `folder.rs` | the shared files in a real folder |
+//! | `word_count.rs` | map and reduce, and the merging of the outputs |
+//! | `splits.rs` | the cutting of the user's files into the inputs of map tasks |
+//! | `workers.rs` | the processes of the workers |
+//! | `job.rs` | the coordinator's process |
+//!
+//! Boundary: uses only what the tests use of a student's crate.
+
+mod folder;
+mod job;
+mod splits;
+mod word_count;
+mod workers;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+
+/// Count the words of text files with the MapReduce of this workspace
+#[derive(Parser)]
+enum Command {
+    /// Run a whole job with workers of its own, and print each word with its count
+    Coordinator(job::Options),
+    /// Run one more worker for a coordinator on this machine
+    Worker(workers::Options),
+}
+
+fn main() -> ExitCode {
+    let result = match Command::parse() {
+        Command::Coordinator(options) => job::run(options),
+        Command::Worker(options) => workers::run(&options).map(|()| ExitCode::SUCCESS),
+    };
+    result.unwrap_or_else(|error| {
+        eprintln!("error: {error:#}");
+        ExitCode::FAILURE
+    })
+}

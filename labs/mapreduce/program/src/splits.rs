@@ -1,0 +1,131 @@
+//! Cuts the user's files into splits of about equal size, as section 3.1 of the paper does. No word is cut.
+//!
+//! So a worker's memory does not depend on the size of a file, many small files make few tasks, and a bad input is
+//! refused before any worker starts.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use mapreduce_interface::Files;
+
+use crate::word_count::{is_space, words};
+
+const SPLIT_BYTES: usize = 2 << 20;
+const WORD_BYTES_MAX: usize = 1 << 20;
+const TOTAL_BYTES_MAX: u64 = 4 << 30;
+const TOO_LARGE: &str = "the inputs have more than 4 GiB; count them in several jobs";
+
+/// The inputs of the map tasks. There is at least one split.
+#[derive(Default)]
+pub(crate) struct Splits {
+    pub(crate) names: Vec<String>,
+    pub(crate) words: u64,
+}
+
+/// Copies the files at `paths` into splits among the shared `files`.
+pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
+    let unreadable = |path: &PathBuf, error| anyhow!("cannot read {}: {error}; check the path", path.display());
+    let mut known_bytes = 0;
+    for path in paths {
+        let metadata = fs::metadata(path).map_err(|error| unreadable(path, error))?;
+        ensure!(!metadata.is_dir(), "{} is a folder; name the files in it", path.display());
+        known_bytes += metadata.len();
+        ensure!(known_bytes <= TOTAL_BYTES_MAX, TOO_LARGE);
+    }
+
+    let mut splits = Splits::default();
+    let mut split = String::new();
+    let mut read_bytes = 0; // The length of a pipe is not known beforehand.
+    for path in paths {
+        let file = File::open(path).map_err(|error| unreadable(path, error))?;
+        let take_piece = |piece: &str| {
+            read_bytes += piece.len() as u64;
+            ensure!(read_bytes <= TOTAL_BYTES_MAX, TOO_LARGE);
+            if split.len() >= SPLIT_BYTES {
+                splits.add(&std::mem::take(&mut split), files)?;
+            }
+            split.push_str(piece);
+            Ok(())
+        };
+        read_pieces(file, SPLIT_BYTES / 32, take_piece).with_context(|| path.display().to_string())?;
+        split.push('\n');
+    }
+    splits.add(&split, files)?;
+    Ok(splits)
+}
+
+impl Splits {
+    fn add(&mut self, text: &str, files: &dyn Files) -> Result<()> {
+        let name = format!("in-{}", self.names.len());
+        files.append(&name, text.as_bytes()).context("cannot write a split; set TMPDIR to a folder with room")?;
+        self.names.push(name);
+        self.words += words(text).count() as u64;
+        Ok(())
+    }
+}
+
+/// Reads a text in blocks of `block_bytes`, and passes it on in pieces that end between two words.
+fn read_pieces(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&str) -> Result<()>) -> Result<()> {
+    let mut rest = Vec::new();
+    reader.by_ref().take(3).read_to_end(&mut rest)?;
+    match rest[..] {
+        [0xef, 0xbb, 0xbf] => rest.clear(),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => bail!("it is UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`"),
+        _ => {}
+    }
+    let mut line = 1;
+    loop {
+        let is_at_end = reader.by_ref().take(block_bytes as u64).read_to_end(&mut rest)? == 0;
+        let line_of = |offset: usize| line + rest[..offset].iter().filter(|byte| **byte == b'\n').count();
+        if let Some(offset) = rest.iter().position(|byte| *byte == 0) {
+            bail!("line {} has a zero byte, as binary files and UTF-16 do; give text in UTF-8", line_of(offset));
+        }
+        let is_gap = |byte: &u8| is_space(char::from(*byte));
+        let first_word_bytes = rest.iter().position(is_gap).unwrap_or(rest.len());
+        ensure!(first_word_bytes <= WORD_BYTES_MAX, "line {line} has a word of more than 1 MiB; give text with spaces");
+        let end = if is_at_end { rest.len() } else { rest.iter().rposition(is_gap).map_or(0, |gap| gap + 1) };
+        let piece = str::from_utf8(&rest[..end]).map_err(|error| {
+            let line = line_of(error.valid_up_to());
+            anyhow!("line {line} is not UTF-8; convert the file, for example with `iconv -f WINDOWS-1252 -t UTF-8`")
+        })?;
+        take(piece)?;
+        if is_at_end {
+            return Ok(());
+        }
+        line = line_of(end);
+        rest.drain(..end);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn the_pieces_have_the_words_of_the_text(text in "[aà日 \n\r]{0,30}", block_bytes in 1..9_usize) {
+            let mut found = Vec::new();
+            let take = |piece: &str| {
+                found.extend(words(piece).map(str::to_owned));
+                Ok(())
+            };
+            read_pieces(text.as_bytes(), block_bytes, take).unwrap();
+            prop_assert_eq!(found, Vec::from_iter(text.split_whitespace()));
+        }
+
+        #[test]
+        fn a_bad_byte_is_named_by_its_line(text in "[aà \n]{0,30}", block_bytes in 1..9_usize) {
+            let bytes = [text.as_bytes(), b"\xe9 and\nmore"].concat();
+            let error = read_pieces(&bytes[..], block_bytes, |_| Ok(())).unwrap_err().to_string();
+            let expected = format!("line {} is not UTF-8", text.split('\n').count());
+            prop_assert!(error.starts_with(&expected), "{}", error);
+        }
+    }
+}

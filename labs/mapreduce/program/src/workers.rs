@@ -1,0 +1,139 @@
+//! Starts, watches and ends the processes of the workers, and runs the student's worker inside of such a process.
+
+use std::io::{self, BufRead, BufReader};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use mapreduce_interface::{Job, Pair};
+
+use crate::folder::Folder;
+use crate::word_count::WordCount;
+
+/// The number of workers that are replaced. If more fail, the cause is most likely in the program.
+const REPLACEMENTS_MAX: usize = 10;
+/// The line with which the worker that is to be killed says that it has a task.
+const IN_MAP: &str = "this worker is inside of map";
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The coordinator's port on 127.0.0.1
+    port: u16,
+    /// The folder of the coordinator's job
+    folder: PathBuf,
+    /// End when the standard input closes, as it does when the coordinator's process dies
+    #[arg(long, hide = true)]
+    child: bool,
+    /// Stay in the first call of map, to be killed there
+    #[arg(long, hide = true)]
+    victim: bool,
+}
+
+/// Runs one worker in this process.
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let folder = &options.folder;
+    ensure!(folder.is_dir(), "{} is no folder; use the command that the coordinator has printed", folder.display());
+    if options.child {
+        thread::spawn(|| {
+            let _ = io::copy(&mut io::stdin(), &mut io::sink());
+            std::process::exit(1);
+        });
+    }
+    let coordinator = labrpc::tcp::end(SocketAddr::from((Ipv4Addr::LOCALHOST, options.port)).to_string());
+    let job: Arc<dyn Job> = if options.victim { Arc::new(EndlessMap) } else { Arc::new(WordCount) };
+    mapreduce::worker(coordinator, Arc::new(Folder(folder.clone())), job).map_err(|error| anyhow!(error))
+}
+
+/// The job of the worker that is to be killed. The kill then surely hits a task, however small the input is.
+struct EndlessMap;
+
+impl Job for EndlessMap {
+    fn map(&self, _: &str, _: &str) -> Vec<Pair> {
+        println!("\n{IN_MAP}");
+        loop {
+            thread::park();
+        }
+    }
+
+    fn reduce(&self, key: &str, values: &[String]) -> String {
+        WordCount.reduce(key, values)
+    }
+}
+
+/// The workers that the coordinator's process has started. They are killed when this value is dropped.
+pub(crate) struct Workers {
+    port: u16,
+    folder: PathBuf,
+    running: Vec<Child>,
+    /// The number of workers that have yet to be started.
+    missing: usize,
+    failures: usize,
+    /// A thread that ends when the first worker is inside of map, if that worker is to be killed.
+    victim: Option<JoinHandle<bool>>,
+}
+
+impl Workers {
+    /// Prepares `count` workers. If `kills_first` is true, the first worker runs alone until it is killed.
+    pub(crate) fn new(port: u16, folder: PathBuf, count: usize, kills_first: bool) -> Result<Self> {
+        let mut workers = Self { port, folder, running: Vec::new(), missing: count, failures: 0, victim: None };
+        if kills_first {
+            let output = workers.start(true)?.stdout.take().expect("the victim's output is a pipe");
+            let mut lines = BufReader::new(output).lines().map_while(Result::ok);
+            workers.victim = Some(thread::spawn(move || lines.any(|line| line == IN_MAP)));
+        }
+        Ok(workers)
+    }
+
+    /// Starts the workers that are missing, and replaces those that have failed.
+    pub(crate) fn tend(&mut self) -> Result<()> {
+        if let Some(victim) = self.victim.take_if(|victim| victim.is_finished())
+            && victim.join().unwrap_or_default()
+        {
+            eprintln!("killing worker {} inside of map", self.running[0].id());
+            self.running[0].kill()?;
+        }
+        if self.victim.is_some() {
+            return Ok(());
+        }
+        for index in (0..self.running.len()).rev() {
+            let Some(status) = self.running[index].try_wait()? else { continue };
+            let id = self.running.remove(index).id();
+            if !status.success() {
+                eprintln!("worker {id} has ended ({status})");
+                self.failures += 1;
+                self.missing += 1;
+            }
+        }
+        ensure!(self.failures <= REPLACEMENTS_MAX, "{} workers have failed, as the lines above say", self.failures);
+        while self.missing > 0 {
+            self.start(false)?;
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, is_victim: bool) -> Result<&mut Child> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["worker", "--child", &self.port.to_string()]).arg(&self.folder);
+        command.args(is_victim.then_some("--victim"));
+        // What a student's worker prints must not get among the counts.
+        command.stdin(Stdio::piped()).stdout(if is_victim { Stdio::piped() } else { io::stderr().into() });
+        let child = command.spawn().context("cannot start a worker")?;
+        eprintln!("worker {} has started", child.id());
+        self.missing -= 1;
+        self.running.push(child);
+        Ok(self.running.last_mut().expect("a worker was just added"))
+    }
+}
+
+impl Drop for Workers {
+    fn drop(&mut self) {
+        for child in &mut self.running {
+            // A worker that has ended already needs neither call.
+            let _ = child.kill();
+            let _ = child.wait();
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! The coordinator of one job.
+//!
+//! Locks, threads and clocks come from `labsim`, and not from std. Write no `async` code.
+
+use std::sync::Arc;
+
+use labrpc::Service;
+use labsim::sync::Mutex;
+use labsim::time::{Duration, Instant};
+use mapreduce_interface::Files;
+
+use crate::message::{AskArgs, AskReply};
+
+/// Hands out the tasks of one job.
+pub struct Coordinator {
+    state: Mutex<State>,
+}
+
+/// The data that the threads of all requests share.
+struct State {
+    // Your tasks go here.
+}
+
+impl Coordinator {
+    /// Creates a coordinator. Each of the `inputs` is the name of a file, and is one map task. `reduces` is the number of
+    /// reduce tasks, which is at least 1. You need not use `files` here.
+    pub fn new(inputs: Vec<String>, reduces: usize, files: Arc<dyn Files>) -> Arc<Self> {
+        Arc::new(Self { state: Mutex::new(State {}) })
+    }
+
+    /// Returns the methods that your workers call. Each request runs its handler on a new thread.
+    pub fn service(self: &Arc<Self>) -> Service {
+        let coordinator = Arc::clone(self); // Each handler owns a clone. Chain `.method(..)` for further methods.
+        Service::new().method("Ask", move |args: AskArgs| coordinator.handle_ask(args))
+    }
+
+    /// Returns true once all outputs are complete. This is called several times a second.
+    pub fn done(&self) -> bool {
+        panic!("MR: not implemented yet: labs/mapreduce/docs/mr.md")
+    }
+
+    fn handle_ask(&self, args: AskArgs) -> AskReply {
+        let state = self.state.lock(); // The lock is held until `state` is dropped.
+        panic!("MR: not implemented yet: labs/mapreduce/docs/mr.md")
+    }
+}

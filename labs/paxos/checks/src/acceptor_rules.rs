@@ -1,0 +1,163 @@
+//! Checks the replies of one acceptor for one key against P1a and TruePromise, across all of the acceptor's crashes.
+//!
+//! Handlers overlap, so the order in which two replies leave proves nothing. A yes binds only the requests that arrive
+//! after that yes has left. A request that arrives twice is judged by its first arrival, so an acceptor may repeat a yes.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Unbounded};
+
+use labsim::time::Duration;
+use paxos_interface::{Ballot, Proposal, State};
+use testbed::Finding;
+
+use crate::codes::{ACCEPT_BELOW_PROMISE, PROMISE_BELOW_PROMISE, PROMISE_HIDES_ACCEPT, PROMISE_INVENTS_ACCEPT};
+use crate::events::{Request, report_text, reported};
+
+/// A promise or an acceptance that has left the acceptor.
+#[derive(Clone, Copy)]
+struct Yes {
+    ballot: Ballot,
+    verb: &'static str,
+    at: Duration,
+}
+
+/// What one acceptor has been asked, and has said, about one key.
+#[derive(Default)]
+pub(crate) struct AcceptorRules {
+    highest: Option<Yes>,
+    /// For each `Prepare` that has arrived, the highest yes before its arrival.
+    prepares: BTreeMap<Ballot, Option<Yes>>,
+    /// The same for each `Accept`, with its state.
+    accepts: BTreeMap<Ballot, (Option<Yes>, State)>,
+    /// The first report and the time of each promise.
+    promised: BTreeMap<Ballot, (Proposal, Duration)>,
+    accepted: BTreeMap<Ballot, Duration>,
+}
+
+impl AcceptorRules {
+    pub(crate) fn note_arrival(&mut self, request: &Request) {
+        match &request.proposed {
+            Some(state) => _ = self.accepts.entry(request.ballot).or_insert((self.highest, state.clone())),
+            None => _ = self.prepares.entry(request.ballot).or_insert(self.highest),
+        }
+    }
+
+    pub(crate) fn has_accepted(&self, ballot: Ballot) -> bool {
+        self.accepted.contains_key(&ballot)
+    }
+
+    /// Judges a promise that leaves the acceptor `name` at the time `at`.
+    pub(crate) fn check_promise(
+        &mut self,
+        name: &str,
+        request: &Request,
+        report: &Proposal,
+        at: Duration,
+    ) -> Option<Finding> {
+        let ballot = request.ballot;
+        self.raise(Yes { ballot, verb: "promised", at });
+        self.promised.entry(ballot).or_insert((report.clone(), at));
+        let promises = || format!("{name} promises {}", request.ballot_text());
+        if let Some(earlier) = self.prepares[&ballot].filter(|earlier| earlier.ballot > ballot) {
+            let message = format!("{}, although it has {} ballot {} before", promises(), earlier.verb, earlier.ballot);
+            return Some(PROMISE_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
+        }
+
+        let reports = || format!("{} and reports {}", promises(), report_text(report));
+        let last_accepted = self.accepted.range(..ballot).next_back();
+        match self.accepts.get(&report.ballot).filter(|(_, state)| *state == report.state) {
+            _ if *report == reported(None) => {}
+            None => {
+                let finding =
+                    PROMISE_INVENTS_ACCEPT.finding(format!("{}, but no such Accept has reached it", reports()));
+                return Some(finding.evidence(last_accepted.map(|(_, at)| *at).into_iter().chain([at])));
+            }
+            Some((Some(earlier), _)) if earlier.ballot > report.ballot => {
+                let message =
+                    format!("{}, which arrived after it had {} ballot {}", reports(), earlier.verb, earlier.ballot);
+                return Some(ACCEPT_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
+            }
+            Some(_) => {}
+        }
+
+        let (hidden, accepted_at) = last_accepted.filter(|(last, _)| **last > report.ballot)?;
+        let message = format!("{}, although it has accepted ballot {hidden}", reports());
+        Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*accepted_at, at]))
+    }
+
+    /// Judges a yes to an `Accept` that leaves the acceptor `name` at the time `at`.
+    pub(crate) fn check_acceptance(&mut self, name: &str, request: &Request, at: Duration) -> Option<Finding> {
+        let ballot = request.ballot;
+        self.raise(Yes { ballot, verb: "accepted", at });
+        self.accepted.entry(ballot).or_insert(at);
+        let accepts = || format!("{name} accepts {}", request.ballot_text());
+        if let Some(earlier) = self.accepts[&ballot].0.filter(|earlier| earlier.ballot > ballot) {
+            let message = format!("{}, although it has {} ballot {} before", accepts(), earlier.verb, earlier.ballot);
+            return Some(ACCEPT_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
+        }
+
+        // Whichever handler came first, one of the two replies is wrong.
+        let mut higher_promises = self.promised.range((Excluded(ballot), Unbounded));
+        let (higher, (report, promised_at)) = higher_promises.find(|(_, (report, _))| report.ballot < ballot)?;
+        let message = format!("{}, although its promise of ballot {higher} reports {}", accepts(), report_text(report));
+        Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*promised_at, at]))
+    }
+
+    fn raise(&mut self, yes: Yes) {
+        if self.highest.is_none_or(|highest| highest.ballot < yes.ballot) {
+            self.highest = Some(yes);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What happens to a request, which is given by its round. A promise also has the round that it reports.
+    enum Event {
+        Prepare(u64),
+        Accept(u64),
+        Promises(u64, u64),
+        Accepts(u64),
+    }
+    use Event::*;
+
+    fn first_code(events: &[Event]) -> Option<&'static str> {
+        let request = |round, proposed| Request { key: String::new(), ballot: Ballot::new(round, 0), proposed };
+        let mut rules = AcceptorRules::default();
+        let finding = events.iter().find_map(|event| {
+            match *event {
+                Prepare(round) => rules.note_arrival(&request(round, None)),
+                Accept(round) => rules.note_arrival(&request(round, Some(None))),
+                Promises(round, last) => {
+                    let report = Proposal::new(Ballot::new(last, 0), None);
+                    return rules.check_promise("S0", &request(round, None), &report, Duration::ZERO);
+                }
+                Accepts(round) => return rules.check_acceptance("S0", &request(round, Some(None)), Duration::ZERO),
+            }
+            None
+        });
+        finding.map(|finding| finding.definition().name())
+    }
+
+    #[test]
+    fn replies_may_overtake_each_other_and_may_be_repeated() {
+        assert_eq!(first_code(&[Accept(1), Prepare(2), Promises(2, 1), Accepts(1)]), None);
+        assert_eq!(first_code(&[Prepare(1), Accept(2), Accepts(2), Promises(1, 0)]), None);
+        assert_eq!(first_code(&[Accept(1), Accepts(1), Prepare(2), Promises(2, 1), Accept(1), Accepts(1)]), None);
+    }
+
+    #[test]
+    fn replies_that_no_order_of_the_handlers_explains_are_named() {
+        for (events, code) in [
+            ([Prepare(2), Promises(2, 0), Prepare(1), Promises(1, 0)], "promise-below-promise"),
+            ([Accept(2), Accepts(2), Accept(1), Accepts(1)], "accept-below-promise"),
+            ([Accept(1), Prepare(2), Accepts(1), Promises(2, 0)], "promise-hides-accept"),
+            ([Accept(1), Prepare(2), Promises(2, 0), Accepts(1)], "promise-hides-accept"),
+            ([Accept(1), Accepts(1), Prepare(3), Promises(3, 2)], "promise-invents-accept"),
+        ] {
+            assert_eq!(first_code(&events), Some(code));
+        }
+    }
+}

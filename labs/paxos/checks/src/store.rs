@@ -1,0 +1,169 @@
+//! Starts the student's acceptors, waits for the calls of clients, and judges their history.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use labsim::links::{self, Link};
+use labsim::node::Node;
+use labsim::time::Duration;
+use linear::versioned::{self, Answer, Call};
+use parking_lot::Mutex;
+use testbed::{ClientHandle, Clients, Code, Finding, Group, Operation, Testbed};
+
+use crate::codes::{DENIED_PUT, NO_CALL_RETURNS, PUT_CLAIMED_TWICE};
+use crate::traps::Traps;
+use crate::watcher::Watcher;
+
+/// The time within which some call has to return, while all clerks reach a majority. The handout states it.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// The same time for a clerk without rivals and lost messages.
+pub(crate) const LONE_PATIENCE: Duration = Duration::from_secs(3);
+pub(crate) const MS: Duration = Duration::from_millis(1);
+/// A link without faults.
+pub(crate) const GOOD_LINK: Link = Link { delay: MS..Duration::from_millis(3), ..Link::PERFECT };
+/// The number of events that the story of a call that does not return shows.
+const EVENTS_CITED: usize = 6;
+
+/// The acceptors of a run, with all that watches them. Clones refer to the same store.
+#[derive(Clone)]
+pub(crate) struct Store {
+    acceptors: Group,
+    pub(crate) clients: Clients<Call, Answer>,
+    pub(crate) watcher: Arc<Mutex<Watcher>>,
+    pub(crate) traps: Arc<Mutex<Traps>>,
+    /// For each put that has proposed its change, by its index in the history, the time of that proposal.
+    pub(crate) proposed_puts: Arc<Mutex<BTreeMap<usize, Duration>>>,
+}
+
+impl Deref for Store {
+    type Target = Group;
+
+    fn deref(&self) -> &Group {
+        &self.acceptors
+    }
+}
+
+impl Store {
+    /// Starts `count` acceptors whose syncs take no time.
+    pub(crate) fn start(testbed: &Testbed, count: usize) -> Self {
+        Self::with_sync_time(testbed, count, Duration::ZERO)
+    }
+
+    pub(crate) fn with_sync_time(testbed: &Testbed, count: usize, sync_time: Duration) -> Self {
+        let watcher = Arc::new(Mutex::new(Watcher::new(count)));
+        let observer = Arc::clone(&watcher);
+        testbed.watch_messages(move |message| observer.lock().check(message));
+        let traps = Traps::install(testbed);
+        let acceptors = testbed.only_group(count, move |host| {
+            let disk = host.node().disk();
+            disk.set_sync_delay(sync_time..sync_time + sync_time / 100);
+            paxos::Acceptor::new(disk).service()
+        });
+        Self { acceptors, clients: Clients::new(testbed), watcher, traps, proposed_puts: Arc::default() }
+    }
+
+    pub(crate) fn all(&self) -> Vec<usize> {
+        (0..self.count()).collect()
+    }
+
+    /// Draws a smallest majority, and returns it together with the other acceptors.
+    pub(crate) fn any_split(&self) -> (Vec<usize>, Vec<usize>) {
+        let mut majority = self.all();
+        majority.sort_by_cached_key(|_| self.below(1000));
+        let minority = majority.split_off(self.count() / 2 + 1);
+        majority.sort_unstable();
+        (majority, minority)
+    }
+
+    /// Gives a client this link to and from each of the `reached` acceptors, and cuts its other links.
+    pub(crate) fn wire(&self, client: Node, reached: &[usize], link: &Link) {
+        for acceptor in 0..self.count() {
+            let set = |old: &mut Link| *old = Link { up: reached.contains(&acceptor), ..link.clone() };
+            links::change(client, self.node(acceptor), set);
+            links::change(self.node(acceptor), client, set);
+        }
+    }
+
+    /// Crashes an acceptor, and starts it again at once.
+    pub(crate) fn reboot(&self, acceptor: usize) {
+        self.crash(acceptor);
+        self.restart(acceptor);
+    }
+
+    /// Waits for the task of a client that reaches a majority. Fails if no call of any client returns for `patience`.
+    pub(crate) fn finish<T>(&self, task: ClientHandle<T>, patience: Duration) -> T {
+        let begun = labsim::elapsed();
+        let client = task.node();
+        self.wait_for(task, || {
+            let last_return = self.clients.history().iter().filter_map(|call| Some(call.returned.as_ref()?.at)).max();
+            let since = begun.max(last_return.unwrap_or_default());
+            if labsim::elapsed() >= since + patience {
+                self.end(self.explain_standstill(client, since, patience));
+            }
+        })
+    }
+
+    fn explain_standstill(&self, client: Node, since: Duration, patience: Duration) -> Finding {
+        let reached =
+            (0..self.count()).filter(|acceptor| self.is_up(*acceptor) && links::is_up(client, self.node(*acceptor)));
+        let reached = self.listed(reached);
+        let number = self.client_number(client).expect("the task runs on a client");
+        let open = self.clients.history().open_call(number as u64).cloned();
+        let call = open.as_ref().map_or_else(|| "`Clerk::new`".to_owned(), |open| open.call.to_string());
+        let seconds = patience.as_secs();
+        let message =
+            format!("no call returns for {seconds} s, although C{number} waits in {call} and reaches {reached}");
+
+        let watcher = self.watcher.lock();
+        let events = &watcher.timeline[watcher.timeline.partition_point(|(at, _)| *at < since)..];
+        let count = |wanted| events.iter().filter(|(_, action)| *action == wanted).count();
+        let [prepared, proposed, chosen, refusals] = ["prepare", "propose", "choose", "refuse"].map(count);
+        let note = format!(
+            "ballots in that time: {prepared} prepared, {proposed} proposed, {chosen} chosen; refusals: {refusals}"
+        );
+        // The acceptors mostly say the same, so the last of several equal actions stands for all of them.
+        let distinct = events.chunk_by(|one, next| one.1 == next.1 && events.len() > EVENTS_CITED);
+        let cited = distinct.rev().take(EVENTS_CITED).filter_map(|same| Some(same.last()?.0));
+        let finding = NO_CALL_RETURNS.finding(message).notes(vec![note]);
+        finding.evidence(cited.chain(open.map(|open| open.called_at))).waited_since(since)
+    }
+
+    /// Ends the run unless the calls so far are linearizable.
+    pub(crate) fn judge_history(&self) {
+        let calls = self.clients.history().clone();
+        let history = Vec::from_iter(calls.iter().map(for_checker));
+        let Some(breach) = versioned::check(&history) else {
+            return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
+        };
+        let proposed = self.proposed_puts.lock().clone();
+        // With equal values, a put may also have proposed the state of a rival. The earliest proposal has made that state.
+        let denied = breach
+            .refused_writers
+            .iter()
+            .copied()
+            .filter(|put| proposed.contains_key(put))
+            .min_by_key(|put| proposed[put]);
+        let is_twin = |other: usize| {
+            history[other].call == history[breach.bad].call
+                && [other, breach.bad].iter().all(|put| history[*put].answer() == Some(&Answer::Stored))
+        };
+        let finding = match denied {
+            Some(put) => DENIED_PUT.finding(format!("{}, although its own proposal has taken effect", history[put])),
+            None if breach.other.is_some_and(is_twin) => PUT_CLAIMED_TWICE.finding(breach.message),
+            None => Finding::quoting(Code::NotLinearizable, breach.message),
+        };
+        let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
+        let moments = cited.flat_map(|call| [Some(calls[call].moment()), proposed.get(&call).copied()]).flatten();
+        self.end_in_any_case(finding.evidence(moments));
+    }
+}
+
+fn for_checker(operation: &Operation<Call, Answer>) -> versioned::Operation {
+    versioned::Operation {
+        client: operation.client,
+        call: operation.call.clone(),
+        called_at: operation.tick,
+        returned: operation.returned.as_ref().map(|end| (end.reply.clone(), end.tick)),
+    }
+}

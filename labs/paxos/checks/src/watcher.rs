@@ -1,0 +1,171 @@
+//! Reads each message, pairs a reply with its request, and passes both on to the rules. It checks OneState itself, since
+//! that rule spans all clerks.
+
+use std::collections::BTreeMap;
+
+use labrpc::{CallPhase, ObservedMessage};
+use labsim::node::NodeId;
+use labsim::time::Duration;
+use paxos_interface::{ACCEPT, Accept, AcceptReply, Ballot, PREPARE, Prepare, PrepareReply, Proposal, Refusal, State};
+use testbed::Finding;
+
+use crate::acceptor_rules::AcceptorRules;
+use crate::codes::{TWO_STATES, UNKNOWN_MESSAGE};
+use crate::events::{Request, report_text, reported, state_text};
+use crate::proposer_rules::{ProposerRules, Vote};
+
+/// All that the messages of a run have shown.
+#[derive(Default)]
+pub(crate) struct Watcher {
+    acceptor_count: usize,
+    /// The request of each RPC, by the number of that RPC.
+    requests: BTreeMap<u64, Request>,
+    /// When the first yes to each RPC has left.
+    granted_at: BTreeMap<u64, Duration>,
+    /// For each key, the record of each acceptor.
+    acceptors: BTreeMap<String, Vec<AcceptorRules>>,
+    /// The state and the time of each ballot's first `Accept`.
+    proposals: BTreeMap<(String, Ballot), (State, Duration)>,
+    /// The key and the ballot of each proposer's latest `Prepare`.
+    rounds: BTreeMap<NodeId, (String, Ballot)>,
+    /// The student's clerks. The proposers that a test scripts are not among them.
+    pub(crate) clerks: BTreeMap<NodeId, ProposerRules>,
+    /// The time and the action of each event so far, for the report on a call that does not return.
+    pub(crate) timeline: Vec<(Duration, &'static str)>,
+}
+
+impl Watcher {
+    pub(crate) fn new(acceptor_count: usize) -> Self {
+        Self { acceptor_count, ..Self::default() }
+    }
+
+    pub(crate) fn check(&mut self, message: &ObservedMessage<'_>) -> Option<Finding> {
+        if message.moment == CallPhase::RequestLeaves {
+            let Some(request) = request_in(message) else { return Some(unknown(message, "Prepare or Accept")) };
+            let finding = self.check_request(message, &request);
+            self.requests.insert(message.call, request);
+            return finding;
+        }
+        let request = self.requests.get(&message.call)?.clone();
+        if message.moment == CallPhase::RequestArrives {
+            self.records_of(&request.key)[acceptor_of(message)].note_arrival(&request);
+            return None;
+        }
+        let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "reply to it")) };
+        if message.moment == CallPhase::ReplyLeaves {
+            return self.check_reply(message, &request, reply);
+        }
+        let vote = Vote { acceptor: acceptor_of(message), proposal: reply.ok()?, at: self.granted_at[&message.call] };
+        self.clerks.get_mut(&message.caller.id())?.note_vote(&request, vote);
+        None
+    }
+
+    /// Returns the times of the last few events.
+    pub(crate) fn last_events(&self) -> Vec<Duration> {
+        self.timeline.iter().rev().take(4).map(|(at, _)| *at).collect()
+    }
+
+    /// Forgets the round of a clerk that has crashed, so that a ballot that it uses again gets a new event.
+    pub(crate) fn note_restart(&mut self, clerk: NodeId) {
+        self.rounds.remove(&clerk);
+    }
+
+    fn check_request(&mut self, message: &ObservedMessage<'_>, request: &Request) -> Option<Finding> {
+        let name = message.caller.name();
+        let round = (request.key.clone(), request.ballot);
+        let Some(state) = &request.proposed else {
+            if self.rounds.insert(message.caller.id(), round.clone()) != Some(round) {
+                self.narrate(request, "prepare", || format!("{name} prepares {}", request.ballot_text()));
+            }
+            return None;
+        };
+        let proposes = || format!("{name} proposes {} in {}", state_text(state), request.ballot_text());
+        let first = self.proposals.get(&round).cloned();
+        let at = match &first {
+            Some((first_state, first_at)) if first_state == state => *first_at,
+            _ => self.narrate(request, "propose", proposes),
+        };
+        self.proposals.entry(round).or_insert((state.clone(), at));
+        let clerk = self.clerks.get_mut(&message.caller.id())?;
+        clerk.note_proposal(&request.key, state, at);
+        let Some((first_state, first_at)) = first else { return clerk.check_proposal(&name, request, state, at) };
+        (first_state != *state).then(|| {
+            let message = format!("{}, and that ballot has carried {} before", proposes(), state_text(&first_state));
+            TWO_STATES.finding(message).evidence([first_at, at].into_iter().chain(clerk.last_promises(request)))
+        })
+    }
+
+    fn check_reply(&mut self, message: &ObservedMessage<'_>, request: &Request, reply: Reply) -> Option<Finding> {
+        let name = message.server.name();
+        let acceptor = acceptor_of(message);
+        let ballot = request.ballot;
+        let proposal = match reply {
+            Ok(proposal) => proposal,
+            Err(Refusal { promised, .. }) => {
+                let text = || format!("{name} refuses the {} of ballot {ballot}, and names {promised}", message.method);
+                self.narrate(request, "refuse", text);
+                return None;
+            }
+        };
+        if request.proposed.is_none() {
+            let text = || format!("{name} promises ballot {ballot}, and reports {}", report_text(&proposal));
+            let at = self.narrate(request, "promise", text);
+            self.granted_at.entry(message.call).or_insert(at);
+            return self.records_of(&request.key)[acceptor].check_promise(&name, request, &proposal, at);
+        }
+        let records = self.records_of(&request.key);
+        let earlier = records.iter().filter(|record| record.has_accepted(ballot)).count();
+        let completes_majority = !records[acceptor].has_accepted(ballot) && earlier == records.len() / 2;
+        let (action, ending) = if completes_majority { ("choose", ", which is now chosen") } else { ("accept", "") };
+        let text = || format!("{name} accepts {} in ballot {ballot}{ending}", state_text(&proposal.state));
+        let at = self.narrate(request, action, text);
+        self.granted_at.entry(message.call).or_insert(at);
+        self.records_of(&request.key)[acceptor].check_acceptance(&name, request, at)
+    }
+
+    fn records_of(&mut self, key: &str) -> &mut [AcceptorRules] {
+        let new = || (0..self.acceptor_count).map(|_| AcceptorRules::default()).collect();
+        self.acceptors.entry(key.to_owned()).or_insert_with(new)
+    }
+
+    fn narrate(&mut self, request: &Request, action: &'static str, text: impl FnOnce() -> String) -> Duration {
+        let at = request.narrate(action, text);
+        self.timeline.push((at, action));
+        at
+    }
+}
+
+/// The proposal that a promise reports or that an acceptor accepts, or else a refusal.
+type Reply = Result<Proposal, Refusal>;
+
+/// Returns the number of the acceptor that a call goes to. The acceptors are the first nodes of a run.
+pub(crate) fn acceptor_of(message: &ObservedMessage<'_>) -> usize {
+    message.server.id().0 as usize
+}
+
+fn request_in(message: &ObservedMessage<'_>) -> Option<Request> {
+    if message.method == PREPARE {
+        let Prepare { key, ballot, .. } = message.value.downcast_ref::<Prepare>()?.clone();
+        return Some(Request { key, ballot, proposed: None });
+    }
+    let Accept { key, ballot, state, .. } = message.value.downcast_ref::<Accept>()?.clone();
+    (message.method == ACCEPT).then_some(Request { key, ballot, proposed: Some(state) })
+}
+
+fn reply_in(message: &ObservedMessage<'_>, request: &Request) -> Option<Reply> {
+    Some(match &request.proposed {
+        None => {
+            message.value.downcast_ref::<PrepareReply>()?.clone().map(|promise| reported(promise.accepted.as_ref()))
+        }
+        Some(state) => {
+            message.value.downcast_ref::<AcceptReply>()?.map(|()| Proposal::new(request.ballot, state.clone()))
+        }
+    })
+}
+
+fn unknown(message: &ObservedMessage<'_>, expected: &str) -> Finding {
+    let call = format!("{}'s call of the method {:?}", message.caller.name(), message.method);
+    let advice = "use the given types as they are, without an `Arc` or a `Box`, and the constants for the methods";
+    let finding = UNKNOWN_MESSAGE.finding(format!("{call} carries a value that is no given {expected}"));
+    finding.notes(vec![advice.to_owned()])
+}

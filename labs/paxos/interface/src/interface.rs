@@ -1,0 +1,53 @@
+//! The calls that a client can make, and their results. This file is given; the tests rely on it.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The number of puts that have taken effect on a key. A key that does not exist has version 0.
+pub type Version = u64;
+
+/// The value of a key, with the key's version.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Versioned {
+    /// The text that the last successful put has stored.
+    pub value: String,
+    /// The version, which is 1 after the put that has created the key.
+    pub version: Version,
+}
+
+/// The reason why a put does not report success.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum PutError {
+    /// The key does not exist, and the put's version is not 0. The put had no effect.
+    NoKey,
+    /// The key has another version than the put. The put had no effect.
+    WrongVersion,
+    /// The put has taken effect once or not at all, and the clerk cannot know which.
+    Maybe,
+}
+
+impl fmt::Display for PutError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NoKey => "there is no such key; create it with version 0",
+            Self::WrongVersion => "the key has another version; get it again",
+            Self::Maybe => "the put may have taken effect; get the key to see its value",
+        })
+    }
+}
+
+impl std::error::Error for PutError {}
+
+/// The calls of a client. The clerk implements them, and the lock uses them.
+pub trait KeyValue: Send {
+    /// Returns the value and the version of a key, or `None` if the key does not exist.
+    fn get(&mut self, key: &str) -> Option<Versioned>;
+
+    /// Stores `value` if the key has `version`, and raises the key's version by one. Version 0 creates a key.
+    ///
+    /// # Errors
+    ///
+    /// Each [`PutError`] says whether the put can have taken effect.
+    fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), PutError>;
+}

@@ -1,0 +1,99 @@
+//! Lists the scenarios with their figures, and prints each figure's median and 99th percentile over the seeds.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use crate::trial::{Sample, Scenario, Victim};
+
+/// The runs of one protocol: for each section, one sample for each seed.
+pub(crate) type Column = Vec<Vec<Sample>>;
+
+/// A scenario, and the figures that the table shows of it.
+pub(crate) struct Section {
+    pub(crate) title: &'static str,
+    pub(crate) scenario: Scenario,
+    figures: &'static [Figure],
+}
+
+/// The label of a row, and the function that computes its figure for one run.
+type Figure = (&'static str, fn(&Sample) -> f64);
+
+const PAUSE: Figure = ("longest pause between writes, ms", |sample| {
+    millis(sample.writes.windows(2).map(|pair| pair[1].end - pair[0].end).max().unwrap_or_default())
+});
+const MESSAGES: Figure = ("messages for a write", |sample| per_write(sample, sample.messages));
+const SYNCS: Figure = ("syncs for a write", |sample| per_write(sample, sample.syncs));
+const FAILED_PUTS: Figure = ("failed puts for 100 writes", |sample| per_write(sample, 100 * sample.failed_puts));
+const WRITES: Figure = ("writes begun in one second", |sample| sample.writes.len() as f64);
+const MEDIAN_WRITE: Figure = ("median write, ms", |sample| percentile(write_times(sample), 50));
+const SLOWEST_WRITE: Figure = ("slowest write, ms", |sample| percentile(write_times(sample), 100));
+
+const ALONE: Scenario = Scenario { clients: 1, shares_key: false, crash: None };
+const OWN_KEYS: Scenario = Scenario { clients: 8, ..ALONE };
+
+pub(crate) const SECTIONS: &[Section] = &[
+    Section {
+        title: "eight clients, the leader crashes",
+        scenario: Scenario { crash: Some(Victim::Leader), ..OWN_KEYS },
+        figures: &[PAUSE],
+    },
+    Section {
+        title: "eight clients, a follower crashes",
+        scenario: Scenario { crash: Some(Victim::Follower), ..OWN_KEYS },
+        figures: &[PAUSE],
+    },
+    Section { title: "one client", scenario: ALONE, figures: &[MESSAGES, SYNCS, MEDIAN_WRITE] },
+    Section {
+        title: "eight clients, own keys",
+        scenario: OWN_KEYS,
+        figures: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE],
+    },
+    Section {
+        title: "eight clients, one key",
+        scenario: Scenario { shares_key: true, ..OWN_KEYS },
+        figures: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE, FAILED_PUTS],
+    },
+];
+
+pub(crate) fn render(seeds: u64, paxos: &Column, raft: Option<&Column>) -> String {
+    let mut text =
+        format!("Medians of {seeds} runs, with 99th percentiles in brackets. Each failed put costs a get.\n\n");
+    let mut row = |label: &str, [paxos, raft]: [&str; 2]| {
+        writeln!(text, "{}", format!("{label:<36}{paxos:>18}{raft:>18}").trim_end()).expect("a String takes any text");
+    };
+    row("", ["Paxos", "Raft"]);
+    for (index, section) in SECTIONS.iter().enumerate() {
+        row(section.title, ["", ""]);
+        for (label, figure) in section.figures {
+            let cell = |column: &Column| {
+                let [median, tail] = [50, 99].map(|rank| rounded(percentile(column[index].iter().map(figure), rank)));
+                format!("{median} ({tail})")
+            };
+            row(&format!("  {label}"), [&cell(paxos), &raft.map_or_else(|| "-".to_owned(), cell)]);
+        }
+    }
+    text
+}
+
+fn millis(time: Duration) -> f64 {
+    time.as_secs_f64() * 1000.0
+}
+
+fn per_write(sample: &Sample, count: u64) -> f64 {
+    count as f64 / sample.writes.len() as f64
+}
+
+fn write_times(sample: &Sample) -> impl Iterator<Item = f64> {
+    sample.writes.iter().map(|write| millis(write.end - write.start))
+}
+
+/// Returns the lowest value that is at least as high as `rank` per cent of the values. There is at least one value.
+fn percentile(values: impl Iterator<Item = f64>, rank: usize) -> f64 {
+    let mut values = Vec::from_iter(values);
+    values.sort_by(f64::total_cmp);
+    values[(values.len() * rank).div_ceil(100) - 1]
+}
+
+fn rounded(figure: f64) -> String {
+    format!("{figure:.*}", usize::from(figure < 20.0))
+}

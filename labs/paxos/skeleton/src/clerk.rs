@@ -1,0 +1,49 @@
+//! The client, which runs both phases of Paxos for each of its calls.
+
+use labrpc::ClientEnd;
+use labsim::channel::{self, Receiver};
+use labsim::disk::Disk;
+use labsim::time::{Duration, Instant};
+use labsim::{rand, thread};
+use paxos_interface::{
+    ACCEPT, Accept, AcceptReply, Ballot, KeyValue, PREPARE, Prepare, PrepareReply, PutError, State, Version, Versioned,
+};
+
+/// A client of the store. It makes one call at a time.
+pub struct Clerk {
+    id: u64,
+    acceptors: Vec<ClientEnd>,
+}
+
+impl Clerk {
+    /// Creates a clerk. No other running clerk has this `id`. After a crash, the tests create a clerk with the same `id`
+    /// and the same `disk`. The design of the handout does not need that disk.
+    pub fn new(id: u64, acceptors: Vec<ClientEnd>, disk: Disk) -> Self {
+        Self { id, acceptors }
+    }
+
+    /// Sends a request of phase 1 to all acceptors at once. Returns a channel on which their replies arrive, which closes
+    /// when all calls have ended. A call whose request or reply is lost puts nothing into the channel.
+    fn send_prepares(&self, request: &Prepare) -> Receiver<PrepareReply> {
+        let (reply_tx, reply_rx) = channel::unbounded();
+        for acceptor in &self.acceptors {
+            let (acceptor, request, reply_tx) = (acceptor.clone(), request.clone(), reply_tx.clone());
+            thread::spawn("prepare", move || {
+                if let Ok(reply) = acceptor.call::<Prepare, PrepareReply>(PREPARE, &request) {
+                    let _ = reply_tx.send(reply); // The clerk may have stopped listening.
+                }
+            });
+        }
+        reply_rx
+    }
+}
+
+impl KeyValue for Clerk {
+    fn get(&mut self, key: &str) -> Option<Versioned> {
+        panic!("PX: not implemented yet: labs/paxos/docs/px.md")
+    }
+
+    fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), PutError> {
+        panic!("PX: not implemented yet: labs/paxos/docs/px.md")
+    }
+}
