@@ -168,7 +168,8 @@ fn describe(message: &ObservedMessage<'_>, diversion: Diversion) -> String {
         Diversion::Duplicate(delay) => format!("arrives again after {} ms", delay.as_millis()),
         _ => "is lost".to_owned(),
     };
-    format!("{reply}a {} request of {} {fate}", message.method, message.caller.name())
+    let article = if message.method.starts_with(['A', 'E', 'I', 'O', 'U']) { "an" } else { "a" };
+    format!("{reply}{article} {} request of {} {fate}", message.method, message.caller.name())
 }
 
 /// Selects the requests or the replies of some calls.

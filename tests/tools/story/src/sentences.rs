@@ -13,11 +13,11 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
     }
     let server = event.node?;
     Some(match &event.what {
-        RaftEvent::Crash => format!("{server} crashes"),
-        RaftEvent::Pause => format!("{server} is paused"),
-        RaftEvent::Resume => format!("{server} goes on after its pause"),
+        RaftEvent::Crash => format!("{} crashes", machine(record, server)),
+        RaftEvent::Pause => format!("{} is paused", machine(record, server)),
+        RaftEvent::Resume => format!("{} goes on after its pause", machine(record, server)),
         RaftEvent::Kill => format!("The test calls `kill` on {server}"),
-        RaftEvent::Restart => format!("{server} starts again"),
+        RaftEvent::Restart => format!("{} starts again", machine(record, server)),
         RaftEvent::Role { role, term, .. } => match role {
             RoleName::Leader => format!("{server} becomes the leader of term {term}"),
             RoleName::Candidate => format!("{server} becomes a candidate in term {term}"),

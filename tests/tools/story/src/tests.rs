@@ -2,6 +2,7 @@
 
 mod of_calls;
 mod of_faults;
+mod of_other_labs;
 mod of_servers;
 mod of_threads;
 mod of_timers;

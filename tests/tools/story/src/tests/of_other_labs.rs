@@ -1,0 +1,23 @@
+//! Tests the stories of labs that have their own events, replies and machines.
+
+use super::*;
+
+#[test]
+fn a_call_that_is_cited_by_its_return_stands_among_the_narrated_events() {
+    let mut written = Written::default();
+    let invoke = written.add(1, "invoke", 0, &[("client", 0_u64.into()), ("what", "take()".into())]);
+    let remark = written.add(0, "remark", 0, &[("narration", "S0 gives up".into())]);
+    let result = written.add(1, "result", 0, &[("invoke", invoke.into()), ("outcome", "SoldOut".into())]);
+    let finding =
+        Finding::quoting(Code::NotLinearizable, "wrong").evidence([remark, result].map(Duration::from_millis));
+    assert_eq!(texts(&end(written, 0, 0, &finding)), ["S0 gives up", "C0's take(), called at 0.001, returns SoldOut"]);
+}
+
+#[test]
+fn a_machine_that_is_no_server_restarts_under_its_own_name() {
+    let mut written = Written::default();
+    written.add(2, "restart", 0, &[]);
+    let mut record = written.record();
+    record.nodes[2] = "W0".to_owned();
+    assert_eq!(repairs(&record, 2)[0].1, "W0 starts again");
+}
