@@ -14,7 +14,7 @@ use starter::Files;
 pub struct Program {
     /// The program's name in the output of `lab habits`.
     pub name: &'static str,
-    /// The folder with the program's sources.
+    /// The folder with the program's sources. A small lab may name the folder of its solution.
     pub folder: &'static str,
     /// The source folder of the solution that this program replaces in the scratch copy.
     pub replaces: &'static str,
@@ -48,11 +48,12 @@ impl Program {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
         }
-        files.retain(|path, _| !path.starts_with(self.replaces));
         let moved = |(path, bytes): (&std::path::PathBuf, &Vec<u8>)| {
             Some((Path::new(self.replaces).join(path.strip_prefix(self.folder).ok()?), bytes.clone()))
         };
-        files.extend(files.iter().filter_map(moved).collect::<Files>());
+        let sources: Files = files.iter().filter_map(moved).collect();
+        files.retain(|path, _| !path.starts_with(self.replaces));
+        files.extend(sources);
         let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
         lib.ok_or_else(|| format!("{}/lib.rs is not there", self.folder))?.extend(switch().bytes());
         Ok(())

@@ -22,7 +22,8 @@ fn all_habits_of_a_program_find_their_places() {
         files.insert(of_solution.clone(), Vec::new());
 
         program.stand_in(&mut files, &habits).unwrap();
-        assert!(!files.contains_key(&of_solution), "nothing of the solution stays");
+        let is_solution = program.folder == program.replaces;
+        assert_eq!(files.contains_key(&of_solution), is_solution, "another program keeps nothing of the solution");
         files.retain(|path, _| path.starts_with(program.replaces));
         let sources = String::from_utf8(files.into_values().flatten().collect()).unwrap();
         assert!(own.clone().any(|habit| habit.effect == Effect::Mistake), "{} has no mistake", program.name);
