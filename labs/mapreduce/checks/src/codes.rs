@@ -4,6 +4,8 @@ use testbed::CodeDefinition as Code;
 
 pub(crate) const WRONG_MAP_INPUT: Code =
     Code::failure("wrong-map-input", "WholeInput", "The job's pairs would differ from those of a sequential run.");
+pub(crate) const READ_TOO_EARLY: Code =
+    Code::failure("read-too-early", "WholeInput", "A reduce task needs the files of all map tasks.");
 pub(crate) const WRONG_VALUES: Code = Code::safety("wrong-values", "WholeInput", "The user gets a wrong result.");
 pub(crate) const WRONG_VALUES_UNUSED: Code =
     Code::warning("wrong-values-unused", "WholeInput", "With other timing the wrong result may reach the user.");

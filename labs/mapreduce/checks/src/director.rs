@@ -5,6 +5,8 @@
 
 use std::sync::{Arc, OnceLock};
 
+use labrpc::CallPhase;
+use labsim::channel::{self, Receiver};
 use labsim::node::Node;
 use labsim::record::{self, Value};
 use labsim::thread;
@@ -12,15 +14,14 @@ use labsim::time::Duration;
 use mapreduce::Coordinator;
 use testbed::{CodeDefinition, Finding, Group, Testbed};
 
-use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY, JOB_NEVER_ENDS, WORKER_FAILS, WORKER_NEVER_RETURNS};
+use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY};
 use crate::faults::{PAUSE_MAX, Wake};
-use crate::ledger::{Ledger, SharedLedger, Worker, WorkerError, WorkerState};
-use crate::machine::{FAULTS_END, Machine, REPLACEMENT_DELAY};
+use crate::ledger::{Ledger, SharedLedger, Worker, WorkerState};
+use crate::machine::{FAULTS_END, Machine};
 use crate::network;
+use crate::progress::PATIENCE;
 use crate::scenario::{Goal, Scenario};
 
-/// How long the job may take after the last fault, and how long a worker may outlive the coordinator.
-const PATIENCE: Duration = Duration::from_secs(120);
 /// How long the coordinator goes on answering after `done` has returned true.
 const GRACE: Duration = Duration::from_secs(2);
 /// The interval at which `done` is called, and at which the director looks after the workers.
@@ -28,8 +29,6 @@ const TICK: Duration = Duration::from_millis(200);
 /// A length that no run reaches, since one of the director's own limits comes first.
 pub(crate) const RUN_TIME_MAX: Duration =
     FAULTS_END.saturating_add(PAUSE_MAX).saturating_add(PATIENCE.saturating_mul(3));
-/// The most characters that a report shows of a worker's error.
-const ERROR_CHARS_MAX: usize = 120;
 
 struct Director {
     coordinator: Group,
@@ -70,6 +69,7 @@ impl Director {
         });
 
         let ledger = SharedLedger::new(Ledger::new(scenario).into());
+        let replies = signal_late_replies(testbed, &ledger);
         let methods = Arc::new(OnceLock::new());
         let (shared, offered) = (Arc::clone(&ledger), Arc::clone(&methods));
         let coordinator = testbed.only_group(1, move |host| {
@@ -78,7 +78,8 @@ impl Director {
             let service = coordinator.service();
             offered.get_or_init(|| Vec::from_iter(service.names()));
             let ledger = Arc::clone(&shared);
-            thread::spawn("done", move || run_owner(&coordinator, polls_done, &ledger));
+            let replies = replies.clone();
+            thread::spawn("done", move || run_owner(&coordinator, polls_done, &replies, &ledger));
             service
         });
         for (number, until) in starts.into_iter().enumerate() {
@@ -147,11 +148,24 @@ impl Director {
     }
 }
 
+/// Returns a channel that gets a signal at each reply of the coordinator, once reduce has been called. `done` is then
+/// called at once, so that a claim that comes a moment too early does not pass by luck.
+fn signal_late_replies(testbed: &Testbed, ledger: &SharedLedger) -> Receiver<()> {
+    let (signal_tx, signal_rx) = channel::bounded(1);
+    let ledger = Arc::clone(ledger);
+    testbed.network().observe(move |message| {
+        if message.moment == CallPhase::ReplyLeaves && !ledger.lock().reduce_calls.is_empty() {
+            let _ = signal_tx.try_send(()); // One pending signal is enough.
+        }
+    });
+    signal_rx
+}
+
 /// Calls `done` until it returns true, and keeps the coordinator from being dropped until its node is stopped.
-fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, ledger: &SharedLedger) {
+fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, replies: &Receiver<()>, ledger: &SharedLedger) {
     if polls_done {
         while !coordinator.done() {
-            record::quietly(|| thread::sleep(TICK));
+            let _ = record::quietly(|| replies.recv_timeout(TICK));
         }
         let at = judge_claim(ledger, "`done` returns true", DONE_TOO_EARLY);
         let mut ledger = ledger.lock();
@@ -182,59 +196,4 @@ fn judge_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) ->
     let finding = ledger.lock().check_claim(claim, at, too_early);
     finding.into_iter().for_each(testbed::report);
     at
-}
-
-impl Ledger {
-    /// Treats a worker's error as a crash. Returns a finding if the test has given the worker no reason for an error.
-    fn note_error(&mut self, number: usize, error: &str) -> Option<Finding> {
-        let error = String::from_iter(error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX));
-        let text = format!("W{number} returns the error \"{error}\"");
-        let at = testbed::narrate(|| text.clone());
-        let worker = &mut self.workers[number];
-        worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
-        let read = worker.reads.last().filter(|_| worker.is_reading);
-        let mut evidence = read.map_or_else(Vec::new, |read| read.evidence.clone());
-        evidence.extend(worker.active_at.into_iter().chain([at]));
-        if self.last_fault.is_some() || self.find_defect().is_none() {
-            self.errors.push(WorkerError { text, at, evidence });
-            return None;
-        }
-        let busy = Vec::from_iter(self.workers.iter().filter(|other| other.is_computing));
-        evidence.extend(busy.iter().filter_map(|other| other.active_at));
-        let notes = busy.iter().map(|other| format!("{} is still inside of {}", other.node.name(), other.task));
-        let finding = WORKER_FAILS.finding(format!("{text}, although the test has caused no fault"));
-        Some(finding.evidence(evidence).notes(notes.collect()))
-    }
-
-    fn explain_endless_job(&self) -> Finding {
-        let missed = match self.scenario.goal {
-            Goal::Reply => "no call of a worker has got a reply",
-            Goal::MapCall => "no worker has called map",
-            Goal::Done | Goal::Exit => "`done` has not returned true",
-        };
-        let since = if self.last_fault.is_some() { "the last fault" } else { "the start" };
-        let mut message = format!("{missed} {} s after {since}", PATIENCE.as_secs());
-        let mut evidence = Vec::from_iter(self.last_fault_events());
-        let mut notes = Vec::new();
-        let errors = Vec::from_iter(self.errors.iter().filter(|error| Some(error.at) > self.last_fault));
-        if let Some(first) = errors.first() {
-            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
-            evidence.extend(&first.evidence);
-        } else {
-            evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
-        }
-        match self.find_defect() {
-            _ if self.scenario.goal < Goal::Done => {}
-            Some(defect) => notes.push(defect.message),
-            None => message += ", although the outputs have all keys",
-        }
-        JOB_NEVER_ENDS.finding(message).evidence(evidence).notes(notes).by_omission()
-    }
-
-    fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
-        let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
-        let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
-        let evidence = self.last_fault_events().chain(self.done_at).chain([stopped_at]);
-        WORKER_NEVER_RETURNS.finding(message).evidence(evidence).waited_since(stopped_at)
-    }
 }

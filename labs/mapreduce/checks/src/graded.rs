@@ -7,7 +7,7 @@ use testbed::Testbed;
 
 use crate::PART;
 use crate::director::play;
-use crate::faults::Function::{Map, Reduce};
+use crate::faults::Function::{self, Map, Reduce};
 use crate::faults::{Fault, Pause, Point, Wake, pick};
 use crate::scenario::{Demand, Scenario};
 use crate::workload::Workload;
@@ -63,8 +63,9 @@ fn crashes_mr(testbed: &Testbed) {
 }
 
 fn late_workers_mr(testbed: &Testbed) {
-    let faults = match testbed.below(3) {
+    let faults = match testbed.below(4) {
         0 => vec![late_map_worker()],
+        1 => return play(testbed, task_reported_twice(testbed, pick(testbed, &[Map, Reduce]))),
         _ => vec![Fault::any_pause(testbed, Map), Fault::any_pause(testbed, Reduce)],
     };
     play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 3, 4), pick(testbed, &[2, 3])) });
@@ -75,6 +76,15 @@ fn late_workers_mr(testbed: &Testbed) {
 pub(crate) fn late_map_worker() -> Fault {
     let pause = Pause::until(Wake::ReduceCall).then(Fault::crash(Point::AfterOverwrite));
     Fault::crash(Point::InFunction).during(Map).pausing(pause)
+}
+
+/// Lets two workers finish the same task, while a crash keeps another task of that phase open.
+pub(crate) fn task_reported_twice(testbed: &Testbed, task: Function) -> Scenario {
+    let faults = vec![
+        Fault::crash(Point::InFunction).during(task).pausing(Pause::until(Wake::RepeatedCall)),
+        Fault::crash(Point::InFunction).during(task).skipping(if task == Map { 2 } else { 7 }),
+    ];
+    Scenario { faults, ..Scenario::new(Workload::words(testbed, 4, 4).taking(testbed, 2000..2500), 2) }
 }
 
 fn lossy_mr(testbed: &Testbed) {

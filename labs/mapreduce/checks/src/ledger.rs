@@ -23,6 +23,8 @@ pub(crate) struct Ledger {
     pub(crate) workers: Vec<Worker>,
     /// The calls of map, by the value that each call has given to all of its keys.
     pub(crate) map_calls: BTreeMap<String, MapCall>,
+    /// The inputs for which a call of map has returned.
+    pub(crate) mapped: BTreeSet<usize>,
     /// The calls of reduce, by their results.
     pub(crate) reduce_calls: BTreeMap<String, ReduceCall>,
     /// The functions that two workers have been inside of at once.
@@ -109,6 +111,8 @@ pub(crate) struct Flaw {
 pub(crate) struct WorkerError {
     pub(crate) text: String,
     pub(crate) at: Duration,
+    /// If the worker has just missed a file: an input for which no call of map had returned by then.
+    pub(crate) unmapped: Option<usize>,
     pub(crate) evidence: Vec<Duration>,
 }
 
@@ -125,6 +129,7 @@ impl Ledger {
             files,
             workers: Vec::new(),
             map_calls: BTreeMap::new(),
+            mapped: BTreeSet::new(),
             reduce_calls: BTreeMap::new(),
             overlapped: BTreeSet::new(),
             fault_events: Vec::new(),

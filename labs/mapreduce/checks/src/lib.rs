@@ -15,6 +15,7 @@
 //! | `machine.rs` | the node of a worker or of the coordinator, on which faults happen |
 //! | `watched_files.rs`, `watched_job.rs` | the two traits that the student's code gets |
 //! | `network.rs` | lost calls, and the count of polls |
+//! | `progress.rs` | the findings of a job that does not get on |
 //! | `director.rs` | the thread that starts, wakes and replaces workers, and waits for the end |
 //! | `graded.rs`, `steps.rs` | the tests |
 //!
@@ -29,6 +30,7 @@ mod ledger;
 mod machine;
 mod network;
 mod outputs;
+mod progress;
 mod scenario;
 mod steps;
 mod watched_files;
@@ -46,6 +48,7 @@ register_lab! {
     rules: include_str!("../../docs/rules.md"),
     codes: [
         codes::WRONG_MAP_INPUT,
+        codes::READ_TOO_EARLY,
         codes::WRONG_VALUES,
         codes::WRONG_VALUES_UNUSED,
         codes::WRONG_OUTPUT,

@@ -6,6 +6,7 @@ use std::panic::Location;
 use labsim::node::Node;
 use labsim::record::{self, Field};
 use labsim::time::Duration;
+use labsim::{sync, thread};
 
 use crate::faults::{Fault, Point};
 use crate::ledger::{Ledger, SharedLedger, WorkerState};
@@ -14,6 +15,9 @@ use crate::ledger::{Ledger, SharedLedger, WorkerState};
 pub(crate) const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 /// No crash and no pause begins after this time, so that a run ends within its limit.
 pub(crate) const FAULTS_END: Duration = Duration::from_secs(240);
+
+/// The time of a file operation, of each half of an append, and of the start of a call of map or reduce.
+const OPERATION_TIME: Duration = Duration::from_millis(1);
 
 /// A line of the student's code.
 pub(crate) type Place = &'static Location<'static>;
@@ -80,6 +84,11 @@ impl Ledger {
             Some(self.scenario.faults.remove(index))
         })
     }
+}
+
+/// Lets the time of an operation pass, which also gives its event a time of its own. The caller may hold a lock.
+pub(crate) fn take_time() {
+    record::quietly(|| sync::brief_wait(|| thread::sleep(OPERATION_TIME)));
 }
 
 /// Ends a run of one of the first steps, whose goal the calling worker has reached. The rest of its code is not written yet.

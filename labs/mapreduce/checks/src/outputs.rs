@@ -33,7 +33,9 @@ impl Ledger {
             Some(code) => code.finding(message),
             None => too_early.finding(format!("{claim}, but {message}")),
         };
-        Some(finding.evidence(evidence.into_iter().chain(self.last_fault_events()).chain([at])))
+        // The story of wrong values ends with the call of reduce.
+        let end = (code != Some(WRONG_VALUES)).then_some(at);
+        Some(finding.evidence(evidence.into_iter().chain(self.last_fault_events()).chain(end)))
     }
 
     /// Judges the outputs after the file operation `at`, if the program has said that they are complete.
@@ -84,7 +86,6 @@ impl Ledger {
                     let pair = format!("the value {} for the key {}", quoted(&value), quoted(&key));
                     return Err(wrong(format!("the output {name} has {pair}, which no call of reduce has returned")));
                 };
-                self.check_sources(&name, call, &mut attempts)?;
                 if let Some(first) = homes.insert(key, name.clone()) {
                     let places =
                         if first == name { format!("twice in {name}") } else { format!("in {first} and in {name}") };
@@ -92,6 +93,7 @@ impl Ledger {
                     defect.evidence.extend(self.files.history(&first));
                     return Err(defect);
                 }
+                self.check_sources(&name, call, &mut attempts)?;
             }
         }
         Ok(self.scenario.workload.keys().into_iter().find(|key| !homes.contains_key(*key)))
@@ -132,7 +134,7 @@ impl Ledger {
                     evidence.extend(self.files.history(name).last());
                     format!("its result is in the file {name}")
                 }
-                None => format!("W{} has called reduce for it", call.worker),
+                None => format!("W{} has called reduce for it, but its line is in no file", call.worker),
             }
         } else if let Some(input) = (0..workload.inputs.len()).find(is_unmapped) {
             format!("nobody has called map({:?})", workload.inputs[input].name)

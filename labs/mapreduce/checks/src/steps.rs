@@ -8,7 +8,7 @@ use crate::PART;
 use crate::director::play;
 use crate::faults::Function::{Map, Reduce};
 use crate::faults::{Fault, Pause, Point, Wake, pick};
-use crate::graded::{SLOW_TASK, late_map_worker};
+use crate::graded::{SLOW_TASK, late_map_worker, task_reported_twice};
 use crate::scenario::{Goal, Scenario};
 use crate::workload::Workload;
 
@@ -78,7 +78,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     lab_step!(PART, task 7, step_late_report_mr)
         .shows("a late report completes no other task")
-        .situation("A paused worker wakes up while another worker repeats its map task, or while the reduce tasks run.")
+        .situation("A paused worker wakes up while another worker repeats its task, or in the next phase.")
         .hints(&[
             "Two workers report the same task. What does the second report do to a counter of completed tasks?",
             "Let a report name its phase and its number, and let it change the state of that task alone.",
@@ -136,11 +136,11 @@ fn step_half_written_mr(testbed: &Testbed) {
 }
 
 fn step_late_report_mr(testbed: &Testbed) {
-    let pause = Pause::until(pick(testbed, &[Wake::RepeatedCall, Wake::ReduceCall]));
-    // The crash keeps a second map task open while both workers report the first.
-    let crash = Fault::crash(Point::InFunction).during(Map).skipping(2);
-    let faults = vec![Fault::crash(Point::InFunction).during(Map).pausing(pause), crash];
-    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 4, 3).taking(testbed, 1000..2000), 2) });
+    let scenario = match testbed.below(3) {
+        0 => Scenario { faults: vec![late_map_worker()], ..Scenario::new(Workload::words(testbed, 3, 3), 2) },
+        _ => task_reported_twice(testbed, pick(testbed, &[Map, Reduce])),
+    };
+    play(testbed, scenario);
 }
 
 fn step_lost_reply_mr(testbed: &Testbed) {

@@ -6,17 +6,14 @@
 use std::io;
 use std::panic::Location;
 
+use labsim::record;
 use labsim::time::Duration;
-use labsim::{record, sync, thread};
 use mapreduce_interface::{Files, check_name};
 
 use crate::faults::Point;
 use crate::file_table::Inode;
 use crate::ledger::{Ledger, Read};
-use crate::machine::{Machine, Place};
-
-/// The time of an operation, and of each half of an append.
-const OPERATION_TIME: Duration = Duration::from_millis(1);
+use crate::machine::{Machine, Place, take_time};
 
 /// An operation that has happened, as its event describes it.
 struct Operation<'a> {
@@ -225,10 +222,6 @@ impl Machine {
         worker.is_reading = true;
         worker.has_spent_task_time = false;
     }
-}
-
-fn take_time() {
-    record::quietly(|| sync::brief_wait(|| thread::sleep(OPERATION_TIME)));
 }
 
 /// Returns where an append is split. Under every other seed that is between two lines, where no decoder notices a cut.

@@ -39,6 +39,7 @@ struct Call<'a> {
 
 impl Job for Machine {
     fn map(&self, name: &str, contents: &str) -> Vec<Pair> {
+        machine::take_time();
         let place = Location::caller();
         let mut ledger = self.ledger.lock();
         let input = match ledger.find_input(name, contents) {
@@ -67,10 +68,12 @@ impl Job for Machine {
             machine::cut_short(&self.ledger, self.node);
         }
         self.compute(&call, at);
+        self.ledger.lock().mapped.insert(input);
         pairs
     }
 
     fn reduce(&self, key: &str, values: &[String]) -> String {
+        machine::take_time();
         let worker = self.worker_number();
         let mut ledger = self.ledger.lock();
         let workload = &ledger.scenario.workload;
@@ -127,8 +130,9 @@ impl Machine {
             (Some(Demand::Parallel), _) => self.wait_for_overlap(call, at),
             (Some(Demand::NoNeedlessWork), Some(earlier)) => {
                 let gap = (at - earlier).as_secs_f64();
-                let message = format!("{} is called again after {gap:.1} s, although nothing has failed", call.text());
-                testbed::report(TASK_REPEATED.finding(format!("the function {message}")).evidence([earlier, at]));
+                let repeats = format!("{} calls {} again", self.node.name(), call.text());
+                let message = format!("{repeats}, {gap:.1} s after the first call, although nothing has failed");
+                testbed::report(TASK_REPEATED.finding(message).evidence([earlier, at]));
             }
             _ => {}
         }

@@ -34,7 +34,7 @@ impl Coordinator {
         Service::new().method("Ask", move |args: AskArgs| coordinator.handle_ask(args))
     }
 
-    /// Returns true once all outputs are complete. This is called several times a second.
+    /// Returns true once all outputs are complete. This is called at least once a second, and at irregular times.
     pub fn done(&self) -> bool {
         panic!("MR: not implemented yet: labs/mapreduce/docs/mr.md")
     }

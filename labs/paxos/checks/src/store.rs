@@ -154,7 +154,13 @@ impl Store {
             None => Finding::quoting(Code::NotLinearizable, breach.message),
         };
         let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
-        let moments = cited.flat_map(|call| [Some(calls[call].moment()), proposed.get(&call).copied()]).flatten();
+        let chosen_at = |call: usize| match &calls[call].call {
+            Call::Put { key, version, .. } => self.watcher.lock().chosen_at.get(&(key.clone(), version + 1)).copied(),
+            Call::Get { .. } => None,
+        };
+        let moments = cited
+            .flat_map(|call| [Some(calls[call].moment()), proposed.get(&call).copied(), chosen_at(call)])
+            .flatten();
         self.end_in_any_case(finding.evidence(moments));
     }
 }

@@ -11,7 +11,7 @@ use testbed::Finding;
 
 use crate::acceptor_rules::AcceptorRules;
 use crate::codes::{TWO_STATES, UNKNOWN_MESSAGE};
-use crate::events::{Request, report_text, reported, state_text};
+use crate::events::{Request, report_text, reported, state_text, version_of};
 use crate::proposer_rules::{ProposerRules, Vote};
 
 /// All that the messages of a run have shown.
@@ -26,6 +26,8 @@ pub(crate) struct Watcher {
     acceptors: BTreeMap<String, Vec<AcceptorRules>>,
     /// The state and the time of each ballot's first `Accept`.
     proposals: BTreeMap<(String, Ballot), (State, Duration)>,
+    /// The event by which each version of each key was first chosen.
+    pub(crate) chosen_at: BTreeMap<(String, u64), Duration>,
     /// The key and the ballot of each proposer's latest `Prepare`.
     rounds: BTreeMap<NodeId, (String, Ballot)>,
     /// The student's clerks. The proposers that a test scripts are not among them.
@@ -119,6 +121,9 @@ impl Watcher {
         let (action, ending) = if completes_majority { ("choose", ", which is now chosen") } else { ("accept", "") };
         let text = || format!("{name} accepts {} in ballot {ballot}{ending}", state_text(&proposal.state));
         let at = self.narrate(request, action, text);
+        if completes_majority {
+            self.chosen_at.entry((request.key.clone(), version_of(&proposal.state))).or_insert(at);
+        }
         self.granted_at.entry(message.call).or_insert(at);
         self.records_of(&request.key)[acceptor].check_acceptance(&name, request, at)
     }

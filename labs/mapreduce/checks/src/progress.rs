@@ -1,0 +1,85 @@
+//! Explains why a job makes no progress: a worker returns an error, `done` stays false, or a worker never returns.
+
+use labsim::time::Duration;
+use testbed::Finding;
+
+use crate::codes::{JOB_NEVER_ENDS, READ_TOO_EARLY, WORKER_FAILS, WORKER_NEVER_RETURNS};
+use crate::ledger::{Ledger, Worker, WorkerError, WorkerState};
+use crate::machine::REPLACEMENT_DELAY;
+use crate::scenario::Goal;
+
+/// How long the job may take after the last fault, and how long a worker may outlive the coordinator.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+/// The most characters that a report shows of a worker's error.
+const ERROR_CHARS_MAX: usize = 120;
+
+impl Ledger {
+    /// Treats a worker's error as a crash. Returns a finding if the test has given the worker no reason for an error.
+    pub(crate) fn note_error(&mut self, number: usize, error: &str) -> Option<Finding> {
+        let error = String::from_iter(error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX));
+        let text = format!("W{number} returns the error \"{error}\"");
+        let at = testbed::narrate(|| text.clone());
+        let worker = &mut self.workers[number];
+        worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
+        let read = worker.reads.last().filter(|_| worker.is_reading);
+        let misses_file = read.is_some_and(|read| read.is_missing);
+        let mut evidence = read.map_or_else(Vec::new, |read| read.evidence.clone());
+        evidence.extend(worker.active_at.into_iter().chain([at]));
+        // As long as no input was found, the missing file may be an input under a wrong name.
+        let inputs = &self.scenario.workload.inputs;
+        let has_found_input = inputs.iter().filter_map(|input| self.files.get(&input.name)).any(|file| file.is_read);
+        let unmapped = (0..inputs.len()).find(|input| misses_file && has_found_input && !self.mapped.contains(input));
+        let error = WorkerError { text, at, unmapped, evidence };
+        if self.last_fault.is_some() || self.find_defect().is_none() {
+            self.errors.push(error);
+            return None;
+        }
+        self.explain_early_read(&error).or_else(|| {
+            let message = format!("{}, although the test has caused no fault", error.text);
+            Some(WORKER_FAILS.finding(message).evidence(error.evidence))
+        })
+    }
+
+    fn explain_early_read(&self, error: &WorkerError) -> Option<Finding> {
+        let input = error.unmapped?;
+        let name = &self.scenario.workload.inputs[input].name;
+        let finding = READ_TOO_EARLY.finding(format!("{} before any call of map({name:?}) has returned", error.text));
+        let evidence = self.maps_of(input).max().into_iter().chain(self.last_fault_events());
+        Some(finding.evidence(evidence.chain(error.evidence.clone())))
+    }
+
+    pub(crate) fn explain_endless_job(&self) -> Finding {
+        let missed = match self.scenario.goal {
+            Goal::Reply => "no call of a worker has got a reply",
+            Goal::MapCall => "no worker has called map",
+            Goal::Done | Goal::Exit => "`done` has not returned true",
+        };
+        let since = if self.last_fault.is_some() { "the last fault" } else { "the start" };
+        let mut message = format!("{missed} {} s after {since}", PATIENCE.as_secs());
+        let mut evidence = Vec::from_iter(self.last_fault_events());
+        let mut notes = Vec::new();
+        let errors = Vec::from_iter(self.errors.iter().filter(|error| Some(error.at) > self.last_fault));
+        if let Some(first) = errors.first() {
+            if let Some(finding) = self.explain_early_read(first) {
+                return finding.notes(vec![message]).by_omission();
+            }
+            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
+            evidence.extend(&first.evidence);
+        } else {
+            evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
+        }
+        match self.find_defect() {
+            _ if self.scenario.goal < Goal::Done => {}
+            Some(defect) => notes.push(defect.message),
+            None => message += ", although the outputs have all keys",
+        }
+        JOB_NEVER_ENDS.finding(message).evidence(evidence).notes(notes).by_omission()
+    }
+
+    pub(crate) fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
+        let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
+        let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
+        let evidence = self.last_fault_events().chain(self.done_at).chain([stopped_at]);
+        WORKER_NEVER_RETURNS.finding(message).evidence(evidence).waited_since(stopped_at)
+    }
+}
