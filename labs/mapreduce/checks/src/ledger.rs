@@ -111,6 +111,8 @@ pub(crate) struct Flaw {
 pub(crate) struct WorkerError {
     pub(crate) text: String,
     pub(crate) at: Duration,
+    /// True if the worker's last operation has read the file of a map task, or has missed a file.
+    pub(crate) follows_read: bool,
     /// If the worker has just missed a file: an input for which no call of map had returned by then.
     pub(crate) unmapped: Option<usize>,
     pub(crate) evidence: Vec<Duration>,

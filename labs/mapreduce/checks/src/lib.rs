@@ -49,6 +49,7 @@ register_lab! {
     codes: [
         codes::WRONG_MAP_INPUT,
         codes::READ_TOO_EARLY,
+        codes::UNUSABLE_FILE,
         codes::WRONG_VALUES,
         codes::WRONG_VALUES_UNUSED,
         codes::WRONG_OUTPUT,

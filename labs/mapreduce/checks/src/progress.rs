@@ -3,7 +3,7 @@
 use labsim::time::Duration;
 use testbed::Finding;
 
-use crate::codes::{JOB_NEVER_ENDS, READ_TOO_EARLY, WORKER_FAILS, WORKER_NEVER_RETURNS};
+use crate::codes::{JOB_NEVER_ENDS, READ_TOO_EARLY, UNUSABLE_FILE, WORKER_FAILS, WORKER_NEVER_RETURNS};
 use crate::ledger::{Ledger, Worker, WorkerError, WorkerState};
 use crate::machine::REPLACEMENT_DELAY;
 use crate::scenario::Goal;
@@ -21,7 +21,8 @@ impl Ledger {
         let at = testbed::narrate(|| text.clone());
         let worker = &mut self.workers[number];
         worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
-        let read = worker.reads.last().filter(|_| worker.is_reading);
+        let read = worker.reads.last().filter(|read| read.evidence.last() == worker.active_at.as_ref());
+        let follows_read = read.is_some_and(|read| read.is_missing || read.input.is_some());
         let misses_file = read.is_some_and(|read| read.is_missing);
         let mut evidence = read.map_or_else(Vec::new, |read| read.evidence.clone());
         evidence.extend(worker.active_at.into_iter().chain([at]));
@@ -29,7 +30,7 @@ impl Ledger {
         let inputs = &self.scenario.workload.inputs;
         let has_found_input = inputs.iter().filter_map(|input| self.files.get(&input.name)).any(|file| file.is_read);
         let unmapped = (0..inputs.len()).find(|input| misses_file && has_found_input && !self.mapped.contains(input));
-        let error = WorkerError { text, at, unmapped, evidence };
+        let error = WorkerError { text, at, follows_read, unmapped, evidence };
         if self.last_fault.is_some() || self.find_defect().is_none() {
             self.errors.push(error);
             return None;
@@ -63,8 +64,13 @@ impl Ledger {
             if let Some(finding) = self.explain_early_read(first) {
                 return finding.notes(vec![message]).by_omission();
             }
-            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
             evidence.extend(&first.evidence);
+            if errors.len() > 1 && errors.iter().all(|error| error.follows_read) {
+                let repeats =
+                    format!("{} after a read, and {} more workers fail after a read", first.text, errors.len() - 1);
+                return UNUSABLE_FILE.finding(repeats).evidence(evidence).notes(vec![message]).by_omission();
+            }
+            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
         } else {
             evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
         }
