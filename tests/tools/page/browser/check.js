@@ -2,6 +2,7 @@
 // The arguments are the folder of the classes and the folder of the runs. Without the second, only the classes are checked.
 "use strict";
 const assert = require("node:assert/strict");
+const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
@@ -10,6 +11,7 @@ const { drawn } = require("./reader.js");
 
 const entriesOf = (folder) => (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? fs.readdirSync(folder).sort().map((name) => path.resolve(folder, name)) : []);
 // Each of these files exports `uses`: pairs of a page's path in the folder of the runs, and a function that uses the page.
+// A passing run, given as `{ test, seed }`, may stand in place of the path.
 const filesOfLabs = ["tests/suites", "labs"].flatMap(entriesOf).filter((lab) => fs.statSync(lab).isDirectory())
   .flatMap((lab) => entriesOf(path.join(lab, "browser"))).filter((file) => file.endsWith(".js"));
 const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", ...filesOfLabs].flatMap((file) => {
@@ -178,6 +180,15 @@ const checkClasses = async (browser) => {
   console.log(`the pages of ${names.length} classes show their grades`);
 };
 
+// Writes the page of a run, and returns its path in the folder of the runs.
+const writePage = ({ test, seed }) => {
+  const file = `replayed/${test}-${seed}.html`;
+  fs.mkdirSync(path.join(folder, "replayed"), { recursive: true });
+  const replay = ["lab", "replay", test, "--seed", `${seed}`, "--html", path.join(folder, file)];
+  execFileSync("cargo", replay, { stdio: "pipe", encoding: "utf8" });
+  return file;
+};
+
 const checkRuns = async (browser) => {
   const pages = fs.readdirSync(folder).filter((file) => file.endsWith(".html"));
   assert.ok(pages.length > 0, `no pages in ${folder}`);
@@ -193,7 +204,7 @@ const checkRuns = async (browser) => {
   });
   const others = fs.readdirSync(path.join(folder, "red")).filter((file) => file.endsWith(".html")).map((file) => `red/${file}`);
   for (const file of pages) await visitAndPlay(file, check);
-  for (const [file, use] of uses) await visitAndPlay(file, use);
+  for (const [run, use] of uses) await visitAndPlay(typeof run === "string" ? run : writePage(run), use);
   for (const file of others) if (!played.has(file)) await visitAndPlay(file);
   // A page loads no other file: this is the test's own doing.
   const page = await browser.newPage({ bypassCSP: true });

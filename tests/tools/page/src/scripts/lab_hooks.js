@@ -39,7 +39,8 @@
 // `#states`, and its small form in `#overview`. The browser's console shows a script's errors.
 //
 // `.ci/browser` runs the checks in a lab's `browser/*.js`. Each file exports `uses`, as `../../browser/groups.js` does.
-// It also lints and type-checks those files, and the scripts in the lab's `checks/src/page`, if they have this line:
+// In place of the path of a page, a use may name a passing run as `{ test, seed }`, whose page is then written for it.
+// `.ci/browser` also lints and type-checks those files, and those in the lab's `checks/src/page`, if they have this line:
 // @ts-check
 
 /**
@@ -51,6 +52,8 @@
  * @property {(event: RunEvent) => string[] | undefined} [labels] The words at the mark of an event with a narration, in
  *   forms from long to short. The page takes the first form that fits.
  * @property {(event: RunEvent) => string | undefined} [about] More words for the line below the picture, about a mark.
+ * @property {(node: number) => string | undefined} [role] The word after the name of a node, above its column. It does
+ *   not apply to Raft's servers, to clients with recorded calls, or to nodes outside of named groups.
  * @property {(group: ServerGroup) => string | undefined} [tint] The CSS colour behind a group's name.
  * @property {(call: ClientCall) => CallNotes | undefined} [call] What the lab knows about a client's call.
  * @property {{ words: string, headings: string[] }} [notableCalls] The menu "Follow a call WORDS", and its headings.
@@ -96,7 +99,8 @@
  * @typedef {{ number: number, at: number, kind: string, node: number | null, causes: number[], [field: string]: any }} RunEvent
  *   `at` is in microseconds, and `causes` has numbers of events.
  * @typedef {{ name: string, first: number, servers: number, is_raft: boolean }} ServerGroup
- * @typedef {{ events: RunEvent[], eventOf: (number: number) => RunEvent | undefined, hasNamedGroups: boolean }} Run
+ * @typedef {{ header: any, events: RunEvent[], eventOf: (number: number) => RunEvent | undefined,
+ *   hasNamedGroups: boolean }} Run
  * @typedef {(run: Run) => LabHooks | undefined} Extension
  */
 

@@ -74,7 +74,13 @@ const sorted = (run, named, all, ofClient) => {
 // The longest order that explains the calls of a failed run: the place of each call, by its number.
 const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order" && event.calls)?.calls.map((call, at) => [call, at + 1]));
 
-// The clients that the story or the evidence names have columns of their own, with all their calls.
+// The number of each client on whose node a lab narrates events, by that node. Such a client runs a part of the protocol.
+const narratedClientsOf = once((run) => new Map(run.events.flatMap(({ narration, node }) => {
+  const name = narration && node !== null && node >= run.columns && /^C(\d+)$/.exec(nameOf(run, node));
+  return name ? [[node, Number(name[1])]] : [];
+})));
+
+// These clients, and those that the story or the evidence names, have columns of their own, with all their calls.
 const CLIENTS_MAX = 12;
 
 const callsOf = (run, named) => {
@@ -82,11 +88,15 @@ const callsOf = (run, named) => {
   const clientOf = (event) => (event?.kind === "result" ? invokes.get(event.invoke) : event)?.client;
   // A history alone has nothing else to show.
   const about = run.columns > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
-  const clients = [...new Set(about.map(clientOf).filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
+  const wanted = [...about.map(clientOf), ...narratedClientsOf(run).values()];
+  const clients = [...new Set(wanted.filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
   const [bars, marks] = [[], []];
   const open = new Map();
   const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
   const nodes = new Map();
+  for (const [node, client] of narratedClientsOf(run)) {
+    if (clients.includes(client)) nodes.set(node, run.columns + clients.indexOf(client));
+  }
   const places = orderOf(run);
   for (const event of run.events) {
     if ((event.kind !== "invoke" && event.kind !== "result") || !clients.includes(clientOf(event))) continue;
@@ -98,7 +108,7 @@ const callsOf = (run, named) => {
     } else if (open.has(event.invoke)) open.get(event.invoke).to = event;
     const order = event.order ?? (event.kind === "invoke" ? places.get(event.call) : undefined);
     const place = order ? `#${order} ` : "";
-    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null });
+    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null, isWide: narratedClientsOf(run).has(event.node) });
   }
   return { clients, nodes, bars, marks };
 };
@@ -167,7 +177,7 @@ const drawnOf = (run, view = {}) => {
   if (run.hasNamedGroups) return groupsDrawnOf(run, view);
   const named = new Set(run.header.story.steps.map((step) => step.event));
   const calls = callsOf(run, named);
-  const ofClient = ({ sent }) => calls.nodes.has(sent.from) || calls.nodes.has(sent.to);
+  const ofClient = ({ sent }) => [sent.from, sent.to].some((node) => calls.nodes.has(node) && !narratedClientsOf(run).has(node));
   const between = messagesOf(run, calls.nodes);
   const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
   const { marks, bars, notes, cuts } = changesOf(run, view);

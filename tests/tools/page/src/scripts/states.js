@@ -71,7 +71,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
       cell.classList.toggle("border", server > 0 && group?.first !== groupOf(run, server - 1)?.first);
       const pairs = published[server].map(([name, value]) => Object.assign(html("div", "values", `${name} ${value}`), { title: `${name} ${value}` }));
       if (!life) {
-        cell.append(` ${!group ? "a client" : down[server] ? "down" : ""}`, ...pairs);
+        const role = labOf(run).role?.(server) ?? (group ? "" : "a client");
+        cell.append(` ${group && down[server] ? "down" : role}`, ...pairs);
         return cell;
       }
       const { leader, end, first } = logsOf(group, count);

@@ -12,6 +12,7 @@ const momentOfMessage = (run, { from, to, method, leg, nth }) => {
 // What the dialog says about a message: a text, and the lines to copy if there are any.
 const offerOf = (run, message, fate) => {
   const { before, after, whole } = run.header.what_if ?? {};
+  if (run.header.groups?.every((group) => !group.is_raft)) return { help: "Scenario files work only for runs of Raft." };
   if (whole) return { help: "This run is shrunk, so its seed alone gives other messages. Choose a message on the page of the whole run:", lines: whole };
   if (before === undefined) return { help: "This record does not number its messages. Make the run again with `cargo lab replay`." };
   if (!message) return { help: "First choose a message: click on its arrow, or press the right arrow key." };
