@@ -65,4 +65,10 @@ register_lab! {
         codes::WORKER_NEVER_RETURNS,
     ],
     limits: RunLimits::USUAL.with_time(director::RUN_TIME_MAX),
+    page_script: concat!(
+        include_str!("page/history.js"),
+        include_str!("page/look.js"),
+        include_str!("page/chart.js"),
+        include_str!("page/hooks.js"),
+    ),
 }

@@ -1,0 +1,97 @@
+// @ts-check
+// Compares the chart of tasks and files with the events of its run.
+"use strict";
+const assert = require("node:assert/strict");
+const { count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
+
+/**
+ * @typedef {import("playwright-core").Page} Page
+ * @typedef {(page: Page, file: string, address: string) => Promise<void>} Use
+ */
+
+/** @type {(page: Page, kind: string) => Promise<Record<string, any>[]>} */
+const eventsOf = eventsOfKind;
+
+/** @type {(page: Page, selector: string) => Promise<(string | null)[]>} */
+const titles = (page, selector) => page.locator(selector)
+  .evaluateAll((all) => all.map((it) => it.getAttribute("title")));
+
+/** @type {Use} */
+const aSecondAttemptStandsBesideAPausedOne = async (page, file, address) => {
+  const [pause] = await eventsOf(page, "pause");
+  const calls = await eventsOf(page, "task");
+  const first = calls.findLast(({ node, number }) => node === pause.node && number < pause.number);
+  const second = calls.find(({ subject, number }) => subject === first?.subject && number > pause.number);
+  assert.ok(first && second, `${file} repeats the task of a paused worker`);
+  await goTo(page, address, `event=${second.number}`);
+  const paused = `map of ${first.subject}: attempt 1 of 2, by W${first.node - 1}, which is paused`;
+  const repeated = `map of ${first.subject}: attempt 2 of 2, by W${second.node - 1}`;
+  assert.deepEqual(await titles(page, "#states .asleep"), [paused]);
+  const boxOf = (/** @type {string} */ about) => page.locator(`#picture [data-about^="${about}"] rect`).boundingBox();
+  const [left, right] = [await boxOf(paused), await boxOf(repeated)];
+  assert.ok(left && right && Math.abs(left.x + left.width - right.x) < 3 && right.y < left.y + left.height);
+  assert.match(await text(page, "#states"), /S0 coordinatorW0 worker/);
+};
+
+/** @type {Use} */
+const onlyKilledWorkersHaveACross = async (page) => {
+  const kills = (await eventsOf(page, "fault_of_worker")).filter(({ narration }) => !/reads? /.test(narration));
+  assert.ok(kills.length > 0);
+  await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
+  const killed = await page.locator("#picture g[data-about]:has(.killed)")
+    .evaluateAll((all) => all.map((it) => it.dataset.about?.replace(/.* by (W\d+) .* to (\S+) s$/, "$1 $2")));
+  assert.deepEqual(killed.sort(), kills.map(({ node, at }) => `W${node - 1} ${(at / 1e6).toFixed(4)}`).sort());
+  await page.evaluate(() => dispatchEvent(new Event("afterprint")));
+};
+
+/** @type {Use} */
+const theHeadFollowsTheFiles = async (page, file, address) => {
+  const [job] = await eventsOf(page, "job");
+  assert.equal(await count(page, "#states .track"), job.inputs.length + job.reduces);
+  const operations = await eventsOf(page, "file");
+  const rename = operations.find(({ to, size }) => to?.startsWith("out-") && size > 0);
+  const done = (await eventsOf(page, "claim")).find(({ node }) => node === 0);
+  assert.ok(rename && done, file);
+  const [create, half, append] = operations.filter(({ inode }) => inode === rename.inode);
+  for (const { event, newest } of [
+    { event: create, newest: `${create.name} is empty` },
+    { event: half, newest: `${half.name} is half written (${half.size} bytes)` },
+    { event: append, newest: `${append.name} is written (${append.size} bytes)` },
+    { event: rename, newest: `${rename.to} is written (${rename.size} bytes)` },
+  ]) {
+    await goTo(page, address, `event=${event.number}`);
+    assert.equal((await titles(page, ".files i"))[0], newest);
+    const outputs = await titles(page, ".slots-of-tasks .file");
+    assert.ok(outputs.includes(event === rename ? newest : `${rename.to} is missing`));
+    assert.doesNotMatch(await text(page, ".file-count"), /done/);
+  }
+  await goTo(page, address, `event=${done.number}`);
+  const names = [...job.inputs, ...operations.flatMap(({ to }) => to ?? [])];
+  assert.deepEqual((await texts(page, ".files i")).sort(), names.sort());
+  assert.match(await text(page, ".file-count"), /done is true/);
+  assert.equal(await count(page, `#picture [data-event="${done.number}"] .done`), 1);
+};
+
+/**
+ * The solution never empties a file, so this check gives the chart events of its own.
+ * @type {Use}
+ */
+const anEmptiedFileIsMarkedAndItsNameStaysText = async (page) => {
+  const name = "<b id=markup>";
+  const events = [
+    { kind: "job", inputs: [], reduces: 1 },
+    { kind: "file", operation: "half", name, inode: 0, size: 5 },
+    { kind: "file", operation: "create", name, inode: 0, size: 0 },
+  ].map((event, number) => ({ ...event, number }));
+  const head = `labOf(${JSON.stringify({ events })}).chart.head({ number: 2 })`;
+  await page.evaluate(`document.getElementById("details").append(...${head})`);
+  assert.deepEqual(await texts(page, "#details .emptied"), [name]);
+  assert.equal(await count(page, "#markup"), 0);
+};
+
+module.exports.uses = [
+  [{ test: "late_workers_mr", seed: 0 }, aSecondAttemptStandsBesideAPausedOne],
+  [{ test: "late_workers_mr", seed: 0 }, anEmptiedFileIsMarkedAndItsNameStaysText],
+  [{ test: "crashes_mr", seed: 0 }, onlyKilledWorkersHaveACross],
+  [{ test: "odd_input_mr", seed: 0 }, theHeadFollowsTheFiles],
+];
