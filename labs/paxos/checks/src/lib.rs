@@ -60,4 +60,10 @@ register_lab! {
     ],
     // A clerk may take seconds for each call.
     limits: RunLimits::USUAL.with_time(Duration::from_secs(600)),
+    page_script: concat!(
+        include_str!("page/history.js"),
+        include_str!("page/look.js"),
+        include_str!("page/chart.js"),
+        include_str!("page/hooks.js"),
+    ),
 }
