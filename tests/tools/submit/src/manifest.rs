@@ -58,13 +58,24 @@ impl<'a> Manifest<'a> {
                 continue;
             }
             let common = shared(&["dependencies", name]);
+            manifest.dependencies.push(name.to_owned());
+            // A lab may give a crate in its own folder, which the workspace's manifest does not list.
+            if let Some(inner) = entry.get("path").and_then(Item::as_str).filter(|_| common.is_none()) {
+                let library = format!("{folder}/{inner}");
+                if !workspace.was_given_key(&format!("{library}/Cargo.toml"), "package.name") {
+                    errors.push(format!(
+                        "{path}: the grader has no crate in {library}; restore the line of `{name}` with git"
+                    ));
+                }
+                manifest.libraries.push(library);
+                continue;
+            }
             if !is_same(entry, common) {
                 errors.push(format!(
                     "{path}: the grader has `{name}` in the version and with the features of the workspace; write \
                      `{name}.workspace = true` in place of your line"
                 ));
             }
-            manifest.dependencies.push(name.to_owned());
             manifest.libraries.extend(common.and_then(|common| common.get("path")?.as_str()).map(str::to_owned));
         }
         Ok(manifest)
