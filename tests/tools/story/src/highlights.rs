@@ -29,7 +29,7 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
         if event.raw.field("groups").is_some() && event.raw.field("narration").is_none() {
             return Some((Topic::Partition, step(event, partition(&cluster))));
         }
-        let server = event.node?;
+        let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         if let Some(term) = event.won_term() {
             return Some((Topic::Leader, step(event, format!("{server} leads term {term}"))));
         }

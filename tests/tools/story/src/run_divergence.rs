@@ -61,6 +61,7 @@ pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
         [_, other] => ("without", passed, other?),
     };
     let what = if is_end(event) { "the rule is broken".to_owned() } else { sentence(record, event) };
+    let what = what.strip_prefix("The ").map_or(what.clone(), |rest| format!("the {rest}"));
     Some(format!("the runs first differ at {}s: only {run} it, {what}", seconds(event.at)))
 }
 
@@ -80,7 +81,7 @@ fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
 fn first_change(runs: [&Record; 2]) -> Option<Parting<'_>> {
     let mut lanes: BTreeMap<_, [Vec<&Event>; 2]> = BTreeMap::new();
     for (run, events) in comparable(runs).into_iter().enumerate() {
-        for event in events.into_iter().filter(|event| LASTING.contains(&event.kind) || CHANGES.contains(&event.kind)) {
+        for event in events.into_iter().filter(|event| is_action(event)) {
             // A service runs beside its Raft.
             let lane = (!is_end(event)).then(|| (node_of(event), matches!(event.kind, "apply" | "installed")));
             lanes.entry(lane).or_default()[run].push(event);
@@ -95,6 +96,11 @@ fn first_change(runs: [&Record; 2]) -> Option<Parting<'_>> {
     let end = runs.iter().map(|run| run.events.last().map_or(Duration::ZERO, |event| event.at)).min()?;
     let counts = |parting: &Parting<'_>| parting.iter().flatten().any(|event| event.at <= end || is_end(event));
     partings.filter(counts).min_by_key(when)
+}
+
+/// True for an event that shows what a node does. A lab without Raft shows that by its narrated events.
+fn is_action(event: &Event) -> bool {
+    LASTING.contains(&event.kind) || CHANGES.contains(&event.kind) || event.field("narration").is_some()
 }
 
 fn is_end(event: &Event) -> bool {
@@ -128,7 +134,9 @@ fn sentence(record: &Record, event: &Event) -> String {
             let typed = TypedEvent::decode(event);
             match (sentences::sentence(record, &typed), typed.node) {
                 // The sentence calls a server by its node's number, which is not its name in a named group.
-                (Some(text), Some(server)) if event.kind != "invoke" => text.replacen(&server.to_string(), &node, 1),
+                (Some(text), Some(server)) if event.kind != "invoke" && !text.starts_with(&node) => {
+                    text.replacen(&server.to_string(), &node, 1)
+                }
                 (text, _) => text.unwrap_or_else(|| format!("{node}: {words}")),
             }
         }

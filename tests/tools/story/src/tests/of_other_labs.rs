@@ -21,3 +21,22 @@ fn a_machine_that_is_no_server_restarts_under_its_own_name() {
     record.nodes[2] = "W0".to_owned();
     assert_eq!(repairs(&record, 2)[0].1, "W0 starts again");
 }
+
+#[test]
+fn a_green_story_calls_no_other_machine_a_server() {
+    let mut written = Written::default();
+    written.add(1, "crash", 0, &[]);
+    written.add(2, "crash", 0, &[]);
+    assert_eq!(texts(&Story::of_finding(&written.record(), 2, None)), ["S1 crashes"]);
+}
+
+#[test]
+fn two_runs_differ_at_their_first_narrated_difference() {
+    let [failed, passed] = ["W0 empties a file", "W0 renames a file"].map(|narration| {
+        let mut written = Written::default();
+        written.add(1, "file", 0, &[("narration", narration.into())]);
+        written.record()
+    });
+    let effect = first_effect(&failed, &passed).unwrap();
+    assert_eq!(effect, "the runs first differ at 0.001s: only with it, W0 empties a file");
+}
