@@ -1550,6 +1550,13 @@ fn basic_px() {
 #[test]
 #[cfg(has_part = "px")]
 #[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
+fn corner_cases_px() {
+    cargo_test("corner_cases_px");
+}
+
+#[test]
+#[cfg(has_part = "px")]
+#[cfg_attr(unwritten = "px", ignore = "not written yet; `cargo test px` runs it")]
 fn duel_px() {
     cargo_test("duel_px");
 }

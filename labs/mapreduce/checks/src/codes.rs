@@ -8,6 +8,7 @@ pub(crate) const READ_TOO_EARLY: Code =
     Code::failure("read-too-early", "WholeInput", "A reduce task needs the files of all map tasks.");
 pub(crate) const UNUSABLE_FILE: Code =
     Code::failure("unusable-file", "WholeInput", "A reduce task cannot get its values, however often it runs.");
+pub(crate) const KEY_LOST: Code = Code::safety("key-lost", "WholeInput", "The user gets only a part of the result.");
 pub(crate) const WRONG_VALUES: Code = Code::safety("wrong-values", "WholeInput", "The user gets a wrong result.");
 pub(crate) const WRONG_VALUES_UNUSED: Code =
     Code::warning("wrong-values-unused", "WholeInput", "With other timing the wrong result may reach the user.");

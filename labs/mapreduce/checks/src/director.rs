@@ -37,7 +37,8 @@ struct Director {
 
 /// Runs the student's coordinator and workers through a scenario.
 pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
-    scenario.faults = scenario.faults.into_iter().filter_map(|fault| fault.kept(testbed)).collect();
+    let mut numbers = 1..;
+    scenario.faults.iter_mut().for_each(|fault| fault.number(&mut numbers));
     let goal = scenario.goal;
     let director = Director::start(testbed, scenario);
     director.wait_until(|ledger| ledger.done_at.is_some() || ledger.is_cut_short, Ledger::explain_endless_job);
@@ -131,7 +132,7 @@ impl Director {
                 let ends_alone = pause.ends_alone && !is_done;
                 worker.own_fault = pause.next.take().map(|next| *next);
                 worker.state = WorkerState::Running;
-                ledger.note_fault(|| format!("W{number} wakes up"));
+                ledger.note_fault(number, true, || format!("W{number} wakes up"));
                 let mut victims = Vec::new();
                 for other in ledger.workers.iter_mut().filter(|other| ends_alone && other.node != node) {
                     other.state = WorkerState::Gone;

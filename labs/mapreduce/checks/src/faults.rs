@@ -4,7 +4,9 @@
 //! time would hardly ever hit it. A fault whose point a program never reaches does not happen.
 
 use std::fmt;
+use std::ops::RangeFrom;
 
+use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
 use testbed::Testbed;
 
@@ -51,6 +53,8 @@ pub(crate) enum Wake {
 
 /// A crash or a pause of the first worker that reaches a point.
 pub(crate) struct Fault {
+    /// The number by which shrinking knows the fault.
+    number: u64,
     point: Point,
     /// The function that the worker has called last, if that matters.
     task: Option<Function>,
@@ -72,7 +76,7 @@ pub(crate) struct Pause {
 
 impl Fault {
     pub(crate) fn crash(point: Point) -> Self {
-        Self { point, task: None, skipped: 0, pause: None }
+        Self { number: 0, point, task: None, skipped: 0, pause: None }
     }
 
     /// Restricts the fault to map tasks or to reduce tasks.
@@ -127,14 +131,25 @@ impl Fault {
         is_due
     }
 
-    /// Returns what shrinking has kept of this fault.
-    pub(crate) fn kept(mut self, testbed: &Testbed) -> Option<Self> {
-        let is_kept = testbed.keeps_fault(|| self.to_string());
-        if let Some(pause) = &mut self.pause {
-            pause.next = pause.next.take().and_then(|next| next.kept(testbed)).map(Box::new);
-            pause.ends_alone = pause.ends_alone && testbed.keeps_fault(|| "all workers but one crash".to_owned());
+    /// Gives this fault, and the faults that follow its pause, the next numbers.
+    pub(crate) fn number(&mut self, numbers: &mut RangeFrom<u64>) {
+        self.number = numbers.next().expect("the range has no end");
+        if let Some(next) = self.pause.as_mut().and_then(|pause| pause.next.as_mut()) {
+            next.number(numbers);
         }
-        is_kept.then_some(self)
+    }
+
+    /// Returns what shrinking has kept of this fault, which is about to hit `worker` at `position`.
+    pub(crate) fn kept(mut self, worker: usize, position: &str) -> Option<Self> {
+        let effect = if self.pause.is_some() { "is paused" } else { "crashes" };
+        if !decision::keeps(Name(Kind::Fault, self.number, 0), || format!("W{worker} {effect} {position}")) {
+            return None;
+        }
+        if let Some(pause) = self.pause.as_mut().filter(|pause| pause.ends_alone) {
+            let text = || format!("all other workers are to crash when W{worker} wakes up");
+            pause.ends_alone = decision::keeps(Name(Kind::Fault, self.number, 1), text);
+        }
+        Some(self)
     }
 }
 
@@ -161,24 +176,5 @@ pub(crate) fn pick<T: Copy>(testbed: &Testbed, choices: &[T]) -> T {
 impl fmt::Display for Function {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if *self == Self::Map { "map" } else { "reduce" })
-    }
-}
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let effect = if self.pause.is_some() { "is paused" } else { "crashes" };
-        let point = match self.point {
-            Point::InFunction => "in the job's function",
-            Point::InRepeatedCall => "as it repeats a task",
-            Point::BeforeOperation => "before a file operation",
-            Point::AfterOperation => "after a file operation",
-            Point::InAppend => "in the middle of an append",
-            Point::BeforeRename => "before a rename",
-            Point::AfterRename => "after a rename",
-            Point::AfterRemove => "after it has removed a file",
-            Point::AfterOverwrite => "after it has changed another worker's file",
-        };
-        write!(f, "a worker {effect} {point}")?;
-        self.task.map_or(Ok(()), |task| write!(f, ", in a {task} task"))
     }
 }

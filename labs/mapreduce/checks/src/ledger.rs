@@ -14,6 +14,9 @@ use crate::faults::{Fault, Function, Pause, Wake};
 use crate::file_table::FileTable;
 use crate::scenario::Scenario;
 
+/// The number of cited events that a story shows. Of more events it leaves some out, whatever they mean.
+const STORY_LINES: usize = 8;
+
 pub(crate) type SharedLedger = Arc<Mutex<Ledger>>;
 
 pub(crate) struct Ledger {
@@ -29,9 +32,9 @@ pub(crate) struct Ledger {
     pub(crate) reduce_calls: BTreeMap<String, ReduceCall>,
     /// The functions that two workers have been inside of at once.
     pub(crate) overlapped: BTreeSet<Function>,
-    /// The events of the crashes, pauses and wake-ups so far.
-    pub(crate) fault_events: Vec<Duration>,
-    /// The time of the last of these events, or of the last lost message.
+    /// The crashes, pauses, wake-ups and errors of workers so far.
+    pub(crate) incidents: Vec<Incident>,
+    /// The time of the last crash, pause, wake-up or lost message.
     pub(crate) last_fault: Option<Duration>,
     /// The errors that workers have returned.
     pub(crate) errors: Vec<WorkerError>,
@@ -76,6 +79,15 @@ pub(crate) enum WorkerState {
     },
     /// The worker has returned `Ok`, or has crashed and is not replaced.
     Gone,
+}
+
+/// An event that a story shows if it has room.
+pub(crate) struct Incident {
+    pub(crate) at: Duration,
+    /// True if a file operation has the same time, and so takes a second line.
+    pub(crate) follows_operation: bool,
+    /// True for a pause or a wake-up. These come first, since a story shows the bare crashes anyway.
+    pub(crate) is_of_pause: bool,
 }
 
 /// One read of a file.
@@ -134,7 +146,7 @@ impl Ledger {
             mapped: BTreeSet::new(),
             reduce_calls: BTreeMap::new(),
             overlapped: BTreeSet::new(),
-            fault_events: Vec::new(),
+            incidents: Vec::new(),
             last_fault: None,
             errors: Vec::new(),
             finished_at: None,
@@ -144,9 +156,11 @@ impl Ledger {
     }
 
     /// Records a crash, a pause or a wake-up.
-    pub(crate) fn note_fault(&mut self, text: impl FnOnce() -> String) {
-        let at = testbed::narrate_as("fault_of_worker", text, || vec![("is_highlight", true.into())]);
-        self.fault_events.push(at);
+    pub(crate) fn note_fault(&mut self, worker: usize, is_of_pause: bool, text: impl FnOnce() -> String) {
+        let worker = &self.workers[worker];
+        let fields = || vec![("server", worker.node.id().into()), ("is_highlight", true.into())];
+        let at = testbed::narrate_as("fault_of_worker", text, fields);
+        self.incidents.push(Incident { at, follows_operation: worker.active_at == Some(at), is_of_pause });
         self.last_fault = Some(at);
     }
 
@@ -174,9 +188,19 @@ impl Ledger {
         self.reduce_calls.values().filter(|call| call.key == key).max_by_key(|call| call.at)
     }
 
-    /// Returns the last few crashes, pauses and wake-ups. A shrunk run has only the faults that its failure needs.
-    pub(crate) fn last_fault_events(&self) -> impl Iterator<Item = Duration> {
-        self.fault_events.iter().rev().take(3).copied()
+    /// Adds to the events that prove a finding as many of the incidents before their end as the story has room for.
+    pub(crate) fn with_incidents(&self, proof: impl IntoIterator<Item = Duration>) -> BTreeSet<Duration> {
+        let mut cited = BTreeSet::from_iter(proof);
+        let end = cited.last().copied().unwrap_or(Duration::MAX);
+        let earlier = self.incidents.iter().rev().filter(|incident| incident.at <= end);
+        let (shown, mut others): (Vec<&Incident>, Vec<_>) = earlier.partition(|incident| cited.contains(&incident.at));
+        let mut lines = cited.len() + shown.len();
+        others.sort_by_key(|incident| !incident.is_of_pause);
+        for incident in others {
+            lines += 1 + usize::from(incident.follows_operation);
+            cited.extend((lines <= STORY_LINES).then_some(incident.at));
+        }
+        cited
     }
 }
 
@@ -194,6 +218,10 @@ impl Worker {
             has_spent_task_time: false,
             active_at: None,
         }
+    }
+
+    pub(crate) fn is_in_function(&self) -> bool {
+        self.is_alive() && self.is_computing
     }
 
     /// True if the worker runs or is paused.

@@ -50,6 +50,7 @@ register_lab! {
         codes::WRONG_MAP_INPUT,
         codes::READ_TOO_EARLY,
         codes::UNUSABLE_FILE,
+        codes::KEY_LOST,
         codes::WRONG_VALUES,
         codes::WRONG_VALUES_UNUSED,
         codes::WRONG_OUTPUT,

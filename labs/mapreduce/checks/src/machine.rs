@@ -53,16 +53,18 @@ impl Machine {
         let Some(worker) = self.worker else { return };
         let mut ledger = self.ledger.lock();
         let Some(fault) = ledger.take_due_fault(worker, kinds) else { return };
+        let position = position();
+        let Some(fault) = fault.kept(worker, &position) else { return };
         let now = labsim::elapsed();
         match fault.pause {
             Some(pause) => {
-                ledger.note_fault(|| format!("The test pauses W{worker} {}", position()));
+                ledger.note_fault(worker, true, || format!("The test pauses W{worker} {position}"));
                 ledger.workers[worker].state = WorkerState::Paused { until: now + pause.length, pause };
                 drop(ledger);
                 self.node.pause();
             }
             None => {
-                ledger.note_fault(|| format!("The test kills W{worker} {}", position()));
+                ledger.note_fault(worker, false, || format!("The test kills W{worker} {position}"));
                 ledger.workers[worker].state = WorkerState::Down { until: now + REPLACEMENT_DELAY };
                 drop(ledger);
                 self.node.crash();

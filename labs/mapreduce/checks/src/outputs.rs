@@ -9,15 +9,15 @@ use labsim::time::Duration;
 use mapreduce_interface::{decode, output_name, partition};
 use testbed::{CodeDefinition, Finding};
 
-use crate::codes::{MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
-use crate::ledger::{Flaw, Ledger, ReduceCall};
+use crate::codes::{KEY_LOST, MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
+use crate::ledger::{Flaw, Ledger, ReduceCall, Worker};
 
 /// The most characters that a message shows of a text from the student's program.
 const QUOTED_CHARS_MAX: usize = 40;
 
 /// One way in which the outputs differ from those of a sequential run.
 pub(crate) struct Defect {
-    /// The code of a wrong line, or `None` if a line is only missing.
+    /// The code, or `None` if a line is missing that may be still to come.
     code: Option<CodeDefinition>,
     pub(crate) message: String,
     pub(crate) evidence: Vec<Duration>,
@@ -35,7 +35,7 @@ impl Ledger {
         };
         // The story of wrong values ends with the call of reduce.
         let end = (code != Some(WRONG_VALUES)).then_some(at);
-        Some(finding.evidence(evidence.into_iter().chain(self.last_fault_events()).chain(end)))
+        Some(finding.evidence(self.with_incidents(evidence.into_iter().chain(end))))
     }
 
     /// Judges the outputs after the file operation `at`, if the program has said that they are complete.
@@ -49,7 +49,7 @@ impl Ledger {
                 format!("no output has the key {:?} any more", self.check_lines().ok()??)
             }
         };
-        evidence.extend(self.last_fault_events().chain([finished_at, at]));
+        let evidence = self.with_incidents(evidence.into_iter().chain([finished_at, at]));
         Some(OUTPUT_DAMAGED.finding(format!("{operation} after the job has finished: {message}")).evidence(evidence))
     }
 
@@ -125,8 +125,8 @@ impl Ledger {
     fn explain_missing(&self, key: &str) -> Defect {
         let workload = &self.scenario.workload;
         let mut evidence = self.files.history(&output_name(partition(key, workload.reduces)));
-        let is_unmapped =
-            |input: &usize| workload.inputs[*input].count_of(key) > 0 && self.maps_of(*input).count() == 0;
+        let is_unmapped = |input: &usize| workload.inputs[*input].count_of(key) > 0 && !self.mapped.contains(input);
+        let mut code = None;
         let progress = if let Some(call) = self.last_reduce_of(key) {
             evidence.push(call.at);
             match self.file_with_result_of(key) {
@@ -137,11 +137,14 @@ impl Ledger {
                 None => format!("W{} has called reduce for it, but its line is in no file", call.worker),
             }
         } else if let Some(input) = (0..workload.inputs.len()).find(is_unmapped) {
-            format!("nobody has called map({:?})", workload.inputs[input].name)
+            format!("no call of map({:?}) has returned", workload.inputs[input].name)
         } else {
-            "nobody has called reduce for it".to_owned()
+            // If all reduce tasks seem to have run, the key was lost on its way to them.
+            let has_all_outputs = (0..workload.reduces).all(|reduce| self.files.get(&output_name(reduce)).is_some());
+            code = (has_all_outputs && !self.workers.iter().any(Worker::is_in_function)).then_some(KEY_LOST);
+            "map has returned it, and nobody has called reduce for it".to_owned()
         };
-        Defect { code: None, message: format!("no output has the key {key:?}; {progress}"), evidence }
+        Defect { code, message: format!("no output has the key {key:?}; {progress}"), evidence }
     }
 
     fn file_with_result_of(&self, key: &str) -> Option<&str> {

@@ -4,7 +4,7 @@ use labsim::time::Duration;
 use testbed::Finding;
 
 use crate::codes::{JOB_NEVER_ENDS, READ_TOO_EARLY, UNUSABLE_FILE, WORKER_FAILS, WORKER_NEVER_RETURNS};
-use crate::ledger::{Ledger, Worker, WorkerError, WorkerState};
+use crate::ledger::{Incident, Ledger, Worker, WorkerError, WorkerState};
 use crate::machine::REPLACEMENT_DELAY;
 use crate::scenario::Goal;
 
@@ -32,6 +32,7 @@ impl Ledger {
         let unmapped = (0..inputs.len()).find(|input| misses_file && has_found_input && !self.mapped.contains(input));
         let error = WorkerError { text, at, follows_read, unmapped, evidence };
         if self.last_fault.is_some() || self.find_defect().is_none() {
+            self.incidents.push(Incident { at, follows_operation: false, is_of_pause: false });
             self.errors.push(error);
             return None;
         }
@@ -45,8 +46,7 @@ impl Ledger {
         let input = error.unmapped?;
         let name = &self.scenario.workload.inputs[input].name;
         let finding = READ_TOO_EARLY.finding(format!("{} before any call of map({name:?}) has returned", error.text));
-        let evidence = self.maps_of(input).max().into_iter().chain(self.last_fault_events());
-        Some(finding.evidence(evidence.chain(error.evidence.clone())))
+        Some(finding.evidence(self.with_incidents(self.maps_of(input).max().into_iter().chain(error.evidence.clone()))))
     }
 
     pub(crate) fn explain_endless_job(&self) -> Finding {
@@ -57,7 +57,7 @@ impl Ledger {
         };
         let since = if self.last_fault.is_some() { "the last fault" } else { "the start" };
         let mut message = format!("{missed} {} s after {since}", PATIENCE.as_secs());
-        let mut evidence = Vec::from_iter(self.last_fault_events());
+        let mut evidence = Vec::new();
         let mut notes = Vec::new();
         let errors = Vec::from_iter(self.errors.iter().filter(|error| Some(error.at) > self.last_fault));
         if let Some(first) = errors.first() {
@@ -68,24 +68,29 @@ impl Ledger {
             if errors.len() > 1 && errors.iter().all(|error| error.follows_read) {
                 let repeats =
                     format!("{} after a read, and {} more workers fail after a read", first.text, errors.len() - 1);
-                return UNUSABLE_FILE.finding(repeats).evidence(evidence).notes(vec![message]).by_omission();
+                return UNUSABLE_FILE
+                    .finding(repeats)
+                    .evidence(self.with_incidents(evidence))
+                    .notes(vec![message])
+                    .by_omission();
             }
             notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
         } else {
             evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
+            evidence.extend(self.incidents.last().map(|incident| incident.at));
         }
         match self.find_defect() {
             _ if self.scenario.goal < Goal::Done => {}
             Some(defect) => notes.push(defect.message),
             None => message += ", although the outputs have all keys",
         }
-        JOB_NEVER_ENDS.finding(message).evidence(evidence).notes(notes).by_omission()
+        JOB_NEVER_ENDS.finding(message).evidence(self.with_incidents(evidence)).notes(notes).by_omission()
     }
 
     pub(crate) fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
         let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
         let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
-        let evidence = self.last_fault_events().chain(self.done_at).chain([stopped_at]);
+        let evidence = self.with_incidents(self.done_at.into_iter().chain([stopped_at, labsim::elapsed()]));
         WORKER_NEVER_RETURNS.finding(message).evidence(evidence).waited_since(stopped_at)
     }
 }

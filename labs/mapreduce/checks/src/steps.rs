@@ -18,7 +18,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation("The run ends as soon as the first reply reaches the only worker.")
         .hints(&[
             "Both ends of the call are in the skeleton: `send_ask` in worker.rs, and `handle_ask` in coordinator.rs.",
-            "Let `handle_ask` return `AskReply::Wait`. In `worker`, write a `loop` around `match send_ask(&coordinator)?`.",
+            "Let `handle_ask` return `AskReply::Wait`. In `worker`, write a `loop` around a `match` of the reply.",
         ]),
     lab_step!(PART, task 2, step_one_map_mr)
         .shows("a worker calls map with the name and the contents of an input")
@@ -55,7 +55,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation("One reduce task is slow. The test stops the coordinator 2 s after `done` has returned true.")
         .hints(&[
             "\"No task is free\" and \"all tasks are complete\" need two different replies.",
-            "A worker that asks too late finds the coordinator gone. Its call fails, and it may return that error.",
+            "Add a variant `Exit` to `AskReply`. A worker that is not told to exit finds the coordinator gone, and its call fails.",
         ]),
     lab_step!(PART, task 6, step_reassigns_mr)
         .shows("the task of a crashed worker is handed out again")
@@ -132,7 +132,8 @@ fn step_half_written_mr(testbed: &Testbed) {
         let late_reducer = Fault::crash(Point::InFunction).during(Reduce).pausing(Pause::until(Wake::Done));
         vec![Fault::crash(Point::InAppend).during(Map), late_reducer]
     };
-    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 2, 3), 2) });
+    // The tasks are short, so that the late worker reports before the coordinator is stopped.
+    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 2, 3).taking(testbed, 10..200), 2) });
 }
 
 fn step_late_report_mr(testbed: &Testbed) {
@@ -140,7 +141,7 @@ fn step_late_report_mr(testbed: &Testbed) {
         0 => Scenario { faults: vec![late_map_worker()], ..Scenario::new(Workload::words(testbed, 3, 3), 2) },
         _ => task_reported_twice(testbed, pick(testbed, &[Map, Reduce])),
     };
-    play(testbed, scenario);
+    play(testbed, Scenario { goal: Goal::Done, ..scenario });
 }
 
 fn step_lost_reply_mr(testbed: &Testbed) {

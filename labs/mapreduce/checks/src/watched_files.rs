@@ -192,8 +192,8 @@ impl Machine {
         }
         let kinds = [Point::AfterOperation, kind, if overwrites { Point::AfterOverwrite } else { kind }];
         self.pass(&kinds, || match kind {
-            Point::InAppend => "in the middle of that append".to_owned(),
-            _ => format!("after that {}", operation.verb),
+            Point::InAppend => format!("in the middle of its append to {changed}"),
+            _ => format!("after it has changed {changed}"),
         });
     }
 

@@ -207,10 +207,12 @@ impl Ledger {
         let mut suspects = Vec::from_iter(reads().filter(|read| read.input == Some(input)).take(2));
         let mut evidence = Vec::new();
         if suspects.is_empty() {
-            suspects.extend(reads().rfind(|read| read.is_missing));
+            suspects.extend(reads().rfind(|read| read.is_missing).or_else(|| reads().next()));
             evidence.extend(self.maps_of(input).max());
         }
-        evidence.extend(suspects.iter().flat_map(|read| &read.evidence));
+        // Of two files, the story has room only for the last change and the read of each.
+        let room = 4 / suspects.len().max(1);
+        evidence.extend(suspects.iter().flat_map(|read| read.evidence.iter().rev().take(room)));
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
         flaw(format!("with {values} from {}, for which map returns {}", input.name, input.count_of(key)), evidence)

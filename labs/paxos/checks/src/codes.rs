@@ -35,6 +35,6 @@ pub(crate) const UNKNOWN_MESSAGE: Code =
 pub(crate) const UNEXPECTED_REPLY: Code =
     Code::failure("unexpected-reply", "Replies", "A proposer needs the right reply to make progress.");
 pub(crate) const UNEXPECTED_ANSWER: Code =
-    Code::failure("unexpected-answer", "Replies", "No rival and no lost message gives a reason for another answer.");
+    Code::failure("unexpected-answer", "Replies", "The caller relies on the answers that the interface describes.");
 pub(crate) const NO_CALL_RETURNS: Code =
     Code::failure("no-call-returns", "Termination", "The store is unavailable, although a majority works.");

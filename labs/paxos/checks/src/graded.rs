@@ -11,6 +11,7 @@ use testbed::{Fault, FaultRule, Messages, Testbed};
 use crate::PART;
 use crate::adversary::adversary_px;
 use crate::client::{Client, found, get, put, version_in};
+use crate::corner_cases::corner_cases_px;
 use crate::store::{MS, Store};
 
 pub(crate) const TESTS: &[LabTest] = &[
@@ -21,11 +22,12 @@ pub(crate) const TESTS: &[LabTest] = &[
     lab_test!(PART, racing_puts_px).shows("at most one put wins each version, even if the values are equal"),
     lab_test!(PART, duel_px).shows("five rivals do not outbid each other for ever"),
     lab_test!(PART, restarts_px).shows("acceptors keep their word after a crash, and clerks may crash too"),
+    lab_test!(PART, corner_cases_px).shows("the rules hold in situations that random faults rarely reach"),
     lab_test!(PART, adversary_px, Setup::ADVERSARY_TESTBED).shows("the store is linearizable under random faults"),
 ];
 
 /// The time of a sync in the tests of crashes. A reply that leaves before its sync arrives sooner.
-pub(crate) const SLOW_SYNC: Duration = Duration::from_millis(5);
+pub(crate) const SLOW_SYNC: Duration = Duration::from_millis(8);
 
 fn basic_px(testbed: &Testbed) {
     let store = Store::start(testbed, 3);
@@ -58,7 +60,7 @@ fn minority_down_px(testbed: &Testbed) {
     store.conclude();
 }
 
-/// The outage is long enough to show a pause that grows without a limit.
+/// The outage is long enough to show a pause that grows without a limit, and a clerk that gives up.
 fn no_majority_px(testbed: &Testbed) {
     let store = Store::start(testbed, 3 + testbed.below(3) as usize);
     let clients = [store.client(), store.client()];
@@ -69,7 +71,7 @@ fn no_majority_px(testbed: &Testbed) {
     minority.iter().chain(&majority[..1]).for_each(|acceptor| store.crash(*acceptor));
     clients[0].start(|clerk| clerk.call(get("k")));
     clients[1].start(|clerk| clerk.call(put("k", "y", 1)));
-    testbed.run_for(Duration::from_secs(5 + testbed.below(35)));
+    testbed.run_for(Duration::from_secs(if testbed.chance(0.2) { 120 } else { 5 + testbed.below(35) }));
 
     store.restart(majority[0]);
     clients.iter().for_each(Client::drain);
@@ -99,13 +101,6 @@ fn half_accepted_px(testbed: &Testbed) {
         writer.reach(&store.all());
         writer.drain();
     }
-
-    // An acceptor gets two proposals in the wrong order, and has missed the prepare of the newer proposal.
-    let rival = store.rival();
-    let older = rival.prepare("late", 1, &[0, 1, 2]);
-    let newer = rival.prepare("late", 2, &[0, 1]);
-    newer.send_accept(2, &rival.begin_put("late", "x", 0));
-    older.send_accept(2, &None);
     store.conclude();
 }
 
@@ -146,6 +141,9 @@ fn restarts_px(testbed: &Testbed) {
     let store = Store::with_sync_time(testbed, 3, SLOW_SYNC);
     let mut client = store.client();
     let rival = store.rival();
+    // The copy of a proposal arrives during the sync of the original, and must not get its yes sooner.
+    let proposals = Messages::requests().method(ACCEPT).caller(rival.node());
+    testbed.inject(FaultRule::on(proposals).chance(0.5).then(Fault::Duplicate(MS..2 * MS)));
     for round in testbed.rounds(5) {
         let key = &format!("k{round}");
         let acceptor = store.any_server();

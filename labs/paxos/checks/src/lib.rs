@@ -14,7 +14,7 @@
 //! | `store.rs` | the acceptors of a run, the wait for calls, and the verdict on the history |
 //! | `client.rs` | a student's clerk on its node |
 //! | `rival.rs` | a proposer whose messages a test chooses |
-//! | `adversary.rs`, `graded.rs`, `steps.rs` | the tests |
+//! | `adversary.rs`, `corner_cases.rs`, `graded.rs`, `steps.rs` | the tests |
 //!
 //! Boundary: sees messages and the results of calls. Knows neither the state of an acceptor nor the format of its disk.
 
@@ -22,6 +22,7 @@ mod acceptor_rules;
 mod adversary;
 mod client;
 mod codes;
+mod corner_cases;
 mod events;
 mod graded;
 mod proposer_rules;
@@ -33,7 +34,6 @@ mod watcher;
 
 use grading::register_lab;
 use grading::suites::{Part, RunLimits};
-use labsim::time::Duration;
 
 const PART: Part = Part::named("px");
 
@@ -58,8 +58,7 @@ register_lab! {
         codes::UNEXPECTED_ANSWER,
         codes::NO_CALL_RETURNS,
     ],
-    // A clerk may take seconds for each call.
-    limits: RunLimits::USUAL.with_time(Duration::from_secs(600)),
+    limits: RunLimits::USUAL.with_time(store::RUN_TIME_MAX),
     page_script: concat!(
         include_str!("page/history.js"),
         include_str!("page/look.js"),

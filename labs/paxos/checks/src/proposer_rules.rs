@@ -10,7 +10,7 @@ use linear::versioned::{Answer, Call};
 use paxos_interface::{Ballot, Proposal, State, Versioned};
 use testbed::{Finding, Operation};
 
-use crate::codes::{ANSWER_NOT_CHOSEN, GROUNDLESS_MAYBE, TOO_FEW_PROMISES, WRONG_PROPOSAL};
+use crate::codes::{ANSWER_NOT_CHOSEN, GROUNDLESS_MAYBE, TOO_FEW_PROMISES, UNEXPECTED_ANSWER, WRONG_PROPOSAL};
 use crate::events::{Request, report_text, state_text, version_of};
 
 /// A reply which says that an acceptor has accepted a proposal: a promise that reports it, or a yes to its `Accept`.
@@ -72,7 +72,9 @@ impl ProposerRules {
         if !self.is_majority(promisers) {
             let message =
                 format!("{}, and has promises for it from {promisers} of {} acceptors", proposes(), self.acceptors);
-            return Some(TOO_FEW_PROMISES.finding(message).evidence(evidence()));
+            // The clerk may have counted a late reply of another round.
+            let latest = self.votes.iter().rev().take(self.acceptors / 2 + 1).map(|vote| vote.at);
+            return Some(TOO_FEW_PROMISES.finding(message).evidence(evidence().chain(latest)));
         }
 
         let is_highest_of_a_majority = |report: &&Proposal| {
@@ -107,11 +109,26 @@ impl ProposerRules {
         if fitting().any(|vote| self.is_majority(support(vote))) {
             return None;
         }
+        let other_refusal = match answer {
+            Answer::NoKey => Some(Answer::WrongVersion),
+            Answer::WrongVersion => Some(Answer::NoKey),
+            _ => None,
+        };
+        let chosen =
+            self.votes.iter().filter(|vote| self.is_majority(support(vote))).max_by_key(|vote| vote.proposal.ballot);
+        if let Some((right, chosen)) = other_refusal.zip(chosen)
+            && fitting().next().is_none()
+            && explains(&chosen.proposal.state, &operation.call, &right)
+        {
+            let message =
+                format!("{operation}, and has to return {right} for the state {}", state_text(&chosen.proposal.state));
+            return Some(UNEXPECTED_ANSWER.finding(message).evidence(evidence()));
+        }
         let reason = match fitting().max_by_key(|vote| support(vote)) {
             Some(best) => {
                 let state = state_text(&best.proposal.state);
                 format!(
-                    "its replies show {state} under one ballot at only {} of {} acceptors",
+                    "the replies that have reached the clerk show {state} under one ballot at only {} of {} acceptors",
                     support(best),
                     self.acceptors
                 )
@@ -153,7 +170,8 @@ fn explains(state: &State, call: &Call, answer: &Answer) -> bool {
         (Answer::Found(value, version), Some(Versioned { value: stored, version: current })) => {
             value == stored && version == current
         }
-        (Answer::Missing | Answer::NoKey, None) => true,
+        (Answer::Missing, None) => true,
+        (Answer::NoKey, None) => matches!(call, Call::Put { version: 1.., .. }),
         (Answer::Stored, _) => is_written_by(state, call),
         (Answer::WrongVersion, Some(found)) => matches!(call, Call::Put { version, .. } if *version != found.version),
         _ => false,

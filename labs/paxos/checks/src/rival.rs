@@ -3,6 +3,7 @@
 //! The tests send only what a correct proposer could send, if the network lost and delayed its other messages.
 
 use labrpc::Message;
+use labsim::node::Node;
 use linear::versioned::{Answer, Call};
 use paxos_interface::{ACCEPT, Accept, Ballot, PREPARE, Prepare, Promise, Refusal, State, Versioned};
 use serde::Serialize;
@@ -34,6 +35,10 @@ impl Store {
 }
 
 impl Rival {
+    pub(crate) fn node(&self) -> Node {
+        self.calls.host().node()
+    }
+
     /// Gets these acceptors to promise a ballot, which has to be higher than all ballots that they have seen for the key.
     pub(crate) fn prepare<'a>(&'a self, key: &'a str, round: u64, acceptors: &[usize]) -> Round<'a> {
         let round = Round { rival: self, key, ballot: Ballot::new(round, self.calls.number()) };

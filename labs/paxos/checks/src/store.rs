@@ -19,6 +19,8 @@ use crate::watcher::Watcher;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 /// The same time for a clerk without rivals and lost messages.
 pub(crate) const LONE_PATIENCE: Duration = Duration::from_secs(3);
+/// The limit on the length of a run. A clerk may take seconds for each call.
+pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(600);
 pub(crate) const MS: Duration = Duration::from_millis(1);
 /// A link without faults.
 pub(crate) const GOOD_LINK: Link = Link { delay: MS..Duration::from_millis(3), ..Link::PERFECT };
@@ -58,7 +60,14 @@ impl Store {
         let acceptors = testbed.only_group(count, move |host| {
             let disk = host.node().disk();
             disk.set_sync_delay(sync_time..sync_time + sync_time / 100);
-            paxos::Acceptor::new(disk).service()
+            let acceptor = paxos::Acceptor::new(disk);
+            let service = acceptor.service();
+            // An acceptor may stop its threads when it is dropped, so it is kept until its node crashes.
+            labsim::thread::spawn("owner", move || {
+                labsim::record::quietly(|| labsim::thread::sleep(RUN_TIME_MAX));
+                drop(acceptor);
+            });
+            service
         });
         Self { acceptors, clients: Clients::new(testbed), watcher, traps, proposed_puts: Arc::default() }
     }

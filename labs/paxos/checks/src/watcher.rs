@@ -101,16 +101,17 @@ impl Watcher {
         let name = message.server.name();
         let acceptor = acceptor_of(message);
         let ballot = request.ballot;
+        let subject = || request.ballot_text();
         let proposal = match reply {
             Ok(proposal) => proposal,
             Err(Refusal { promised, .. }) => {
-                let text = || format!("{name} refuses the {} of ballot {ballot}, and names {promised}", message.method);
+                let text = || format!("{name} refuses the {} of {}, and names {promised}", message.method, subject());
                 self.narrate(request, "refuse", text);
                 return None;
             }
         };
         if request.proposed.is_none() {
-            let text = || format!("{name} promises ballot {ballot}, and reports {}", report_text(&proposal));
+            let text = || format!("{name} promises {}, and reports {}", subject(), report_text(&proposal));
             let at = self.narrate(request, "promise", text);
             self.granted_at.entry(message.call).or_insert(at);
             return self.records_of(&request.key)[acceptor].check_promise(&name, request, &proposal, at);
@@ -119,7 +120,7 @@ impl Watcher {
         let earlier = records.iter().filter(|record| record.has_accepted(ballot)).count();
         let completes_majority = !records[acceptor].has_accepted(ballot) && earlier == records.len() / 2;
         let (action, ending) = if completes_majority { ("choose", ", which is now chosen") } else { ("accept", "") };
-        let text = || format!("{name} accepts {} in ballot {ballot}{ending}", state_text(&proposal.state));
+        let text = || format!("{name} accepts {} in {}{ending}", state_text(&proposal.state), subject());
         let at = self.narrate(request, action, text);
         if completes_majority {
             self.chosen_at.entry((request.key.clone(), version_of(&proposal.state))).or_insert(at);
