@@ -136,6 +136,7 @@ pub fn narrate(text: impl FnOnce() -> String) -> Duration {
 
 /// Records an event of a lab's own kind, with a sentence and further fields. Returns the time of the event. A story
 /// shows the field `place` as a source line, and the story of a green run has the events with the field `is_highlight`.
+/// If an event has the field `is_exit`, no story mentions a crash that follows that event directly.
 pub fn narrate_as(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
     record::emit_as(Class::Milestone, kind, || [fields(), vec![("narration", text().into())]].concat());
     labsim::elapsed()

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{RoleName, ServerId, Term};
 
+use super::narrated_events::is_exit;
 use super::{Step, step};
 use crate::events::event_descriptions::{names, span};
 use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
@@ -37,6 +38,7 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
             RaftEvent::Members { text, .. } if cluster.server(server)?.role == RoleName::Leader => {
                 format!("{server} appends {text}")
             }
+            RaftEvent::Crash if is_exit(trace.record, event.number) => return None,
             RaftEvent::Crash => format!("{server} crashes"),
             RaftEvent::Pause => format!("{server} is paused"),
             RaftEvent::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),

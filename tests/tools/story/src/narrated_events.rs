@@ -119,6 +119,12 @@ pub(super) fn highlights(record: &Record) -> impl Iterator<Item = Step> {
     record.events.iter().filter(|event| event.field("is_highlight").is_some()).filter_map(narrated)
 }
 
+/// True if the event before the crash with this number says that a program has ended. Such a crash only ends its threads.
+pub(super) fn is_exit(record: &Record, crash: u64) -> bool {
+    let earlier = &record.events[..record.events.partition_point(|event| event.number < crash)];
+    earlier.last().is_some_and(|event| event.field("is_exit").is_some())
+}
+
 fn narrated(event: &Event) -> Option<Step> {
     Some(stepped(event, event.text_of("narration")?))
 }

@@ -18,6 +18,7 @@ use labsim::record::Record;
 use raft_interface::{EntryId, ServerId};
 
 use super::failed_run::Event;
+use super::narrated_events::is_exit;
 use super::persistence_failures::{crash_words, restart_words};
 use super::{Step, is_above_raft, stalled_threads, step};
 use crate::events::RaftEvent::{Boot, Crash, Deliver, End, Loss, Restart, Send, Snapshot, Warning};
@@ -173,6 +174,9 @@ impl<'a> Run<'a> {
     fn crashes_and_restarts(&self) -> Vec<Fault<'a>> {
         let describe = |(at, event): (usize, Event<'a>)| {
             let name = machine(self.record, event.node.filter(|_| matches!(event.what, Crash | Restart))?);
+            if matches!(event.what, Crash) && is_exit(self.record, event.number) {
+                return None;
+            }
             let is_its = |other: &Event<'_>| other.node == event.node;
             let (details, verb) = if matches!(event.what, Crash) {
                 (crash_words(self.events[..at].iter().filter(is_its)), Words::Verb("crashes", "crash"))

@@ -40,3 +40,15 @@ fn two_runs_differ_at_their_first_narrated_difference() {
     let effect = first_effect(&failed, &passed).unwrap();
     assert_eq!(effect, "the runs first differ at 0.001s: only with it, W0 empties a file");
 }
+
+#[test]
+fn the_end_of_a_program_is_not_told_as_a_crash() {
+    let mut written = Written::default();
+    let exit = written.add(0, "remark", 0, &[("narration", "S0 is stopped".into()), ("is_exit", true.into())]);
+    written.add(0, "crash", 0, &[]);
+    let last = written.add(1, "remark", 0, &[("narration", "S1 waits".into())]);
+    let record = written.record();
+    let finding = Finding::quoting(Code::TestFails, "wrong").evidence([exit, last].map(Duration::from_millis));
+    assert_eq!(texts(&Story::of_finding(&record, 3, Some(&finding))), ["S0 is stopped", "S1 waits"]);
+    assert!(Story::of_finding(&record, 3, None).steps.is_empty());
+}
