@@ -1459,6 +1459,13 @@ fn parallel_mr() {
 #[test]
 #[cfg(has_part = "mr")]
 #[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
+fn rival_attempts_mr() {
+    cargo_test("rival_attempts_mr");
+}
+
+#[test]
+#[cfg(has_part = "mr")]
+#[cfg_attr(unwritten = "mr", ignore = "not written yet; `cargo test mr` runs it")]
 fn word_count_mr() {
     cargo_test("word_count_mr");
 }

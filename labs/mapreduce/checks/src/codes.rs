@@ -29,6 +29,7 @@ pub(crate) const BUSY_POLLING: Code =
     Code::warning("busy-polling", "NoNeedlessWork", "Many idle workers would overload the coordinator.");
 pub(crate) const WORKER_FAILS: Code =
     Code::failure("worker-fails", "JobEnds", "Without a fault, the cause of the error lies in the program.");
+pub(crate) const ENDLESS_WORK: Code = Code::failure("endless-work", "JobEnds", "Some loop seems to have no end.");
 pub(crate) const JOB_NEVER_ENDS: Code = Code::failure("job-never-ends", "JobEnds", "The user waits for ever.");
 pub(crate) const WORKER_NEVER_RETURNS: Code =
     Code::failure("worker-never-returns", "JobEnds", "The worker's process stays on its machine for ever.");

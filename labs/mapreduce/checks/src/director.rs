@@ -6,7 +6,7 @@
 use std::sync::{Arc, OnceLock};
 
 use labrpc::CallPhase;
-use labsim::channel::{self, Receiver};
+use labsim::channel::{self, Receiver, Sender};
 use labsim::node::Node;
 use labsim::record::{self, Value};
 use labsim::thread;
@@ -17,7 +17,7 @@ use testbed::{CodeDefinition, Finding, Group, Testbed};
 use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY};
 use crate::faults::{PAUSE_MAX, Wake};
 use crate::ledger::{Ledger, SharedLedger, Worker, WorkerState};
-use crate::machine::{FAULTS_END, Machine};
+use crate::machine::{FAULTS_END, Machine, exit_fields};
 use crate::network;
 use crate::progress::PATIENCE;
 use crate::scenario::{Goal, Scenario};
@@ -48,7 +48,7 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
 
     let stop = labsim::elapsed() + GRACE;
     director.wait_until(|_| labsim::elapsed() >= stop, |_| unreachable!("the grace is shorter than the patience"));
-    let stopped_at = testbed::narrate(|| "The test stops the coordinator".to_owned());
+    let stopped_at = testbed::narrate_as("remark", || "The test stops the coordinator".to_owned(), exit_fields);
     director.coordinator.stop(0);
     let have_returned = |ledger: &Ledger| !ledger.workers.iter().any(Worker::is_alive);
     director.wait_until(have_returned, |ledger| ledger.explain_endless_worker(stopped_at));
@@ -70,17 +70,19 @@ impl Director {
         });
 
         let ledger = SharedLedger::new(Ledger::new(scenario).into());
-        let replies = signal_late_replies(testbed, &ledger);
+        let (poll_now, signals) = channel::bounded(1);
+        poll_after_replies(testbed, Arc::clone(&ledger), poll_now.clone());
         let methods = Arc::new(OnceLock::new());
         let (shared, offered) = (Arc::clone(&ledger), Arc::clone(&methods));
         let coordinator = testbed.only_group(1, move |host| {
-            let files = Machine { ledger: Arc::clone(&shared), node: host.node(), worker: None };
+            let poll_now = Some(poll_now.clone());
+            let files = Machine { ledger: Arc::clone(&shared), node: host.node(), worker: None, poll_now };
             let coordinator = Coordinator::new(inputs.clone(), reduces, Arc::new(files));
             let service = coordinator.service();
             offered.get_or_init(|| Vec::from_iter(service.names()));
             let ledger = Arc::clone(&shared);
-            let replies = replies.clone();
-            thread::spawn("done", move || run_owner(&coordinator, polls_done, &replies, &ledger));
+            let signals = signals.clone();
+            thread::spawn("done", move || run_owner(&coordinator, polls_done, &signals, &ledger));
             service
         });
         for (number, until) in starts.into_iter().enumerate() {
@@ -125,7 +127,8 @@ impl Director {
                     node.restart();
                 }
                 let end = self.coordinator.network().end(node, self.coordinator.node(0));
-                let machine = Arc::new(Machine { ledger: Arc::clone(&self.ledger), node, worker: Some(number) });
+                let machine =
+                    Arc::new(Machine { ledger: Arc::clone(&self.ledger), node, worker: Some(number), poll_now: None });
                 node.spawn("worker", move || run_worker(end, &machine, number));
             }
             WorkerState::Paused { until, pause } if *until <= labsim::elapsed() => {
@@ -149,24 +152,21 @@ impl Director {
     }
 }
 
-/// Returns a channel that gets a signal at each reply of the coordinator, once reduce has been called. `done` is then
-/// called at once, so that a claim that comes a moment too early does not pass by luck.
-fn signal_late_replies(testbed: &Testbed, ledger: &SharedLedger) -> Receiver<()> {
-    let (signal_tx, signal_rx) = channel::bounded(1);
-    let ledger = Arc::clone(ledger);
+/// Has `done` called at each reply of the coordinator once reduce has been called, so that a claim that comes a moment too
+/// early does not pass by luck.
+fn poll_after_replies(testbed: &Testbed, ledger: SharedLedger, poll_now: Sender<()>) {
     testbed.network().observe(move |message| {
         if message.moment == CallPhase::ReplyLeaves && !ledger.lock().reduce_calls.is_empty() {
-            let _ = signal_tx.try_send(()); // One pending signal is enough.
+            let _ = poll_now.try_send(()); // One pending signal is enough.
         }
     });
-    signal_rx
 }
 
 /// Calls `done` until it returns true, and keeps the coordinator from being dropped until its node is stopped.
-fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, replies: &Receiver<()>, ledger: &SharedLedger) {
+fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, signals: &Receiver<()>, ledger: &SharedLedger) {
     if polls_done {
         while !coordinator.done() {
-            let _ = record::quietly(|| replies.recv_timeout(TICK));
+            let _ = record::quietly(|| signals.recv_timeout(TICK));
         }
         let at = judge_claim(ledger, "`done` returns true", DONE_TOO_EARLY);
         let mut ledger = ledger.lock();
@@ -193,7 +193,11 @@ fn run_worker(coordinator: labrpc::ClientEnd, machine: &Arc<Machine>, number: us
 }
 
 fn judge_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) -> Duration {
-    let at = testbed::narrate_as("claim", || claim.to_owned(), || vec![("is_highlight", true.into())]);
+    let at = testbed::narrate_as(
+        "claim",
+        || claim.to_owned(),
+        || if too_early == EXIT_TOO_EARLY { exit_fields() } else { vec![("is_highlight", true.into())] },
+    );
     let finding = ledger.lock().check_claim(claim, at, too_early);
     finding.into_iter().for_each(testbed::report);
     at

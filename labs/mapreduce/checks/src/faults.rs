@@ -30,13 +30,15 @@ pub(crate) enum Point {
     /// The same, in a call whose input or key had an earlier call.
     InRepeatedCall,
     BeforeOperation,
+    /// Before the first file operation after a reply, with which most programs begin a task.
+    AfterReply,
     AfterOperation,
     /// Between the two halves of an append.
     InAppend,
     BeforeRename,
     AfterRename,
     AfterRemove,
-    /// After an operation that empties, extends or removes a file of another worker which nobody has read yet.
+    /// After an operation that empties, extends, renames or removes a file of another worker which nobody has read yet.
     AfterOverwrite,
 }
 
@@ -98,6 +100,7 @@ impl Fault {
         // Each kind of point has the number of such points that a small job reaches in each phase.
         let points = [
             (Point::InFunction, 3),
+            (Point::AfterReply, 3),
             (Point::BeforeOperation, 20),
             (Point::AfterOperation, 20),
             (Point::InAppend, 3),
@@ -154,13 +157,17 @@ impl Fault {
 }
 
 impl Pause {
+    pub(crate) fn lasting(length: Duration) -> Self {
+        Self { length, wake: None, next: None, ends_alone: false }
+    }
+
     pub(crate) fn until(wake: Wake) -> Self {
-        Self { length: PAUSE_MAX, wake: Some(wake), next: None, ends_alone: false }
+        Self { wake: Some(wake), ..Self::lasting(PAUSE_MAX) }
     }
 
     pub(crate) fn of_any_length(testbed: &Testbed) -> Self {
         let length_ms = PAUSE_MIN_MS + testbed.below(PAUSE_MAX.as_millis() as u64 - PAUSE_MIN_MS);
-        Self { length: Duration::from_millis(length_ms), wake: None, next: None, ends_alone: false }
+        Self::lasting(Duration::from_millis(length_ms))
     }
 
     pub(crate) fn then(self, next: Fault) -> Self {

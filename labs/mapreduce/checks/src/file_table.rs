@@ -9,6 +9,10 @@ use std::io;
 use labsim::node::Node;
 use labsim::time::Duration;
 
+/// These limits end a program that writes for ever. They are far above what the largest job needs.
+const WRITES_MAX: usize = 20_000;
+const FILE_BYTES_MAX: usize = 1 << 20;
+
 /// The index of a file in [`FileTable::files`].
 pub(crate) type Inode = usize;
 
@@ -18,6 +22,8 @@ pub(crate) struct FileTable {
     pub(crate) files: Vec<File>,
     /// For each name, the last event that has taken its file away.
     pub(crate) removals: BTreeMap<String, Duration>,
+    /// The number of creates and of halves of appends so far.
+    pub(crate) writes: usize,
 }
 
 #[derive(Default)]
@@ -56,6 +62,14 @@ impl FileTable {
         let mut names = (self.files.len()..).map(|number| format!("{prefix}x{number}"));
         let is_new = |name: &String| !self.names.contains_key(name) && !self.removals.contains_key(name);
         names.find(is_new).expect("only finitely many names are taken")
+    }
+
+    /// Says which limit the write to this file has exceeded, if any.
+    pub(crate) fn excess(&self, inode: Inode) -> Option<String> {
+        if self.files[inode].bytes.len() > FILE_BYTES_MAX {
+            return Some("a file has grown beyond 1 MiB, although the inputs have only a few lines".to_owned());
+        }
+        (self.writes > WRITES_MAX).then(|| format!("the files of one small job have changed {WRITES_MAX} times"))
     }
 
     /// Takes a name away from its file.

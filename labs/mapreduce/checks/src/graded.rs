@@ -16,10 +16,12 @@ pub(crate) const TESTS: &[LabTest] = &[
     lab_test!(PART, word_count_mr).shows("three workers give the output of a sequential run"),
     lab_test!(PART, odd_input_mr).shows("keys and values may be any text, and inputs and partitions may be empty"),
     lab_test!(PART, parallel_mr).shows("map tasks run at the same time, and so do reduce tasks"),
-    lab_test!(PART, no_needless_work_mr).shows("without faults, each task runs once"),
+    lab_test!(PART, no_needless_work_mr, Setup::ADVERSARY_TESTBED).shows("without faults, each task runs once"),
     lab_test!(PART, early_exit_mr).shows("nobody leaves while the last task runs"),
-    lab_test!(PART, crashes_mr).shows("workers may crash at any file operation"),
-    lab_test!(PART, late_workers_mr).shows("a worker that wakes up late does no harm"),
+    lab_test!(PART, crashes_mr, Setup::ADVERSARY_TESTBED).shows("workers may crash at any file operation"),
+    lab_test!(PART, late_workers_mr, Setup::ADVERSARY_TESTBED).shows("a worker that wakes up late does no harm"),
+    lab_test!(PART, rival_attempts_mr, Setup::ADVERSARY_TESTBED)
+        .shows("two attempts at one task do not disturb each other"),
     lab_test!(PART, lossy_mr).shows("requests and replies may be lost"),
     lab_test!(PART, adversary_mr, Setup::ADVERSARY_TESTBED).shows("a random job survives random faults"),
 ];
@@ -40,10 +42,12 @@ fn parallel_mr(testbed: &Testbed) {
     play(testbed, Scenario { demand: Some(Demand::Parallel), ..Scenario::new(workload, 3) });
 }
 
-/// Each phase lasts longer than the coordinator's time-out, and no task does.
+/// With two workers, each phase lasts longer than the coordinator's time-out, and no task does.
 fn no_needless_work_mr(testbed: &Testbed) {
+    // Many workers instead ask at the same moment, which shows a race in the handler.
+    let workers = pick(testbed, &[2, 12]);
     let workload = Workload::words(testbed, 5, 5).taking(testbed, 4000..SLOW_TASK.as_millis() as u64);
-    let mut scenario = Scenario { demand: Some(Demand::NoNeedlessWork), ..Scenario::new(workload, 2) };
+    let mut scenario = Scenario { demand: Some(Demand::NoNeedlessWork), ..Scenario::new(workload, workers) };
     scenario.starts.fill(Duration::from_secs(testbed.below(12)));
     play(testbed, scenario);
 }
@@ -57,7 +61,8 @@ fn early_exit_mr(testbed: &Testbed) {
 
 fn crashes_mr(testbed: &Testbed) {
     let mut faults = Vec::from([Map, Map, Reduce, Reduce].map(|task| Fault::any_crash(testbed, task)));
-    faults.push(Fault::crash(Point::InRepeatedCall).during(pick(testbed, &[Map, Reduce])));
+    let task = pick(testbed, &[Map, Reduce]);
+    faults.extend((0..pick(testbed, &[1, 1, 7])).map(|_| Fault::crash(Point::InRepeatedCall).during(task)));
     faults.push(Fault::crash(Point::AfterRemove).skipping(testbed.below(4)));
     play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 4, 3), 3) });
 }
@@ -65,10 +70,29 @@ fn crashes_mr(testbed: &Testbed) {
 fn late_workers_mr(testbed: &Testbed) {
     let faults = match testbed.below(4) {
         0 => vec![late_map_worker()],
-        1 => return play(testbed, task_reported_twice(testbed, pick(testbed, &[Map, Reduce]))),
+        // Two workers are paused before they begin their tasks. The first three tasks are map tasks.
+        1 => {
+            let late = |skipped, wake, next| {
+                Fault::crash(Point::AfterReply).skipping(skipped).pausing(Pause::until(wake).then(Fault::crash(next)))
+            };
+            vec![late(testbed.below(3), Wake::ReduceCall, Point::InFunction), late(4, Wake::Done, Point::AfterRemove)]
+        }
         _ => vec![Fault::any_pause(testbed, Map), Fault::any_pause(testbed, Reduce)],
     };
     play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 3, 4), pick(testbed, &[2, 3])) });
+}
+
+fn rival_attempts_mr(testbed: &Testbed) {
+    let task = pick(testbed, &[Map, Reduce]);
+    let (first, second) = match testbed.below(3) {
+        0 => return play(testbed, task_reported_twice(testbed, task)),
+        1 => (Point::BeforeRename, Point::AfterOverwrite),
+        _ => (Point::AfterRename, Point::InRepeatedCall),
+    };
+    // The second attempt crashes, and the first attempt goes on before a third attempt can repair anything.
+    let pause = Pause::lasting(Duration::from_secs(17));
+    let faults = vec![Fault::crash(first).during(task).pausing(pause), Fault::crash(second)];
+    play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 2, 2), 3) });
 }
 
 /// Returns a pause of a map task that lasts until the reduce tasks run. If the woken worker then changes a file that a
@@ -89,7 +113,7 @@ pub(crate) fn task_reported_twice(testbed: &Testbed, task: Function) -> Scenario
 
 fn lossy_mr(testbed: &Testbed) {
     let loss = pick(testbed, &[0.1, 0.2, 0.5]);
-    play(testbed, Scenario { loss, ..Scenario::new(Workload::words(testbed, 4, 3), 3) });
+    play(testbed, Scenario { loss, ..Scenario::new(Workload::words(testbed, 4, 3), pick(testbed, &[1, 3, 3])) });
 }
 
 fn adversary_mr(testbed: &Testbed) {

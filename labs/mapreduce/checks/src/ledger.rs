@@ -30,7 +30,7 @@ pub(crate) struct Ledger {
     pub(crate) mapped: BTreeSet<usize>,
     /// The calls of reduce, by their results.
     pub(crate) reduce_calls: BTreeMap<String, ReduceCall>,
-    /// The functions that two workers have been inside of at once.
+    /// The functions that two tasks have been inside of at once.
     pub(crate) overlapped: BTreeSet<Function>,
     /// The crashes, pauses, wake-ups and errors of workers so far.
     pub(crate) incidents: Vec<Incident>,
@@ -57,6 +57,8 @@ pub(crate) struct Worker {
     pub(crate) input: Option<usize>,
     /// True while the worker is inside that function.
     pub(crate) is_computing: bool,
+    /// True if the worker has got a reply since its last file operation.
+    pub(crate) has_new_reply: bool,
     /// The worker's latest series of reads.
     pub(crate) reads: Vec<Read>,
     /// True if the worker has called no function since its last read.
@@ -96,6 +98,8 @@ pub(crate) struct Read {
     /// The input whose map task has written the file.
     pub(crate) input: Option<usize>,
     pub(crate) is_missing: bool,
+    /// True if the name has had a file, which was removed or renamed.
+    pub(crate) was_removed: bool,
     /// The last changes of the file, and then the read itself.
     pub(crate) evidence: Vec<Duration>,
 }
@@ -213,6 +217,7 @@ impl Worker {
             task: Function::Map,
             input: None,
             is_computing: false,
+            has_new_reply: false,
             reads: Vec::new(),
             is_reading: false,
             has_spent_task_time: false,

@@ -62,6 +62,7 @@ register_lab! {
         codes::TASK_REPEATED,
         codes::BUSY_POLLING,
         codes::WORKER_FAILS,
+        codes::ENDLESS_WORK,
         codes::JOB_NEVER_ENDS,
         codes::WORKER_NEVER_RETURNS,
     ],

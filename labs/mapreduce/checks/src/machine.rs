@@ -3,6 +3,7 @@
 
 use std::panic::Location;
 
+use labsim::channel::Sender;
 use labsim::node::Node;
 use labsim::record::{self, Field};
 use labsim::time::Duration;
@@ -28,6 +29,8 @@ pub(crate) struct Machine {
     pub(crate) node: Node,
     /// The number of the worker, or `None` for the coordinator, which has no faults.
     pub(crate) worker: Option<usize>,
+    /// For the coordinator, a channel that makes the test call `done` at once.
+    pub(crate) poll_now: Option<Sender<()>>,
 }
 
 impl Machine {
@@ -91,6 +94,11 @@ impl Ledger {
 /// Lets the time of an operation pass, which also gives its event a time of its own. The caller may hold a lock.
 pub(crate) fn take_time() {
     record::quietly(|| sync::brief_wait(|| thread::sleep(OPERATION_TIME)));
+}
+
+/// Returns the fields of the event with which a program ends. The crash that then ends its threads is no fault.
+pub(crate) fn exit_fields() -> Vec<Field> {
+    vec![("is_exit", true.into()), ("is_highlight", true.into())]
 }
 
 /// Ends a run of one of the first steps, whose goal the calling worker has reached. The rest of its code is not written yet.

@@ -51,6 +51,7 @@ pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Nod
         let mut ledger = shared.lock();
         let warning = callers.lock()[worker].count_poll(&ledger, worker, message);
         let loss = callers.lock()[worker].draw_loss(&mut ledger, worker, message);
+        ledger.workers[worker].has_new_reply |= message.moment == CallPhase::ReplyArrives;
         let goal = ledger.scenario.goal;
         drop(ledger);
         if let Some((loss, testbed)) = loss.zip(weak.get()) {

@@ -125,18 +125,21 @@ impl Ledger {
     fn explain_missing(&self, key: &str) -> Defect {
         let workload = &self.scenario.workload;
         let mut evidence = self.files.history(&output_name(partition(key, workload.reduces)));
-        let is_unmapped = |input: &usize| workload.inputs[*input].count_of(key) > 0 && !self.mapped.contains(input);
         let mut code = None;
         let progress = if let Some(call) = self.last_reduce_of(key) {
             evidence.push(call.at);
             match self.file_with_result_of(key) {
                 Some(name) => {
                     evidence.extend(self.files.history(name).last());
-                    format!("its result is in the file {name}")
+                    let last = output_name(workload.reduces - 1);
+                    let outputs = if workload.reduces == 1 { last } else { format!("out-0 to {last}") };
+                    format!("its result is in the file {name}, and not in {outputs}")
                 }
                 None => format!("W{} has called reduce for it, but its line is in no file", call.worker),
             }
-        } else if let Some(input) = (0..workload.inputs.len()).find(is_unmapped) {
+        } else if let Some(input) = (0..workload.inputs.len())
+            .find(|input| !workload.inputs[*input].keys.is_empty() && !self.mapped.contains(input))
+        {
             format!("no call of map({:?}) has returned", workload.inputs[input].name)
         } else {
             // If all reduce tasks seem to have run, the key was lost on its way to them.

@@ -5,7 +5,7 @@ use testbed::Finding;
 
 use crate::codes::{JOB_NEVER_ENDS, READ_TOO_EARLY, UNUSABLE_FILE, WORKER_FAILS, WORKER_NEVER_RETURNS};
 use crate::ledger::{Incident, Ledger, Worker, WorkerError, WorkerState};
-use crate::machine::REPLACEMENT_DELAY;
+use crate::machine::{REPLACEMENT_DELAY, exit_fields};
 use crate::scenario::Goal;
 
 /// How long the job may take after the last fault, and how long a worker may outlive the coordinator.
@@ -18,12 +18,12 @@ impl Ledger {
     pub(crate) fn note_error(&mut self, number: usize, error: &str) -> Option<Finding> {
         let error = String::from_iter(error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX));
         let text = format!("W{number} returns the error \"{error}\"");
-        let at = testbed::narrate(|| text.clone());
+        let at = testbed::narrate_as("remark", || text.clone(), exit_fields);
         let worker = &mut self.workers[number];
         worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
         let read = worker.reads.last().filter(|read| read.evidence.last() == worker.active_at.as_ref());
         let follows_read = read.is_some_and(|read| read.is_missing || read.input.is_some());
-        let misses_file = read.is_some_and(|read| read.is_missing);
+        let misses_file = read.is_some_and(|read| read.is_missing && !read.was_removed);
         let mut evidence = read.map_or_else(Vec::new, |read| read.evidence.clone());
         evidence.extend(worker.active_at.into_iter().chain([at]));
         // As long as no input was found, the missing file may be an input under a wrong name.
@@ -90,7 +90,9 @@ impl Ledger {
     pub(crate) fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
         let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
         let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
-        let evidence = self.with_incidents(self.done_at.into_iter().chain([stopped_at, labsim::elapsed()]));
+        let evidence = self.with_incidents(
+            self.done_at.into_iter().chain(self.workers[number].active_at).chain([stopped_at, labsim::elapsed()]),
+        );
         WORKER_NEVER_RETURNS.finding(message).evidence(evidence).waited_since(stopped_at)
     }
 }

@@ -10,6 +10,7 @@ use labsim::record;
 use labsim::time::Duration;
 use mapreduce_interface::{Files, check_name};
 
+use crate::codes::ENDLESS_WORK;
 use crate::faults::Point;
 use crate::file_table::Inode;
 use crate::ledger::{Ledger, Read};
@@ -70,7 +71,10 @@ impl Files for Machine {
     }
 
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        self.begin(Point::BeforeOperation, || format!("reads {name}"));
+        check_name(name)?;
+        if !self.begin(Point::BeforeOperation, || format!("reads {name}")) {
+            return Err(io::ErrorKind::NotFound.into());
+        }
         let mut ledger = self.ledger.lock();
         let found = ledger.files.find(name);
         let inode = found.as_ref().ok().copied();
@@ -90,6 +94,7 @@ impl Files for Machine {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        check_name(from)?;
         check_name(to)?;
         if self.begin(Point::BeforeRename, || format!("renames {from} to {to}")) {
             self.move_file(from, Some(to), Location::caller())?;
@@ -98,6 +103,7 @@ impl Files for Machine {
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
+        check_name(name)?;
         if self.begin(Point::BeforeOperation, || format!("removes {name}")) {
             self.move_file(name, None, Location::caller())?;
         }
@@ -105,7 +111,9 @@ impl Files for Machine {
     }
 
     fn list(&self) -> io::Result<Vec<String>> {
-        self.begin(Point::BeforeOperation, || "lists the files".to_owned());
+        if !self.begin(Point::BeforeOperation, || "lists the files".to_owned()) {
+            return Ok(Vec::new());
+        }
         let mut ledger = self.ledger.lock();
         let names = Vec::from_iter(ledger.files.names.keys().cloned());
         let action = format!("lists {} files", names.len());
@@ -123,8 +131,14 @@ impl Machine {
         if record::is_dying() {
             return false;
         }
+        // The coordinator may have completed a task before this rename.
+        if let Some(poll_now) = self.poll_now.as_ref().filter(|_| kind == Point::BeforeRename) {
+            let _ = poll_now.try_send(()); // One pending signal is enough.
+        }
         take_time();
-        self.pass(&[Point::BeforeOperation, kind], || format!("before it {}", action()));
+        let take_reply = |worker: usize| std::mem::take(&mut self.ledger.lock().workers[worker].has_new_reply);
+        let first = if self.worker.is_some_and(take_reply) { Point::AfterReply } else { kind };
+        self.pass(&[Point::BeforeOperation, kind, first], || format!("before it {}", action()));
         true
     }
 
@@ -155,7 +169,12 @@ impl Machine {
         let operation = Operation { verb, name, to: None, inode: Some(inode), action, place };
         let at = self.record(&mut ledger, &operation);
         ledger.files.files[inode].note_change(at);
+        ledger.files.writes += 1;
+        let excess = ledger.files.excess(inode);
         drop(ledger);
+        if let Some(excess) = excess {
+            testbed::report(ENDLESS_WORK.finding(excess).evidence([at]).place(Some(place)));
+        }
         let kind = if let Write::FirstHalf(_) = write { Point::InAppend } else { Point::AfterOperation };
         self.end(&operation, at, kind, overwrites);
         (inode, at)
@@ -177,7 +196,7 @@ impl Machine {
         ledger.files.unlink(name, at);
         ledger.files.names.extend(to.map(|to| (to.to_owned(), inode)));
         ledger.files.files[inode].note_change(at);
-        let overwrites = to.is_none() && ledger.files.files[inode].has_unread_data_of_another(self.node);
+        let overwrites = ledger.files.files[inode].has_unread_data_of_another(self.node);
         drop(ledger);
         self.end(&operation, at, kind, overwrites);
         Ok(())
@@ -213,7 +232,8 @@ impl Machine {
         let file = ledger.files.get(name);
         let mut evidence = ledger.files.history(name);
         evidence.push(at);
-        let read = Read { input: file.and_then(|file| file.input), is_missing: file.is_none(), evidence };
+        let was_removed = ledger.files.removals.contains_key(name);
+        let read = Read { input: file.and_then(|file| file.input), is_missing: file.is_none(), was_removed, evidence };
         let worker = &mut ledger.workers[worker];
         if !worker.is_reading {
             worker.reads.clear();

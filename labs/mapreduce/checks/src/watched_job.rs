@@ -10,7 +10,7 @@ use labsim::time::Duration;
 use labsim::{record, thread};
 use mapreduce_interface::{Job, Pair, partition};
 
-use crate::codes::{TASK_REPEATED, TASKS_IN_TURN, WRONG_MAP_INPUT};
+use crate::codes::{ENDLESS_WORK, TASK_REPEATED, TASKS_IN_TURN, WRONG_MAP_INPUT};
 use crate::faults::{Function, Point, Wake};
 use crate::ledger::{Flaw, Ledger, MapCall, ReduceCall};
 use crate::machine::{self, Machine, Place};
@@ -21,8 +21,10 @@ use crate::scenario::{Demand, Goal};
 const QUICK_CALL: Duration = Duration::from_millis(1);
 /// How much longer a call takes that wakes a paused worker, so that the woken worker gets ahead.
 const HEAD_START: Duration = Duration::from_secs(1);
-/// How long the first call of a function waits for a call on another worker, if the test demands parallel tasks.
+/// How long the first call of a function waits for a second call, if the test demands parallel tasks.
 const OVERLAP_PATIENCE: Duration = Duration::from_secs(8);
+/// The most calls of both functions in one run. The largest job needs 24 calls without faults.
+const CALLS_MAX: usize = 2000;
 const OVERLAP_POLL: Duration = Duration::from_millis(100);
 
 /// A call of map or reduce.
@@ -102,8 +104,10 @@ impl Machine {
     }
 
     fn begin_call(&self, ledger: &mut Ledger, call: &Call<'_>) -> Duration {
-        let mut others = ledger.workers.iter().filter(|other| other.node != self.node);
-        if call.earlier.is_none() && others.any(|other| other.is_computing && other.task == call.function) {
+        // A worker with several threads may also overlap with itself.
+        if call.earlier.is_none()
+            && ledger.workers.iter().any(|worker| worker.is_computing && worker.task == call.function)
+        {
             ledger.overlapped.insert(call.function);
         }
         let worker = &mut ledger.workers[self.worker_number()];
@@ -125,7 +129,13 @@ impl Machine {
         let mut wakes_a_worker = call.earlier.is_some() && ledger.end_pauses(Wake::RepeatedCall);
         wakes_a_worker |= call.function == Function::Reduce && ledger.end_pauses(Wake::ReduceCall);
         let demand = ledger.scenario.demand;
+        let calls = ledger.map_calls.len() + ledger.reduce_calls.len();
         drop(ledger);
+        if calls > CALLS_MAX {
+            let finding =
+                ENDLESS_WORK.finding(format!("map and reduce have been called {CALLS_MAX} times in one small job"));
+            testbed::report(finding.evidence(call.earlier.into_iter().chain([at])).place(Some(call.place)));
+        }
         match (demand, call.earlier) {
             (Some(Demand::Parallel), _) => self.wait_for_overlap(call, at),
             (Some(Demand::NoNeedlessWork), Some(earlier)) => {

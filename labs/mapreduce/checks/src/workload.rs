@@ -8,7 +8,8 @@ use mapreduce_interface::partition;
 use testbed::Testbed;
 
 /// The keys of a usual job. With up to five reduce tasks, each task gets some of them.
-const WORDS: [&str; 12] = ["ant", "bee", "cat", "dog", "eel", "fox", "gnu", "hen", "jay", "owl", "ram", "yak"];
+const WORDS: [&str; 12] =
+    ["ant", "camel", "eel", "goat", "ibis", "jaguar", "lion", "mouse", "penguin", "seal", "wolf", "yak"];
 /// Keys that a format of one's own is likely to split, to trim or to merge.
 const ODD_KEYS: [&str; 12] =
     ["two words", "", " ", "a", "A", "a ", "two\nlines", "a\ttab", "a\r", r"a\n", "größe 日本", "\"a\",b:c=d;e|f/g"];
@@ -41,7 +42,8 @@ impl Workload {
     /// tasks have two digits, so that the name of one file may be the beginning of another name.
     pub(crate) fn odd(testbed: &Testbed) -> Self {
         let inputs = if testbed.chance(0.25) { 12 } else { 3 };
-        let mut workload = Self::of_keys(testbed, &ODD_KEYS, inputs, ODD_KEYS.len() + 1).taking(testbed, 10..100);
+        // Of 14 partitions, those with the numbers 10 to 12 have keys. Of 13 partitions they would all be empty.
+        let mut workload = Self::of_keys(testbed, &ODD_KEYS, inputs, 14).taking(testbed, 10..100);
         workload.value_suffix = " and\tmore\n";
         workload.inputs[0].name = "a long book.txt".to_owned();
         workload.inputs[1].keys.clear();

@@ -83,6 +83,9 @@ pub fn output_name(reduce: usize) -> String {
 /// Refuses a name that no file of the shared folder can have. Each implementation of [`Files`] calls this function.
 #[doc(hidden)]
 pub fn check_name(name: &str) -> io::Result<()> {
+    if name.len() > 255 {
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name of a file may have at most 255 bytes"));
+    }
     if ["", ".", ".."].contains(&name) || name.contains(['/', '\\', '\0']) {
         let message = format!("{name:?} is no name for a file: the shared folder has no subfolders");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));

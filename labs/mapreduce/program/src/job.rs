@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use labrpc::tcp;
@@ -41,7 +41,7 @@ pub(crate) struct Options {
 /// Runs the job on another thread, so that a signal removes the job's folder whatever that thread waits for.
 pub(crate) fn run(options: Options) -> Result<ExitCode> {
     ensure!(options.workers > 0 || !options.kill, "--kill needs a worker; leave out `--workers 0`");
-    let signals = Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?;
+    let signals = Arc::new(Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?);
     let folder = tempfile::Builder::new().prefix("wordcount-").tempdir();
     let folder = folder.context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
     // The workers know only the inner folder. Once that is renamed, they add no file while the whole is removed.
@@ -49,19 +49,21 @@ pub(crate) fn run(options: Options) -> Result<ExitCode> {
     std::fs::create_dir(&shared)?;
     let job = thread::spawn({
         let shared = shared.clone();
-        move || count_words(&options, &shared)
+        let signals = Arc::clone(&signals);
+        move || count_words(&options, &shared, &signals)
     });
-    while !job.is_finished() {
-        if let Some(code) = signals.exit_code() {
-            let _ = std::fs::rename(&shared, folder.path().join("abandoned"));
-            return Ok(code.into());
-        }
+    while !job.is_finished() && signals.exit_code().is_none() {
         thread::sleep(POLL);
+    }
+    if let Some(code) = signals.exit_code() {
+        thread::sleep(5 * POLL); // The job's thread ends its workers meanwhile, unless it is blocked.
+        let _ = std::fs::rename(&shared, folder.path().join("abandoned"));
+        return Ok(code.into());
     }
     job.join().map_err(|_| anyhow!("the coordinator has panicked; {ADVICE}"))?.map(|()| ExitCode::SUCCESS)
 }
 
-fn count_words(options: &Options, folder: &Path) -> Result<()> {
+fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()> {
     let files = Arc::new(Folder(folder.to_owned()));
     let splits = splits::write(&options.files, &*files)?;
     let maps = splits.names.len();
@@ -72,19 +74,19 @@ fn count_words(options: &Options, folder: &Path) -> Result<()> {
     let port = server.address().port();
     // The server ends with the process. Stopping it would wait for handlers that block.
     let _serving = server.serve(coordinator.service());
-    eprintln!("words: {}, map tasks: {maps}, reduce tasks: {reduces}", splits.words);
+    log!("words: {}, map tasks: {maps}, reduce tasks: {reduces}", splits.words);
 
     if options.workers == 0 {
         let program = std::env::current_exe()?;
         let command = [&program.to_string_lossy(), "worker", &port.to_string(), &folder.to_string_lossy()];
-        eprintln!("start each worker with: {}", shlex::try_join(command)?);
+        log!("start each worker with: {}", shlex::try_join(command)?);
         while !coordinator.done() {
             thread::sleep(POLL);
         }
         thread::sleep(GRACE);
     } else {
         let workers = Workers::new(port, folder.to_owned(), options.workers.into(), options.kill)?;
-        supervise(&coordinator, workers, folder).map_err(|error| anyhow!("{error:#}; {ADVICE}"))?;
+        supervise(&coordinator, workers, folder, signals).map_err(|error| anyhow!("{error:#}; {ADVICE}"))?;
     }
 
     let counts = word_count::read_counts(&*files, reduces, splits.words);
@@ -95,10 +97,12 @@ fn count_words(options: &Options, folder: &Path) -> Result<()> {
 }
 
 /// Keeps the workers running until the job is done.
-fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path) -> Result<()> {
+fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path, signals: &Signals) -> Result<()> {
     let mut last_modified = None;
-    let mut last_progress = Instant::now();
+    // The polls are added up, so that the time in which this process is suspended does not count.
+    let mut standstill = Duration::ZERO;
     loop {
+        ensure!(signals.exit_code().is_none(), "the job is interrupted");
         workers.tend()?;
         if coordinator.done() {
             return Ok(());
@@ -106,9 +110,10 @@ fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path
         let modified = Some(folder.metadata()?.modified()?);
         if modified != last_modified {
             last_modified = modified;
-            last_progress = Instant::now();
+            standstill = Duration::ZERO;
         }
-        ensure!(last_progress.elapsed() < STANDSTILL_MAX, "no file has changed for two minutes, and `done` is false");
+        standstill += POLL;
+        ensure!(standstill < STANDSTILL_MAX, "no file has changed for two minutes, and `done` is false");
         thread::sleep(POLL);
     }
 }

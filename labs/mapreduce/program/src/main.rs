@@ -10,6 +10,13 @@
 //!
 //! Boundary: uses only what the tests use of a student's crate.
 
+/// Prints a line on the standard error. Unlike `eprintln!`, it does not panic if nobody reads that stream any more.
+macro_rules! log {
+    ($($argument:tt)+) => {
+        _ = std::io::Write::write_all(&mut std::io::stderr(), (format!($($argument)+) + "\n").as_bytes())
+    };
+}
+
 mod folder;
 mod job;
 mod splits;
@@ -35,7 +42,7 @@ fn main() -> ExitCode {
         Command::Worker(options) => workers::run(&options).map(|()| ExitCode::SUCCESS),
     };
     result.unwrap_or_else(|error| {
-        eprintln!("error: {error:#}");
+        log!("error: {error:#}");
         ExitCode::FAILURE
     })
 }

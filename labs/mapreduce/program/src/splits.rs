@@ -4,8 +4,8 @@
 //! refused before any worker starts.
 
 use std::fs::{self, File};
-use std::io::Read;
-use std::path::PathBuf;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use mapreduce_interface::Files;
@@ -26,7 +26,6 @@ pub(crate) struct Splits {
 
 /// Copies the files at `paths` into splits among the shared `files`.
 pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
-    let unreadable = |path: &PathBuf, error| anyhow!("cannot read {}: {error}; check the path", path.display());
     let mut known_bytes = 0;
     for path in paths {
         let metadata = fs::metadata(path).map_err(|error| unreadable(path, error))?;
@@ -54,6 +53,15 @@ pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
     }
     splits.add(&split, files)?;
     Ok(splits)
+}
+
+fn unreadable(path: &Path, error: io::Error) -> anyhow::Error {
+    let advice = match error.kind() {
+        io::ErrorKind::PermissionDenied => "check its permissions",
+        _ if path == Path::new("-") => "the standard input has the name /dev/stdin",
+        _ => "check the path",
+    };
+    anyhow!("cannot read {}: {error}; {advice}", path.display())
 }
 
 impl Splits {

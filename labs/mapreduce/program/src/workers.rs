@@ -92,7 +92,7 @@ impl Workers {
         if let Some(victim) = self.victim.take_if(|victim| victim.is_finished())
             && victim.join().unwrap_or_default()
         {
-            eprintln!("killing worker {} inside of map", self.running[0].id());
+            log!("killing worker {} inside of map", self.running[0].id());
             self.running[0].kill()?;
         }
         if self.victim.is_some() {
@@ -102,7 +102,7 @@ impl Workers {
             let Some(status) = self.running[index].try_wait()? else { continue };
             let id = self.running.remove(index).id();
             if !status.success() {
-                eprintln!("worker {id} has ended ({status})");
+                log!("worker {id} has ended ({status})");
                 self.failures += 1;
                 self.missing += 1;
             }
@@ -121,7 +121,7 @@ impl Workers {
         // What a student's worker prints must not get among the counts.
         command.stdin(Stdio::piped()).stdout(if is_victim { Stdio::piped() } else { io::stderr().into() });
         let child = command.spawn().context("cannot start a worker")?;
-        eprintln!("worker {} has started", child.id());
+        log!("worker {} has started", child.id());
         self.missing -= 1;
         self.running.push(child);
         Ok(self.running.last_mut().expect("a worker was just added"))
