@@ -45,8 +45,10 @@ fn a_worker_joins_with_the_command_that_the_coordinator_prints() {
     let mut job =
         command.args(["--workers", "0", "text"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut log = BufReader::new(job.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let words = log.find_map(|line| shlex::split(line.strip_prefix("start each worker with: ")?)).unwrap();
-    if !Command::new(&words[0]).args(&words[1..]).status().unwrap().success() {
+    let words = log.nth(1).and_then(|line| shlex::split(line.strip_prefix("start each worker with: ")?));
+    let status = words.and_then(|words| Command::new(&words[0]).args(&words[1..]).status().ok());
+    // Without a worker the coordinator would wait for ever.
+    if !status.is_some_and(|status| status.success()) {
         job.kill().unwrap();
     }
     assert_eq!(job.wait_with_output().unwrap().stdout, b"      1 a\n      2 b\n");
