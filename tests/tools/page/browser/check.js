@@ -98,10 +98,16 @@ const check = async (page, file, address) => {
     await found.first().click();
     assert.match(page.url(), /#(event|step)=\d+$/);
   } else await page.keyboard.press("Escape");
-  await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
-  const printed = await page.evaluate(() => [document.querySelectorAll("#picture .mark, #picture .pin").length, drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).marks.length]);
+  // A browser prints right after this event. Between two calls, the frame of the last click could draw the screen again.
+  const { printed, rightmost } = await page.evaluate(() => {
+    dispatchEvent(new Event("beforeprint"));
+    const { marks } = drawnOf(readRun(JSON.parse(document.getElementById("run").textContent)));
+    return {
+      printed: [document.querySelectorAll("#picture .mark, #picture .pin").length, marks.length],
+      rightmost: Math.max(...[...document.querySelectorAll("#picture circle")].map((mark) => mark.cx.baseVal.value)),
+    };
+  });
   assert.ok(printed[0] >= printed[1], `${file}: ${printed} marks are printed`);
-  const rightmost = await page.evaluate(() => Math.max(...[...document.querySelectorAll("#picture circle")].map((mark) => mark.cx.baseVal.value)));
   await page.emulateMedia({ media: "print" });
   const { width } = await page.locator("main").boundingBox();
   assert.ok(rightmost < width && width <= 718, `${file}: a column is beside a sheet of A4`);
