@@ -90,8 +90,8 @@ const anEmptiedFileIsMarkedAndItsNameStaysText = async (page) => {
 };
 
 module.exports.uses = [
-  [{ test: "late_workers_mr", seed: 0 }, aSecondAttemptStandsBesideAPausedOne],
-  [{ test: "late_workers_mr", seed: 0 }, anEmptiedFileIsMarkedAndItsNameStaysText],
+  [{ test: "step_half_written_mr", seed: 0 }, aSecondAttemptStandsBesideAPausedOne],
+  [{ test: "step_half_written_mr", seed: 0 }, anEmptiedFileIsMarkedAndItsNameStaysText],
   [{ test: "crashes_mr", seed: 0 }, onlyKilledWorkersHaveACross],
   [{ test: "odd_input_mr", seed: 0 }, theHeadFollowsTheFiles],
 ];

@@ -60,6 +60,7 @@ const visit = async (page, file, use) => {
   await page.emulateMedia({ colorScheme: "light", media: "screen" });
   const address = `file://${path.resolve(folder ?? "", file)}`;
   await page.goto(address);
+  await drawn(page);
   assert.deepEqual(complaints, [], file);
   await use(page, file, address);
   assert.deepEqual(complaints, [], file);

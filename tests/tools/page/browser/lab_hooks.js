@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const path = require("node:path");
-const { count, goTo, text, texts } = require("./reader.js");
+const { count, drawn, goTo, text, texts } = require("./reader.js");
 
 /** @typedef {(page: import("playwright-core").Page, file: string, address: string) => Promise<void>} Use */
 
@@ -31,6 +31,7 @@ const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
   const sign = page.locator("#picture .round");
   assert.equal(await sign.evaluate((element) => getComputedStyle(element).fontWeight), "700");
   await sign.click();
+  await drawn(page);
   assert.match(await text(page, "#about"), /^a ballot begins; round 7/);
   const head = await page.locator("#states .chart").boundingBox();
   const firstBar = await page.locator("#picture rect").first().boundingBox();

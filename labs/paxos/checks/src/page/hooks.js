@@ -23,7 +23,6 @@ extendPage((run) => {
     style: STYLE,
     legend: shown.length < keys.length ? [[notice], ...LEGEND] : LEGEND,
     labels: (event) => (event.kind === "ballot" ? labelsOf(event) : undefined),
-    about: (event) => (event.kind === "ballot" ? `key ${JSON.stringify(event.key)}` : undefined),
     chart: chartOf(run, shown.map((key) => historyOf(ballots, key, acceptorCount))),
   };
 });

@@ -23,6 +23,7 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
   const frame = svg("rect", { class: "frame", x: 1 });
   return (top, height, isResized) => {
     const [width, tall] = [nav.clientWidth, nav.clientHeight];
+    if (width === 0) return; // The overview is hidden, as it is on paper.
     const y = (at) => (at / end) * (tall - 4) + 2;
     if (isResized) {
       const count = drawn.columns?.length ?? run.columns;
