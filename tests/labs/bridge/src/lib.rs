@@ -15,9 +15,11 @@ mod left_out;
 mod test_selection;
 
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 
 use course_config::{Course, Metadata, workspace_around};
+use plumbing::build_output::profile_folder;
+use plumbing::cargo;
 
 use self::left_out::LeftOut;
 use self::test_selection::{LABS, LabTest, Request, Wanted};
@@ -81,11 +83,11 @@ fn lab_tests(left_out: &LeftOut) -> Vec<LabTest<'static>> {
 }
 
 fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {
-    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut cargo = cargo::command();
     cargo.args(["test", "--package", "labs", "--test", "labs"]);
-    // This program is TARGET/PROFILE/deps/NAME. The lab tests are built in the same place.
+    // The lab tests use the same target folder and profile as this program.
     let program = std::env::current_exe().unwrap_or_default();
-    if let Some(folder) = program.parent().filter(|folder| folder.ends_with("deps")).and_then(Path::parent)
+    if let Some(folder) = profile_folder(&program)
         && let (Some(target), Some(profile)) = (folder.parent(), folder.file_name())
     {
         cargo.arg("--target-dir").arg(target);
@@ -94,7 +96,6 @@ fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {
         }
     }
     cargo.args(arguments.iter().find(|word| *word == "--quiet"));
-    let status =
-        cargo.arg("--").args(arguments).status().map_err(|error| format!("cargo cannot be started: {error}"))?;
+    let status = cargo.arg("--").args(arguments).status().map_err(cargo::unstarted)?;
     Ok(ExitCode::from(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)))
 }

@@ -9,6 +9,7 @@
 //! | [`message`] | defines what a round reports |
 //! | [`route`], [`memory`] | decide which tests a round runs, by what earlier rounds have found |
 //! | `child`, `round` | run cargo and the new `lab` |
+//! | `running_program` | lets cargo replace a running `lab` on Windows |
 //! | `saves` | notices that a source file has changed |
 //! | `text`, `screen`, `terminal` | turn a result into lines, and show them |
 //! | `watch`, `next` | are the commands; `lab hint` is a form of `lab next` |
@@ -21,6 +22,7 @@ pub mod message;
 mod next;
 mod round;
 pub mod route;
+mod running_program;
 mod saves;
 mod screen;
 mod terminal;

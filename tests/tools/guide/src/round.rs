@@ -229,25 +229,6 @@ fn unstarted(program: &str, error: &io::Error) -> Trouble {
     Trouble::Other(format!("{program} cannot be started: {error}"))
 }
 
-/// Renames the file of this process if it is `lab`, and the same file's link in cargo's folder `deps`.
-///
-/// Windows cannot replace the file of a running program, so no round could build `lab`. But it can rename such a file.
-pub(crate) fn move_program_aside() {
-    const ASIDE: &str = "watched";
-    let Ok(own) = std::env::current_exe() else { return };
-    let Some(folder) = own.parent().filter(|_| own.file_stem().is_some_and(|stem| stem == "lab")) else { return };
-    let entries = [folder.to_owned(), folder.join("deps")].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
-    for path in Vec::from_iter(entries.map(|entry| entry.path())) {
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let hash = stem.strip_prefix("lab-").filter(|hash| hash.chars().all(|char| char.is_ascii_hexdigit()));
-        if path.extension().is_some_and(|extension| extension == ASIDE) {
-            let _ = std::fs::remove_file(&path); // An earlier command has left it.
-        } else if (stem == "lab" || hash.is_some()) && path.extension() == own.extension() {
-            let _ = std::fs::rename(&path, path.with_extension(format!("{}.{ASIDE}", std::process::id())));
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;

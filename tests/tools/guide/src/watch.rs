@@ -7,7 +7,8 @@ use clap::Args;
 use console::Key;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
-use crate::round::{self, Event, Request, Round};
+use crate::round::{Event, Request, Round};
+use crate::running_program;
 use crate::saves::Saves;
 use crate::screen::Screen;
 use crate::terminal::{Terminal, quits};
@@ -38,7 +39,7 @@ impl Watch {
             return Err("`watch` needs a terminal; without one, run `cargo lab next` after each save".to_owned());
         }
         if cfg!(windows) {
-            round::move_program_aside();
+            running_program::move_aside();
         }
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("the terminal cannot be used ({error}); run `cargo lab next` after each save");

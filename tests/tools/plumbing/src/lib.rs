@@ -3,6 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | [`cargo`] | lists the programs of a workspace, and has cargo build or run them |
+//! | [`build_output`] | locates the files that cargo has built |
 //! | [`signals`] | notes the signals that ask a process to end |
 //! | [`process_status`] | reads what Linux says about a process |
 //! | [`run_json`] | has the types into which a line of `lab run --json` is read |
@@ -11,6 +12,7 @@
 
 #![warn(missing_docs, unreachable_pub)]
 
+pub mod build_output;
 pub mod cargo;
 pub mod process_status;
 pub mod run_json;

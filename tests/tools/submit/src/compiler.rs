@@ -3,12 +3,13 @@
 //! The second time, rustc is called directly, on the libraries of the first build. So cargo sees no other flags, and
 //! has nothing to build anew afterwards.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use plumbing::build_output::Artifact;
 use plumbing::cargo::{Program, unstarted};
-use serde::Deserialize;
 
 use crate::hand_in::HandIn;
 use crate::manifest::Manifest;
@@ -22,21 +23,6 @@ pub(crate) struct Build {
     /// The path of `lab`.
     pub(crate) program: PathBuf,
     artifacts: Vec<Artifact>,
-}
-
-/// Cargo's message about a target that it has built, or found fresh.
-#[derive(Deserialize)]
-struct Artifact {
-    /// It ends with the version of the package, after `#` or `@`.
-    package_id: String,
-    target: Target,
-    filenames: Vec<PathBuf>,
-    executable: Option<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: String,
 }
 
 /// Something that rustc has read while it compiled a crate.
@@ -83,7 +69,11 @@ impl Build {
             // A dependency for another system has not been built.
             let Some(library) = self.library(&dependency, version) else { continue };
             rustc.arg("--extern").arg(format!("{dependency}={}", library.display()));
-            rustc.arg("-L").arg(format!("dependency={}", library.parent().unwrap_or(library).display()));
+        }
+        // The compiler also loads indirect dependencies, and each may be in a folder of its own.
+        let libraries = self.artifacts.iter().flat_map(Artifact::libraries);
+        for folder in BTreeSet::from_iter(libraries.filter_map(|library| library.parent())) {
+            rustc.arg("-L").arg(format!("dependency={}", folder.display()));
         }
         if !rustc.status().map_err(|error| format!("rustc cannot be started: {error}"))?.success() {
             errors.push(format!(
@@ -128,7 +118,7 @@ impl Build {
             |id: &str| version.is_none_or(|version| id.rsplit(['#', '@']).next() == version.split(' ').next());
         let named =
             self.artifacts.iter().filter(|artifact| artifact.target.name == name && has_version(&artifact.package_id));
-        let mut files = named.flat_map(|artifact| &artifact.filenames);
+        let mut files = named.flat_map(Artifact::libraries);
         files.find(|file| file.extension().is_some_and(|extension| extension == "rlib")).map(PathBuf::as_path)
     }
 }

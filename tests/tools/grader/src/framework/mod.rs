@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
 
+use plumbing::build_output::Artifact;
 use plumbing::cargo::Program;
 use serde::{Deserialize, Serialize};
 use starter::Files;
@@ -191,27 +192,12 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     cargo.args(["build", "--quiet"]).args(Program::LAB.selection()).arg("--target-dir").arg(&target);
     cargo.env("RUSTC_WORKSPACE_WRAPPER", &wrapper).env(unit::RECORDS, &records).env("CARGO_INCREMENTAL", "0");
     // A compiler cache would answer in place of the wrapper.
-    output_of(cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target))?;
+    cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target);
+    let messages = output_of(cargo.args(["--message-format", "json-render-diagnostics"]))?;
+    let artifacts = Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str(line).ok()));
 
     let units = unit::read_dependents(&records, crates)?;
-    let (built, program) = (target.join("debug/deps"), new.join("lab"));
-    let link =
-        |from: &Path, to: &Path| fs::hard_link(from, to).or_else(|_| fs::copy(from, to).map(drop)).map_err(at(to));
-    link(&target.join("debug/lab"), &program)?;
-    ["libraries", "given"].iter().try_for_each(|name| fs::create_dir(new.join(name))).map_err(at(&new))?;
-    for entry in fs::read_dir(&built).map_err(at(&built))? {
-        let name = PathBuf::from(entry.map_err(at(&built))?.file_name());
-        let Some(stem) = stem_of(&name).filter(|_| name.extension().is_some_and(|ending| ending != "d")) else {
-            continue;
-        };
-        // The folder also has what earlier workspaces have built under other stems.
-        let crate_name = |stem: &str| stem.rsplit_once('-').map(|(name, _)| name.to_owned());
-        match units.iter().find(|unit| crate_name(&unit.stem()) == crate_name(stem)) {
-            None => link(&built.join(&name), &new.join("libraries").join(&name))?,
-            Some(unit) if unit.stem() == stem => link(&built.join(&name), &new.join("given").join(&name))?,
-            Some(_) => {}
-        }
-    }
+    let program = link_artifacts(&artifacts, &units, &new)?;
     starter::write_over(sources, &new.join("workspace"))?;
     // Cargo has added the allowed dependencies to the lock file.
     starter::write_over(&starter::collect(&root, [LOCK])?, &new.join("workspace"))?;
@@ -226,6 +212,27 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     fs::write(new.join(DESCRIPTION), description).map_err(at(&new))?;
     files::remove_folder(finished)?;
     fs::rename(&new, finished).map_err(at(finished))
+}
+
+/// Links the libraries and the `lab` program that cargo has built into `folder`, and returns the program's new path.
+fn link_artifacts(artifacts: &[Artifact], units: &[Unit], folder: &Path) -> Result<PathBuf, String> {
+    for library in artifacts.iter().flat_map(Artifact::libraries) {
+        let is_given = units.iter().any(|unit| stem_of(library) == Some(&unit.stem()));
+        let subfolder = folder.join(if is_given { "given" } else { "libraries" });
+        fs::create_dir_all(&subfolder).map_err(at(&subfolder))?;
+        link(library, &subfolder.join(library.file_name().unwrap_or_default()))?;
+    }
+    let built = artifacts.iter().find_map(|artifact| artifact.executable.as_ref());
+    let program = folder.join("lab");
+    link(built.ok_or("cargo did not build `lab`; check tests/Cargo.toml in the grading workspace")?, &program)?;
+    Ok(program)
+}
+
+/// Creates a hard link, or a copy if the file system does not support links.
+fn link(from: &Path, to: &Path) -> Result<(), String> {
+    // Copying a file onto its own link would empty it.
+    let _ = fs::remove_file(to);
+    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).map(drop)).map_err(at(to))
 }
 
 /// Makes `root` a copy of `sources`. Unchanged files keep their times, so that cargo reuses their builds. The crates of

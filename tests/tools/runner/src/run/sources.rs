@@ -17,6 +17,7 @@ use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grading::student::{STUDENTS, digest_of};
+use plumbing::build_output::profile_folder;
 
 use super::hand_in;
 
@@ -176,9 +177,7 @@ impl Difference {
 /// Returns cargo's profile folder that this program is in, such as `release`. None if the program was moved elsewhere.
 fn profile() -> Option<String> {
     let program = std::env::current_exe().ok()?;
-    let folder = program.ancestors().skip(1).find(|folder| !folder.ends_with("deps"))?;
-    let is_cargos = [".fingerprint", ".cargo-lock"].iter().any(|name| folder.join(name).exists());
-    is_cargos.then(|| folder.file_name().map(|name| name.to_string_lossy().into_owned()))?
+    Some(profile_folder(&program)?.file_name()?.to_string_lossy().into_owned())
 }
 
 /// Quotes a word for a shell.
