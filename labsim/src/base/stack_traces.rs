@@ -118,31 +118,43 @@ impl Stack {
     }
 }
 
-/// Strips the module path and the type parameters from a function's name. A closure keeps the name of its enclosing
-/// function, if that is known.
+/// Strips the module path from a function's name. A closure keeps the name of its enclosing function, if that is known.
 fn own_name(function: &str) -> &str {
+    let mut suffixes = function.rmatch_indices("::").map(|(at, separator)| &function[at + separator.len()..]);
+    suffixes.find(|suffix| !suffix.starts_with('{')).unwrap_or(function)
+}
+
+/// Removes the type arguments from a function's name: `<Queue<u8>>::map::<u64>` becomes `<Queue>::map`.
+///
+/// Symbols contain type arguments under the v0 mangling scheme, and so does debug information. They would hide the
+/// function's own name, and a type such as `Mutex` among them would look like a call to that type.
+fn without_type_arguments(function: &str) -> String {
+    let mut name = String::new();
     let mut depth = 0;
-    let mut begins = 0;
     for (at, char) in function.char_indices() {
         match char {
-            // What follows are the types that it was compiled for.
-            '<' if depth == 0 && at > 0 && !function[..at].ends_with("::") => return &function[begins..at],
-            '<' => depth += 1,
-            '>' => depth -= 1,
-            ':' if depth == 0 && function[..at].ends_with(':') && !function[at + 1..].starts_with('{') => {
-                begins = at + 1
+            // These brackets enclose the type that a method belongs to.
+            '<' if depth == 0 && (name.trim_matches('<').is_empty() || function[at..].starts_with("<impl ")) => {
+                name.push(char);
             }
+            '<' => {
+                name.truncate(name.trim_end_matches("::").len());
+                depth += 1;
+            }
+            _ if depth == 0 => name.push(char),
+            '>' if !function[..at].ends_with('-') => depth -= 1,
             _ => {}
         }
     }
-    &function[begins..]
+    name
 }
 
 /// Returns the frames for a code address: its function, and then the functions that it was inlined into.
 fn resolve(address: usize) -> Vec<Frame> {
     let mut frames = Vec::new();
     backtrace::resolve(address as *mut std::ffi::c_void, |symbol| {
-        let function = symbol.name().map_or_else(|| "?".to_owned(), |name| format!("{name:#}"));
+        let function =
+            symbol.name().map_or_else(|| "?".to_owned(), |name| without_type_arguments(&format!("{name:#}")));
         let file = symbol.filename();
         let place = file.map(|file| match symbol.lineno() {
             Some(line) => format!("{}:{line}", shown(file)),
@@ -239,8 +251,11 @@ mod tests {
             ("raft::peer::Raft::new::{{closure}}::{{closure}}", "new::{{closure}}::{{closure}}"),
             ("<raft::Raft as core::fmt::Debug>::fmt", "fmt"),
             ("raft::election::<impl raft::Raft>::campaign", "campaign"),
+            ("<raft::Raft>::with_state::<u64, <raft::Raft>::start::{closure#0}>", "with_state"),
+            ("raft::retry::<fn() -> alloc::vec::Vec<u8>>::{closure#0}", "retry::{closure#0}"),
+            ("<raft::Log<u8> as core::ops::Index<usize>>::index", "index"),
         ] {
-            assert_eq!(own_name(function), expected);
+            assert_eq!(own_name(&without_type_arguments(function)), expected);
         }
     }
 
