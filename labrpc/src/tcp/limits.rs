@@ -59,6 +59,7 @@ pub(super) struct Share {
 impl Budget {
     /// Reserves `bytes` of the budget. Returns None if the limit of `most` bytes is already reached. The last
     /// reservation may overshoot, so even a message larger than the budget can pass.
+    #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
     pub(super) fn take(self: &Arc<Self>, bytes: usize, most: usize) -> Option<Share> {
         let add = |taken: usize| (taken < most).then(|| taken + bytes);
         self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;

@@ -107,6 +107,7 @@ impl Trap {
     /// Reserves the mailbox for a signal handler that wants to store a stack trace. Returns false if the mailbox is
     /// occupied, and then the handler must store nothing. As an exception, the trace of a fatal signal may overwrite
     /// one that the watchdog merely asked for. Nothing overwrites the trace of a fatal signal.
+    #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
     pub(super) fn begin(&self, caught: Caught) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;

@@ -230,8 +230,7 @@ impl<S> PerRun<S> {
     /// Returns the id of the first run that used this object. If there was none, stores the id `user` as that first
     /// run, and returns it.
     fn first_user_or(&self, user: u32) -> u32 {
-        let claim = |first| (first == 0).then_some(user);
-        self.first_user.fetch_update(Ordering::Relaxed, Ordering::Relaxed, claim).err().unwrap_or(user)
+        self.first_user.compare_exchange(0, user, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(user)
     }
 }
 

@@ -6,8 +6,6 @@
 //!
 //! Boundary: files in, files out. Builds nothing, and neither parses nor edits Rust.
 
-#![warn(missing_docs, unreachable_pub)]
-
 mod absent_labs;
 mod archive;
 mod command;

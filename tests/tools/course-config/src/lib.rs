@@ -8,8 +8,6 @@
 //!
 //! Boundary: reads and checks these files. Knows no test.
 
-#![warn(missing_docs, unreachable_pub)]
-
 mod compat;
 mod course;
 mod lab;

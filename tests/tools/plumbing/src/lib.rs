@@ -10,8 +10,6 @@
 //!
 //! Boundary: knows no lab and no other crate of the workspace. It serves only the tools, and its names may change.
 
-#![warn(missing_docs, unreachable_pub)]
-
 pub mod build_output;
 pub mod cargo;
 pub mod process_status;
