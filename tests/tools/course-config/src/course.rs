@@ -6,10 +6,10 @@ use std::num::NonZeroU32;
 use std::path::Path;
 
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 
 use crate::layout::{LAB_FILE, LABS};
 use crate::part::PartOverride;
+use crate::toml_file::TomlFile;
 use crate::{Lab, Part, compat};
 
 /// The path of the course's configuration file, relative to the workspace root.
@@ -128,9 +128,9 @@ impl Default for Weights {
 
 impl Default for Course {
     fn default() -> Self {
-        let defaults = include_bytes!("defaults.toml");
-        let mut course: Self = crate::from_toml(defaults).expect("the defaults are a course");
-        course.parts = listed(defaults).ok().flatten().expect("the defaults have parts");
+        let defaults = TomlFile::parse(include_bytes!("defaults.toml")).expect("the defaults are TOML");
+        let mut course: Self = defaults.get().expect("the defaults are a course");
+        course.parts = listed(&defaults).ok().flatten().expect("the defaults have parts");
         course.starter.update_paths();
         course
     }
@@ -141,12 +141,12 @@ fn default_seeds() -> Seeds {
 }
 
 /// Returns the tables `[[part]]` of a course's file, if it has any.
-fn listed<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<Option<Vec<T>>, String> {
+fn listed<T: serde::de::DeserializeOwned>(file: &TomlFile) -> Result<Option<Vec<T>>, String> {
     #[derive(Deserialize)]
     struct File<T> {
         part: Option<Vec<T>>,
     }
-    crate::from_toml(bytes).map(|File { part }| part)
+    file.get().map(|File { part }| part)
 }
 
 /// Returns the parts of the `labs`, with the changes that a course's file makes.
@@ -238,24 +238,23 @@ impl Course {
             (one.number.is_none(), one.number, one.name()).cmp(&(other.number.is_none(), other.number, other.name()))
         });
         check_labs_differ(&labs)?;
-        let bytes = bytes.unwrap_or_default();
-        let version = crate::version_of(bytes)?;
+        let file = TomlFile::parse(bytes.unwrap_or_default())?;
+        let version = file.version()?;
         if let Some(version) = version.filter(|version| !(1..=VERSION).contains(version)) {
             return Err(format!(
                 "it has version {version}, and these tests read versions up to {VERSION}; update them"
             ));
         }
         // A file without a version may have foreign tables beside `[points]`.
-        let keys: BTreeMap<String, IgnoredAny> = crate::from_toml(bytes)?;
-        let is_strict = version.is_some() || !keys.contains_key("points");
-        if let Some(key) = keys.keys().find(|key| is_strict && !KEYS.contains(&key.as_str())) {
+        let is_strict = version.is_some() || file.keys().all(|key| key != "points");
+        if let Some(key) = file.keys().find(|key| is_strict && !KEYS.contains(key)) {
             return Err(format!("unknown key `{key}`, expected one of {}", KEYS.join(", ")));
         }
-        let mut course: Self = crate::from_toml(bytes)?;
+        let mut course: Self = file.get()?;
         if version == Some(VERSION) {
-            course.parts = overridden(&labs, listed(bytes)?.unwrap_or_default())?;
+            course.parts = overridden(&labs, listed(&file)?.unwrap_or_default())?;
         } else {
-            course.parts = listed(bytes)?.unwrap_or_else(|| Self::default().parts);
+            course.parts = listed(&file)?.unwrap_or_else(|| Self::default().parts);
             compat::complete_parts(&mut course.parts, &labs);
         }
         course.starter.update_paths();

@@ -7,6 +7,7 @@ use serde::Deserialize;
 
 use crate::Part;
 use crate::layout::{self, LAB_FILE};
+use crate::toml_file::TomlFile;
 
 /// The format version of `lab.toml`.
 const VERSION: u32 = 1;
@@ -102,12 +103,13 @@ impl Lab {
     ///
     /// If the manifest has a mistake.
     pub fn parse(folder: &str, bytes: &[u8]) -> Result<Self, String> {
-        match crate::version_of(bytes)? {
+        let file = TomlFile::parse(bytes)?;
+        match file.version()? {
             Some(VERSION) => {}
             Some(other) => return Err(format!("it has version {other}, and these tests read {VERSION}; update them")),
             None => return Err(format!("it has no version; begin it with `version = {VERSION}`")),
         }
-        let lab = Self { folder: folder.to_owned(), ..crate::from_toml(bytes)? };
+        let lab = Self { folder: folder.to_owned(), ..file.get()? };
         lab.check().map(|()| lab)
     }
 

@@ -15,6 +15,7 @@ pub mod layout;
 mod part;
 pub mod progress;
 mod shard;
+mod toml_file;
 mod unsafe_words;
 mod workspace;
 
@@ -36,23 +37,6 @@ fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T
     parsed.map_err(|error| {
         format!("{}: {}\ncorrect that file; `git diff` shows what was changed in it", path.display(), error.trim_end())
     })
-}
-
-/// Parses TOML in UTF-8. An error shows the line.
-fn from_toml<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
-    // UTF-16 without a byte order mark is valid UTF-8, with a zero after each letter.
-    let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or("its encoding is not UTF-8 (it may be UTF-16); save it as UTF-8")?;
-    toml_edit::de::from_str(text).map_err(|error| error.to_string())
-}
-
-/// Returns the key `version` of a TOML file, which is read before any other key.
-fn version_of(bytes: &[u8]) -> Result<Option<u32>, String> {
-    #[derive(serde::Deserialize)]
-    struct Header {
-        version: Option<u32>,
-    }
-    from_toml(bytes).map(|Header { version }| version)
 }
 
 /// Refuses a path that does not simply lead down from the root. Paths are compared as they are written, so `./raft`

@@ -11,8 +11,9 @@ pub fn uses(path: &Path, words: &[String]) -> bool {
         return entries.flatten().any(|entry| uses(&entry.path(), words));
     }
     let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-    let code = is_rust.then(|| fs::read_to_string(path).ok()).flatten().map(|source| code_of(&source));
-    code.is_some_and(|code| !words.is_empty() && words.iter().all(|word| code.contains(word)))
+    let has_words = |text: &str| !words.is_empty() && words.iter().all(|word| text.contains(word));
+    // Removing the comments is slow, so most files are ruled out first.
+    is_rust && fs::read_to_string(path).is_ok_and(|source| has_words(&source) && has_words(&code_of(&source)))
 }
 
 /// Returns true if a Rust file at or below `path` still has a stub of the skeleton for the lab part `part`, such as `2A`.
@@ -23,7 +24,7 @@ pub fn has_stub(path: &Path, part: &str) -> bool {
     let is_rust = path.extension().is_some_and(|extension| extension == "rs");
     let stub = format!("\"{part}: not implemented yet");
     let is_stub = |line: &str| line.split("//").next().is_some_and(|code| code.contains(&stub));
-    is_rust && fs::read_to_string(path).is_ok_and(|source| source.lines().any(is_stub))
+    is_rust && fs::read_to_string(path).is_ok_and(|source| source.contains(&stub) && source.lines().any(is_stub))
 }
 
 /// A Rust source without its comments and strings.

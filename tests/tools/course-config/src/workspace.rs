@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
+use crate::toml_file::TomlFile;
+
 /// Returns the root of the nearest Raftlab workspace that contains `folder`.
 pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
     let is_root = |root: &&Path| root.join("raft/Cargo.toml").is_file() && root.join("tests/Cargo.toml").is_file();
@@ -44,7 +46,7 @@ impl Metadata {
         struct Tools {
             raftlab: Option<Metadata>,
         }
-        let manifest: Manifest = crate::from_toml(manifest)?;
+        let manifest: Manifest = TomlFile::parse(manifest)?.get()?;
         Ok(manifest.workspace.and_then(|workspace| workspace.metadata?.raftlab).unwrap_or_default())
     }
 }

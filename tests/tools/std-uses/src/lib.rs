@@ -26,13 +26,15 @@ mod names;
 mod tests;
 mod tokens;
 
+use serde::{Deserialize, Serialize};
+
 pub use self::access::{Access, find_accesses};
 
 /// A comment with this text exempts its line.
 pub const ALLOW: &str = "lab: allow";
 
 /// What a use takes from the machine.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Kind {
     /// `std::thread::sleep`.
     Sleep,
@@ -51,7 +53,7 @@ pub enum Kind {
 }
 
 /// One use of std in a source file.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StdUse {
     /// What the code takes from the machine.

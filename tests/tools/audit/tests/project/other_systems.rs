@@ -150,6 +150,18 @@ fn uses_of_std_are_reported_and_cost_nothing() {
         "--> mine/src/timer.rs:1:14",
         "write labsim::sync::",
     ]);
+
+    // The warning is repeated from the cache, and neither a damaged nor a stale entry hides it.
+    let lab = lab.with("LAB_STD_USES", "");
+    let entry = "target/lab-cache-1/std-uses-mine";
+    let modified = || lab.folder.join(entry).metadata().unwrap().modified().unwrap();
+    let scanned_at = modified();
+    run(&lab).warns(&["--> mine/src/timer.rs:1:14"]);
+    assert_eq!(modified(), scanned_at, "the sources were scanned again");
+    lab.write(entry, format!("{}\"result\":[]}}", lab.read(entry).split_once("\"result\"").unwrap().0));
+    run(&lab).warns(&["--> mine/src/timer.rs:1:14"]);
+    lab.write("mine/src/timer.rs", "struct Vote(std::sync::RwLock<u8>);");
+    run(&lab).warns(&["--> mine/src/timer.rs:1:13"]);
 }
 
 /// The other correct programs of the repository look unlike the solution.

@@ -5,14 +5,14 @@
 //! changes no exit code, since the code that it names may never run.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::path::Path;
 use std::sync::LazyLock;
 
-use course_config::Course;
+use grading::suites::course;
 use std_uses::{ALLOW, Kind, StdUse};
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style};
-use crate::run::{hand_in, sources, variable};
+use crate::run::{hand_in, scan_cache, sources, variable};
 
 /// True if `labsim::interpose!` intercepts std on this system.
 const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
@@ -25,12 +25,19 @@ static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     // On Linux the grader has no use for warnings that cost no points.
     let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && hand_in::is_graded()));
     let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
-    let crates =
-        BTreeSet::from_iter(Course::read(&root).unwrap_or_default().parts.into_iter().map(|part| part.package));
-    let read = |path: &str| fs::read_to_string(root.join(path)).ok();
-    let find = if IS_INTERCEPTED && asked.is_none() { std_uses::find_blocking } else { std_uses::find };
-    crates.iter().flat_map(|folder| find(&format!("{folder}/src/lib.rs"), &read)).collect()
+    let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
+    let only_blocking = IS_INTERCEPTED && asked.is_none();
+    crates.iter().flat_map(|folder| uses_in(&root, folder, only_blocking)).collect()
 });
+
+/// Returns the uses in the crate in `folder`. With `only_blocking`, it returns just the locks and channels.
+fn uses_in(root: &Path, folder: &str, only_blocking: bool) -> Vec<StdUse> {
+    let find = if only_blocking { std_uses::find_blocking } else { std_uses::find };
+    let version = format!("{} {folder} {only_blocking}", sources::build_id());
+    scan_cache::cached(root, &format!("std-uses-{folder}"), &version, |inputs| {
+        find(&format!("{folder}/src/lib.rs"), &|path| inputs.read(path))
+    })
+}
 
 /// The words of the warning for one kind of use.
 struct Wording {

@@ -7,11 +7,15 @@
 //! a logger.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use course_config::{Course, Metadata, workspace_around};
+use course_config::{Metadata, workspace_around};
+use grading::suites::course;
+use serde::{Deserialize, Serialize};
 use toml_edit::{DocumentMut, Item};
+
+use super::scan_cache::{self, Inputs};
+use super::sources;
 
 /// The functions of `log` that install a logger. The first name also finds `set_logger_racy`.
 const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
@@ -20,7 +24,7 @@ const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
 const HANDOUT_WITH_LOGGER: i64 = 3;
 
 /// How a program uses the `log` crate.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Logging {
     /// The program does not depend on `log`, or its `Cargo.lock` cannot be read. Or it was written for a handout without a
     /// logger, so that its records may have arguments that must not be evaluated, and `RUST_LOG` does not ask for them.
@@ -36,37 +40,38 @@ pub(super) fn logging() -> Logging {
     let around = workspace_around(&std::env::current_dir().unwrap_or_default());
     let root = around.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.."));
     // A test of the student's own may be in any package of the workspace.
-    let running = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).filter(|folder| folder.starts_with(&root));
+    let running = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    let running = running.as_deref().and_then(|folder| folder.strip_prefix(&root).ok()).unwrap_or(Path::new("tests"));
+    let of_parts = course().parts.iter().map(|part| Path::new(&part.package));
+    let folders = BTreeSet::from_iter(of_parts.chain([Path::new("tests"), running]));
+    let version = format!("{} {folders:?}", sources::build_id());
     let expects_logger = || {
         let handout = Metadata::read(&root).ok().and_then(|metadata| metadata.handout);
         handout >= Some(HANDOUT_WITH_LOGGER) || super::variable("RUST_LOG").is_some()
     };
-    logging_in(&root, running)
+    scan_cache::cached(&root, &format!("logger-{}", running.display()), &version, |inputs| logging_in(inputs, &folders))
         .filter(|logging| *logging != Logging::WithoutLogger || expects_logger())
         .unwrap_or(Logging::Unused)
 }
 
-fn logging_in(root: &Path, running: Option<PathBuf>) -> Option<Logging> {
-    let parts = Course::read(root).ok()?.parts;
-    let folders = parts.iter().map(|part| root.join(&part.package)).chain([root.join("tests")]).chain(running);
-    let named = |folder: PathBuf| {
-        let manifest = toml(&folder.join("Cargo.toml"))?;
-        Some((manifest.get("package")?.get("name")?.as_str()?.to_owned(), folder))
-    };
-    let own: BTreeMap<String, PathBuf> = BTreeSet::from_iter(folders).into_iter().filter_map(named).collect();
-    let users = users_of_log(&toml(&root.join("Cargo.lock"))?, own.keys().cloned().collect())?;
+/// Determines how the packages in `folders` and their dependencies use `log`.
+fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>) -> Option<Logging> {
+    let own = BTreeMap::from_iter(folders.iter().filter_map(|folder| Some((package_in(inputs, folder)?, folder))));
+    let users = users_of_log(&inputs.read("Cargo.lock")?.parse().ok()?, own.keys().cloned().collect())?;
     let logger = users.iter().find_map(|package| match own.get(package) {
         Some(folder) => {
-            let file = ["src", "tests"].iter().find_map(|sources| installer_in(&folder.join(sources)))?;
-            Some(file.strip_prefix(root).unwrap_or(&file).display().to_string())
+            let file = ["src", "tests"].iter().find_map(|sources| installer_in(inputs, &folder.join(sources)))?;
+            Some(file.display().to_string())
         }
         None => Some(package.clone()),
     });
     Some(logger.map_or(if users.is_empty() { Logging::Unused } else { Logging::WithoutLogger }, Logging::OwnLogger))
 }
 
-fn toml(path: &Path) -> Option<DocumentMut> {
-    fs::read_to_string(path).ok()?.parse().ok()
+/// Returns the name of the package in `folder`.
+fn package_in(inputs: &Inputs, folder: &Path) -> Option<String> {
+    let manifest: DocumentMut = inputs.read(folder.join("Cargo.toml"))?.parse().ok()?;
+    Some(manifest.get("package")?.get("name")?.as_str()?.to_owned())
 }
 
 /// Returns the packages that depend on `log`, among `packages` and all their dependencies, except for this crate's. A
@@ -92,11 +97,11 @@ fn users_of_log(lock: &DocumentMut, mut packages: VecDeque<String>) -> Option<Ve
 }
 
 /// Returns a Rust file at or below `path` that names one of the [`INSTALLERS`], in a line that is no comment.
-fn installer_in(path: &Path) -> Option<PathBuf> {
-    if let Ok(entries) = fs::read_dir(path) {
-        return entries.flatten().find_map(|entry| installer_in(&entry.path()));
+fn installer_in(inputs: &Inputs, path: &Path) -> Option<PathBuf> {
+    if let Some(entries) = inputs.list(path) {
+        return entries.iter().find_map(|entry| installer_in(inputs, entry));
     }
-    let source = path.extension().filter(|extension| *extension == "rs").and_then(|_| fs::read_to_string(path).ok())?;
+    let source = path.extension().filter(|extension| *extension == "rs").and_then(|_| inputs.read(path))?;
     let mut code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
     // A method of the program's own may have the same name.
     let is_method = |before: &str| before.ends_with('.') || before.ends_with("fn ");
@@ -110,7 +115,7 @@ mod tests {
 
     #[test]
     fn no_dependency_of_the_given_crates_looks_like_a_logger() {
-        let lock = toml(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../Cargo.lock")).expect("it is TOML");
+        let lock = include_str!("../../../../../Cargo.lock").parse().expect("it is TOML");
         let users = |package: &str| users_of_log(&lock, [package.to_owned()].into()).expect("it has packages");
         assert_eq!(users("tests"), [""; 0]);
         assert_eq!(users("env_filter"), ["env_filter"]);

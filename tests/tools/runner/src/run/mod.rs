@@ -25,6 +25,7 @@ pub(crate) mod printed_lines;
 mod rerun;
 mod result;
 mod saved;
+pub(crate) mod scan_cache;
 mod scenario;
 mod seeds;
 mod shrink;

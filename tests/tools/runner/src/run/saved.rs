@@ -43,7 +43,7 @@ impl Saved {
     /// Reads the runs that the student has saved, in the order of their names.
     pub fn all() -> Vec<Result<Self, String>> {
         let Some(root) = root() else { return Vec::new() };
-        let parts = Course::read(&root).unwrap_or_default().parts.into_iter().chain(Course::default().parts);
+        let parts = grading::suites::course().parts.iter().cloned().chain(Course::default().parts);
         let folders = BTreeSet::from_iter(parts.map(|part| root.join(part.package).join(FOLDER)));
         let entries = folders.iter().flat_map(std::fs::read_dir).flatten().flatten();
         // An editor or a file manager keeps its own files beside them.

@@ -19,11 +19,16 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use grading::student::{STUDENTS, digest_of};
 use plumbing::build_output::profile_folder;
 
-use super::hand_in;
+use super::{hand_in, scan_cache};
 
 /// Returns the packages that were compiled into this program, with their source files, from the build script's list.
-fn compiled_packages() -> Vec<Package<'static>> {
-    packages(STUDENTS.first().map_or("", |student| student.sources()))
+fn compiled_packages() -> &'static [Package<'static>] {
+    static PACKAGES: LazyLock<Vec<Package>> = LazyLock::new(|| packages(compiled_list()));
+    &PACKAGES
+}
+
+fn compiled_list() -> &'static str {
+    STUDENTS.first().map_or("", |student| student.sources())
 }
 
 /// The source files of a package, as the build script listed them when this program was compiled.
@@ -209,9 +214,8 @@ pub fn is_listed(path: &str) -> bool {
 /// Returns the version of the tests, followed by a hash of the sources of the tests and the simulator. The student's
 /// code does not affect it.
 pub fn version() -> &'static str {
-    static VERSION: LazyLock<String> = LazyLock::new(|| {
-        format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest_of_tests(&compiled_packages()) >> 32)
-    });
+    static VERSION: LazyLock<String> =
+        LazyLock::new(|| format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest_of_tests(compiled_packages()) >> 32));
     &VERSION
 }
 
@@ -249,15 +253,29 @@ fn digest_of_files<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
 
 /// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
 pub fn digest_of_program() -> String {
-    // With its debug information a program has some hundred megabytes, which a checksum reads in milliseconds.
-    let bytes = std::env::current_exe().and_then(fs::read).unwrap_or_default();
-    format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
+    let program = std::env::current_exe().unwrap_or_default();
+    let checksum = || {
+        let bytes = fs::read(&program).unwrap_or_default();
+        format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
+    };
+    // With its debug information the file exceeds 100 MB, so it is read only once after each build.
+    let (Some(root), Some(name), Ok(file)) = (root(), program.file_name(), program.metadata()) else {
+        return checksum();
+    };
+    let build = format!("{program:?} {} {:?}", file.len(), file.modified());
+    scan_cache::cached(&root, &format!("checksum-{}", name.display()), &build, |_| checksum())
+}
+
+/// Returns a hash that changes whenever a listed package is rebuilt. It is much cheaper to compute than [`digest`].
+pub(crate) fn build_id() -> u64 {
+    static ID: LazyLock<u64> = LazyLock::new(|| digest_of(compiled_list().as_bytes()));
+    *ID
 }
 
 /// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
 /// they are equal, if there is no workspace, or if `lab grade` has started this program for a hand-in.
 pub fn difference() -> Option<Difference> {
-    compare(&root().filter(|_| !hand_in::is_graded())?, &compiled_packages())
+    compare(&root().filter(|_| !hand_in::is_graded())?, compiled_packages())
 }
 
 /// True if the working folder, or the package that cargo runs, lies in a folder that has `raft/src/lib.rs`.
