@@ -11,6 +11,8 @@ mod election_extensions;
 mod endpoint_cache;
 mod tuning;
 
+use workspace_features as _;
+
 pub use configuration::{Configuration, Servers};
 pub use configuration_history::{Base, Configurations, Latest};
 pub use election_extensions::{Extensions, TRANSFER_LEADERSHIP};

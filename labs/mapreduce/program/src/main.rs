@@ -26,6 +26,7 @@ mod workers;
 use std::process::ExitCode;
 
 use clap::Parser;
+use workspace_features as _;
 
 /// Count the words of text files with the MapReduce of this workspace
 #[derive(Parser)]

@@ -167,8 +167,12 @@ pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
 pub(crate) fn without_library_tests(text: &str) -> String {
     let Ok(mut manifest) = text.parse::<DocumentMut>() else { return text.to_owned() };
     if let Ok(library) = table(&mut manifest, "lib") {
-        library.insert("test", value(false));
-        library.insert("doctest", value(false));
+        for key in ["test", "doctest"] {
+            // Rewriting a key would drop its comment, and a changed manifest makes cargo rebuild the crate.
+            if library.get(key).and_then(Item::as_bool) != Some(false) {
+                library.insert(key, value(false));
+            }
+        }
     }
     manifest.to_string()
 }

@@ -57,6 +57,9 @@ mod workspace;
 
 use std::process::ExitCode;
 
+#[cfg(feature = "default")]
+use workspace_features as _;
+
 pub use self::grade_command::GradeArguments;
 pub use self::report_command::{ReportArguments, is_class_report};
 

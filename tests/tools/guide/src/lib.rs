@@ -29,6 +29,8 @@ mod terminal;
 mod text;
 mod watch;
 
+use workspace_features as _;
+
 pub use self::next::{Hint, Next};
 pub use self::watch::Watch;
 

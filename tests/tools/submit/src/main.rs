@@ -28,6 +28,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, Parser};
+use workspace_features as _;
 
 use self::compiler::Build;
 use self::hand_in::{HandIn, ZIP_FILE};

@@ -9,6 +9,8 @@ mod interface;
 mod message;
 mod view;
 
+use workspace_features as _;
+
 pub use bytes::Bytes;
 pub use interface::{ApplyMsg, ReadError, Settings, StartError};
 pub use message::{

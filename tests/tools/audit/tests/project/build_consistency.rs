@@ -32,19 +32,13 @@ fn every_crate_wants_what_all_of_them_want() {
             "tests/suites/raft/scenario-file",
             "tests/tools/plumbing",
             "tests/tools/std-uses",
-            "tests/tools/grader",
-            "kvraft/cluster",
-            "kvraft/shards/config",
         ]
         .contains(name)
     }) {
         let own = packages(&["--package", &package(name)]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
-        // The next three come with tempfile, which only tests use too.
-        let is_shared = |package: &&String| {
-            !["labs-bridge ", "rustix ", "linux-raw-sys ", "once_cell "].iter().any(|name| package.starts_with(name))
-        };
+        let is_shared = |package: &&String| !package.starts_with("labs-bridge ");
         let others: Vec<_> = own.difference(&whole).filter(is_shared).collect();
         assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see tests/tools/features");
     }

@@ -31,6 +31,7 @@ mod other_labs;
 mod other_systems;
 mod packages;
 mod program_table;
+mod rebuilds;
 mod recorded_events;
 mod resumed_sweeps;
 mod rule_citations;

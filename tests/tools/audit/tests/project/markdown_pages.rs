@@ -175,6 +175,12 @@ fn commands(page: &str) -> Vec<String> {
         .collect()
 }
 
+/// Returns the `cargo` and `make` commands of all pages.
+#[cfg(unix)]
+pub(crate) fn documented_commands() -> BTreeSet<String> {
+    pages_in(&repository()).into_iter().flat_map(|(_, text)| commands(&text)).collect()
+}
+
 /// Strips leading environment variables, such as `LAB_SEED=17`, from a shell command.
 fn without_settings(command: &str) -> &str {
     match command.split_once(' ') {
@@ -244,7 +250,7 @@ fn misfit(command: &str, help: &mut impl FnMut(&str) -> String) -> Option<String
 }
 
 /// Returns the folder of each package of the repository, by the package's name.
-fn package_folders() -> &'static BTreeMap<String, PathBuf> {
+pub(crate) fn package_folders() -> &'static BTreeMap<String, PathBuf> {
     static FOLDERS: std::sync::LazyLock<BTreeMap<String, PathBuf>> = std::sync::LazyLock::new(|| {
         let files = repository();
         let folders =

@@ -1,0 +1,85 @@
+//! Tests that the documented commands reuse the labsim library that `cargo lab` has built.
+//!
+//! The real cargo plans each build, with a compiler wrapper that compiles nothing. Cargo then reports exactly the
+//! artifacts that are up to date. `.ci/starter` checks a student's workspace.
+
+#![cfg(unix)]
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use plumbing::build_output::{Artifact, profile_folder};
+use plumbing::cargo::{self, Program};
+
+use super::markdown_pages::{documented_commands, package_folders};
+use super::root;
+
+/// Returns the arguments for `cargo build` that resolve dependencies as `command` does, if that command builds packages
+/// of this workspace in the default profile.
+fn selection_of(command: &str) -> Option<Vec<&str>> {
+    let words = Vec::from_iter(command.split_whitespace().take_while(|word| *word != "--"));
+    let ["cargo", verb @ ("build" | "run" | "test"), ..] = words[..] else { return None };
+    let mut selection = Vec::from_iter(words.contains(&"--workspace").then_some("--workspace"));
+    for pair in words.windows(2).filter(|pair| ["-p", "--package"].contains(&pair[0])) {
+        package_folders().get(pair[1])?; // Some pages are about the reader's own package.
+        selection.extend(pair);
+    }
+    if verb == "test" || words.contains(&"--example") {
+        selection.extend(["--tests", "--examples"]);
+    }
+    (!words.contains(&"--release")).then_some(selection)
+}
+
+/// Runs `cargo build` without compiling. Returns the files of the library `name` if it is up to date, and cargo's log.
+fn fresh_library(name: &str, selection: &[&str]) -> (BTreeSet<PathBuf>, String) {
+    let program = std::env::current_exe().unwrap();
+    let profile = profile_folder(&program).unwrap();
+    let mut build = cargo::command();
+    build.current_dir(root()).env("RUSTC_WRAPPER", root().join("tests/tools/audit/tests/compile-nothing"));
+    build.args(["build", "--offline", "--keep-going", "--message-format=json"]).args(selection);
+    build.arg("--target-dir").arg(profile.parent().unwrap()).args(profile.ends_with("release").then_some("--release"));
+    let output = build.output().unwrap();
+
+    let mut files = BTreeSet::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        if let Ok(artifact) = serde_json::from_str::<Artifact>(line)
+            && artifact.target.name == name
+            && artifact.executable.is_none()
+        {
+            files.extend(artifact.libraries().iter().cloned());
+        }
+    }
+    (files, String::from_utf8_lossy(&output.stderr).into_owned())
+}
+
+fn depends_on_labsim(selection: &[&str]) -> bool {
+    let mut tree = cargo::command();
+    tree.current_dir(root()).args(["tree", "--offline", "--prefix=none"]);
+    let output = tree.args(selection.iter().filter(|word| !["--tests", "--examples"].contains(word))).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).lines().any(|line| line.starts_with("labsim "))
+}
+
+#[test]
+fn no_documented_command_compiles_labsim_again() {
+    let commands = documented_commands();
+    let selections = BTreeSet::from_iter(commands.iter().filter_map(|command| selection_of(command)));
+    assert!(selections.len() > 15, "{selections:?}");
+    let (expected, _) = fresh_library("labsim", &Program::LAB.selection());
+    for selection in selections {
+        // Comparing files also detects a second copy that an earlier command has built.
+        let (files, log) = fresh_library("labsim", &selection);
+        let is_reused = !files.is_disjoint(&expected) || !depends_on_labsim(&selection);
+        assert!(is_reused, "{selection:?} needs another build of labsim; see tests/tools/features:\n{log}");
+    }
+}
+
+/// The tools do not use labsim, but they all use `course-config`, and serde through it.
+#[test]
+fn the_tools_reuse_the_dependencies_of_lab() {
+    let (expected, _) = fresh_library("course_config", &Program::LAB.selection());
+    for tool in [Program::GUIDE, Program::SUBMIT, Program::GRADER, Program::AUDIT] {
+        let (files, log) = fresh_library("course_config", &tool.selection());
+        assert!(!files.is_disjoint(&expected), "{tool:?}; see tests/tools/features:\n{log}");
+    }
+}
