@@ -176,11 +176,15 @@ impl Starter {
     /// Removes all files in `folder` from the student's workspace, and returns them by their paths relative to
     /// `folder`.
     fn take(&mut self, folder: &str) -> Files {
-        let (taken, kept): (Files, Files) =
-            std::mem::take(&mut self.files).into_iter().partition(|(path, _)| path.starts_with(folder));
-        self.files = kept;
-        let inside = |path: PathBuf| path.strip_prefix(folder).expect("it is in there").to_owned();
-        taken.into_iter().map(|(path, bytes)| (inside(path), bytes)).collect()
+        // The files of a folder are adjacent in the order of paths.
+        let following = self.files.range(PathBuf::from(folder)..);
+        let taken: Files = following
+            .map_while(|(path, bytes)| Some((path.strip_prefix(folder).ok()?.into(), bytes.clone())))
+            .collect();
+        for path in taken.keys() {
+            self.files.remove(&Path::new(folder).join(path));
+        }
+        taken
     }
 
     fn edit(&mut self, path: &str, change: impl FnOnce(&str) -> String) -> Result<(), String> {
@@ -200,7 +204,7 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
         !name.is_empty() && name.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit())
     };
     let marked = files.iter().find_map(|(path, bytes)| {
-        let text = std::str::from_utf8(bytes).ok()?;
+        let text = std::str::from_utf8(bytes).ok().filter(|text| text.contains("BEGIN "))?;
         Some((path, (1..).zip(text.lines()).find(|(_, line)| is_mark(line))?))
     });
     let Some((path, (number, line))) = marked else { return Ok(()) };

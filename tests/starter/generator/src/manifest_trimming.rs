@@ -16,6 +16,9 @@ const HANDOUT: i64 = 3;
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
+/// The heading of each package in a lock file.
+const LOCKED_PACKAGE: &str = "[[package]]";
+
 /// The tables of a manifest that name the crates of labs.
 const DEPENDENCY_KINDS: [&str; 2] = ["dependencies", "dev-dependencies"];
 
@@ -66,12 +69,15 @@ pub(crate) fn unlink(files: &mut Files, path: &Path, name: &str) -> Result<(), S
     write(files, path, &manifest);
 
     let user = name_of(table(&mut manifest, "package")?);
-    let mut lock = read(files, Path::new("Cargo.lock"))?;
-    let packages = lock.get_mut("package").and_then(Item::as_array_of_tables_mut).into_iter();
-    for package in packages.flat_map(ArrayOfTables::iter_mut).filter(|package| name_of(package) == user) {
+    let lock = files.get_mut(Path::new("Cargo.lock")).ok_or("Cargo.lock is not there")?;
+    // Parsing the whole lock file for each dependency would take a quarter of the time of `lab starter`.
+    let mut packages = Vec::from_iter(String::from_utf8_lossy(lock).split(LOCKED_PACKAGE).map(str::to_owned));
+    for text in packages.iter_mut().filter(|text| text.contains(&format!("name = \"{user}\""))) {
+        let mut package: DocumentMut = text.parse().map_err(|error| format!("Cargo.lock: {error}"))?;
         package.get_mut("dependencies").and_then(Item::as_array_mut).into_iter().for_each(|all| all.retain(is_other));
+        *text = package.to_string();
     }
-    write(files, Path::new("Cargo.lock"), &lock);
+    *lock = packages.join(LOCKED_PACKAGE).into_bytes();
     Ok(())
 }
 
@@ -202,15 +208,16 @@ fn pruned(mut lock: DocumentMut, members: &BTreeSet<String>) -> Result<DocumentM
     let all = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
     let all: Vec<Table> = all.cloned().collect();
     // A package is named with its version where there are several.
-    let is_meant = |package: &Table, word: &str| {
-        let mut words = word.split(' ');
-        let text = |key: &str| package.get(key).and_then(Item::as_str).unwrap_or_default();
-        words.next() == Some(text("name")) && words.next().is_none_or(|version| version == text("version"))
-    };
+    let mut positions = BTreeMap::new();
+    for (position, package) in all.iter().enumerate() {
+        let version = package.get("version").and_then(Item::as_str).unwrap_or_default();
+        positions.entry(format!("{} {version}", name_of(package))).or_insert(position);
+        positions.entry(name_of(package)).or_insert(position);
+    }
     let mut is_kept = vec![false; all.len()];
     let mut due: Vec<String> = members.iter().cloned().collect();
     while let Some(word) = due.pop() {
-        let meant = all.iter().position(|package| is_meant(package, &word));
+        let meant = word.split(" (").next().and_then(|without_source| positions.get(without_source)).copied();
         let meant = meant.ok_or_else(|| format!("Cargo.lock has no package {word}"))?;
         if !std::mem::replace(&mut is_kept[meant], true) {
             let needed = all[meant].get("dependencies").and_then(Item::as_array);

@@ -1,11 +1,13 @@
 //! Tests which files `cargo lab starter` puts into a student's workspace, and which it withholds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use course_config::COURSE_FILE;
+use parking_lot::Mutex;
 use starter::{Files, Sources, Starter};
 use tempfile::{NamedTempFile, TempDir};
 
@@ -13,11 +15,19 @@ use super::lab_command::{stderr, stdout};
 use super::root;
 
 pub(crate) fn sources() -> Sources {
-    Sources::read(root()).unwrap_or_else(|error| panic!("{error}"))
+    static SOURCES: LazyLock<Sources> =
+        LazyLock::new(|| Sources::read(root()).unwrap_or_else(|error| panic!("{error}")));
+    SOURCES.clone()
 }
 
-/// Builds a student workspace in memory for these comma-separated lab parts, or the default starter if there are none.
+/// Returns a student workspace in memory for these comma-separated lab parts, or the default starter if there are none.
+/// Each starter is generated once for all tests.
 pub(crate) fn starter(parts: &str) -> Starter {
+    static STARTERS: Mutex<BTreeMap<String, Starter>> = Mutex::new(BTreeMap::new());
+    STARTERS.lock().entry(parts.to_owned()).or_insert_with(|| generate(parts)).clone()
+}
+
+fn generate(parts: &str) -> Starter {
     let sources = sources();
     let names = if parts.is_empty() { sources.default_part_names().unwrap().join(",") } else { parts.to_owned() };
     Starter::new(&sources, &Vec::from_iter(names.split(','))).unwrap_or_else(|error| panic!("{error}"))
