@@ -181,7 +181,7 @@ pub(crate) fn with_slashes(path: &str) -> String {
 fn from_workspace(file: &Path) -> &Path {
     /// The root folders of labsim's Cargo workspace, and of the workspace in which the program was started.
     static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
-        let own = Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned);
+        let own = package_folder().parent().map(Path::to_owned);
         let started_in = std::env::current_dir().ok().and_then(|folder| root_of(&folder));
         own.into_iter().chain(started_in).collect()
     });
@@ -195,8 +195,15 @@ fn root_of(folder: &Path) -> Option<PathBuf> {
     root.parent().is_some().then(|| root.to_owned())
 }
 
+/// Returns labsim's folder. The unit tests are built by the package in its subfolder `tests`.
+fn package_folder() -> &'static Path {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
+    folder.parent().filter(|_| cfg!(test) && folder.ends_with("tests")).unwrap_or(folder)
+}
+
 fn is_students(file: &str, function: &str) -> bool {
-    let (file, own) = (with_slashes(file), with_slashes(concat!(env!("CARGO_MANIFEST_DIR"), "/src/")));
+    let file = with_slashes(file);
+    let own = with_slashes(&format!("{}/src/", package_folder().display()));
     let from_library = ["/rustc/", "/rustlib/src/", "/registry/src/", "/git/checkouts/"];
     file.ends_with(".rs")
         && !file.starts_with(&own)
@@ -225,7 +232,7 @@ mod tests {
 
     #[test]
     fn a_file_of_the_workspace_is_named_from_its_root() {
-        let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let package = package_folder();
         assert_eq!(root_of(&package.join("src")).as_deref(), package.parent());
         assert_eq!(from_workspace(&package.join("src/stack_traces.rs")), Path::new("labsim/src/stack_traces.rs"));
         assert_eq!(from_workspace(Path::new("raft/src/lib.rs")), Path::new("raft/src/lib.rs"));
@@ -261,7 +268,7 @@ mod tests {
 
     #[test]
     fn students_code_is_recognised_by_file_and_function() {
-        let own = concat!(env!("CARGO_MANIFEST_DIR"), "/src/thread.rs");
+        let own = &format!("{}/src/thread.rs", package_folder().display());
         let rows = [
             ("/home/x/raftlab/raft/src/state.rs", "raft::State::f", true),
             ("/home/x/labsim/tests/facade/main.rs", "main::f", true),

@@ -198,7 +198,7 @@ mod tests {
     use crate::sim::{NewThread, simulate, with};
 
     /// The number of rounds in `restless`, which makes the run last about a second.
-    const ROUNDS: usize = 4000;
+    const ROUNDS: usize = 1000;
 
     /// Runs a test simulation that switches threads at every step and keeps spawning new ones. It sends its `Pulse`,
     /// the state that it shares with the watchdog, to `begun`, so that the test can sample its stack.

@@ -68,20 +68,22 @@ fn a_program_knows_its_own_sources() {
 /// A crate that turns its unit tests off, to save a second optimised build, must not lose them by that.
 #[test]
 fn every_unit_test_is_built_somewhere() {
-    let elsewhere = std::fs::read_to_string(root().join("tests/tools/audit/unit-tests/Cargo.toml")).unwrap();
+    let mut elsewhere = BTreeSet::new();
+    for folder in ["tests/tools/audit/unit-tests", "labsim/tests"].map(|folder| root().join(folder)) {
+        let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        let paths = manifest.split('"').filter(|path| path.ends_with("/src/lib.rs"));
+        elsewhere.extend(paths.map(|path| folder.join(path).canonicalize().unwrap()));
+    }
     let files = starter::collect(root(), ["kvraft", "labrpc", "labs", "labsim", "raft", "tests"]).unwrap();
     let has = |bytes: &[u8], text: &str| String::from_utf8_lossy(bytes).contains(text);
-    let mut moved = 0;
+    let mut moved = BTreeSet::new();
     for (path, _) in
         files.iter().filter(|(path, bytes)| path.ends_with("Cargo.toml") && has(bytes, "[lib]\ntest = false"))
     {
         let sources = path.with_file_name("src");
-        if files.iter().any(|(path, bytes)| path.starts_with(&sources) && has(bytes, "\n    #[test]\n")) {
-            let library = sources.strip_prefix("tests").unwrap_or(&sources).join("lib.rs");
-            let library = library.to_string_lossy().replace('\\', "/");
-            assert!(elsewhere.contains(&format!("../{library}\"")), "nothing builds the unit tests of {library}");
-            moved += 1;
+        if files.iter().any(|(path, bytes)| path.starts_with(&sources) && has(bytes, "#[test]\n")) {
+            moved.insert(root().join(sources).join("lib.rs").canonicalize().unwrap());
         }
     }
-    assert_eq!(moved, elsewhere.matches("[[test]]").count());
+    assert_eq!(moved, elsewhere);
 }
