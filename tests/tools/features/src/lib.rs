@@ -5,9 +5,3 @@
 //! only as a dev-dependency, which their packages leave out.
 //!
 //! Boundary: depends on no crate of the workspace.
-
-// These imports keep cargo from reporting the dependencies as unused.
-#[cfg(unix)]
-use rustix as _;
-use {bitflags as _, console as _, libc as _, memchr as _, once_cell as _};
-use {rand as _, serde as _, serde_core as _, smallvec as _, unicode_ident as _};

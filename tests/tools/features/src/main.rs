@@ -1,0 +1,10 @@
+//! Names the dependencies, so that cargo does not report them as unused.
+//!
+//! The library must not name them. A student's crate would then reuse their unoptimized copies of generic functions.
+
+#[cfg(unix)]
+use rustix as _;
+use {bitflags as _, console as _, libc as _, memchr as _, once_cell as _};
+use {rand as _, serde as _, serde_core as _, smallvec as _, unicode_ident as _};
+
+fn main() {}
