@@ -1,18 +1,18 @@
 //! Implements the installed `lab` command, which works without a clone of the repository.
 //!
-//! `lab starter my-raft` makes a workspace. With the feature `grader`, which a course package lacks, `lab package` makes
+//! `lab starter my-raft` makes a workspace. With the feature `grader`, which students leave out, `lab package` makes
 //! packages and `lab grade` grades a class. All other commands are those of the workspace in which it is called: cargo
 //! builds that workspace's own program, and runs it.
 //!
 //! Boundary: chooses who carries out a command. Contains no test and no code of a student.
 
 use std::ffi::OsString;
-use std::io::Write;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand};
 use plumbing::cargo::{Program, unstarted};
+use plumbing::commands;
 use starter::{Sources, StarterArguments, workspace_around};
 
 /// The embedded archive of the files from which workspaces and packages are made.
@@ -52,6 +52,7 @@ fn main() -> ExitCode {
     }
     let words = Vec::from_iter(std::env::args_os().skip(1));
     let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
+        Some(workspace) if asks_for_help(&words) => print_help(&workspace, &words),
         Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
         workspace => execute(Arguments::parse().verb, workspace.as_deref()),
     };
@@ -61,16 +62,33 @@ fn main() -> ExitCode {
     })
 }
 
+fn asks_for_help(words: &[OsString]) -> bool {
+    words == ["help"] || words.first().is_none_or(|word| word == "--help" || word == "-h")
+}
+
+/// Lists the commands of this program and of the workspace, without building anything, and exits.
+fn print_help(workspace: &Path, words: &[OsString]) -> ! {
+    let available = commands::ALL.iter().filter(|command| command.program.is_in_any_release(workspace));
+    let mut help = Arguments::command().after_help("`lab COMMAND --help` describes the flags of one command.");
+    for command in available {
+        if help.find_subcommand(command.name).is_none() {
+            help = help.subcommand(clap::Command::new(command.name).about(command.summary));
+        }
+    }
+    let arguments = std::iter::once("lab".into()).chain(words.iter().cloned());
+    help.try_get_matches_from(arguments).expect_err("clap returns help as an error").exit()
+}
+
 /// True if a workspace's own program answers these arguments, although this program understands them too. That program
-/// says which version and which commands the workspace has, and it reports on sweeps.
+/// knows the workspace's version and the flags of its commands, and it reports on sweeps.
 fn is_for_workspace(words: &[OsString]) -> bool {
     let word = |position: usize| words.get(position).map(|word| word.to_string_lossy());
     match word(0).as_deref() {
-        None | Some("--version" | "-V" | "--help" | "-h") => true,
-        Some("help") => word(1).is_none_or(|verb| !["starter", "package", "grade"].contains(&&*verb)),
+        Some("--version" | "-V") => true,
+        Some("help") => word(1).is_some_and(|verb| !["starter", "package", "grade"].contains(&&*verb)),
         #[cfg(feature = "grader")]
         Some("report") => !grader::is_class_report(&words[1..]),
-        Some(_) => false,
+        _ => false,
     }
 }
 
@@ -90,8 +108,9 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         Verb::Report(report) => report.execute(),
         Verb::Other(words) => match (&*words[0].to_string_lossy(), workspace) {
             (verb @ ("grade" | "package"), _) => Err(format!(
-                "`lab {verb}` is for instructors, and this `lab` is from a course package; to see your own points, run \
-                 `lab run` in your workspace"
+                "`lab {verb}` is for instructors, and this `lab` was installed without the grader\n\
+                 to get it, run this in a clone of the repository: cargo install --locked --force --path tests/starter\n\
+                 to see your own points, run `lab run` in your workspace"
             )),
             (_, Some(workspace)) => start(workspace, &words),
             (verb, None) => Err(format!(
@@ -104,9 +123,6 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
 /// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
 fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     let verb = words.first().and_then(|verb| verb.to_str());
-    if words.len() <= 1 && matches!(verb, None | Some("--help" | "-h" | "help")) {
-        list_own_commands();
-    }
     // Some commands have a program of their own, which starts even if the student's code does not compile.
     let program = match verb {
         Some("watch" | "next" | "hint") if Program::GUIDE.is_in_any_release(workspace) => Program::GUIDE,
@@ -120,12 +136,4 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
         _ => unstarted(error),
     })
-}
-
-/// Prints the commands of this program, which the help of a workspace does not know.
-fn list_own_commands() {
-    let template = "Commands of the installed `lab`, which work in any folder:\n{subcommands}\n";
-    let help = Arguments::command().disable_help_subcommand(true).help_template(template).render_help();
-    // The workspace's program reports an output that is closed.
-    let _ = writeln!(std::io::stdout(), "{help}");
 }

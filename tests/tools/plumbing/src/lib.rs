@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`cargo`] | lists the programs of a workspace, and has cargo build or run them |
 //! | [`build_output`] | locates the files that cargo has built |
+//! | [`commands`] | lists the subcommands of `lab`, and the program that implements each |
 //! | [`signals`] | notes the signals that ask a process to end |
 //! | [`process_status`] | reads what Linux says about a process |
 //! | [`run_json`] | has the types into which a line of `lab run --json` is read |
@@ -12,6 +13,7 @@
 
 pub mod build_output;
 pub mod cargo;
+pub mod commands;
 pub mod process_status;
 pub mod run_json;
 pub mod signals;

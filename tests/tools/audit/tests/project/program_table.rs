@@ -1,5 +1,7 @@
 //! Tests the table of the workspace's programs against what cargo knows of them.
 
+use std::process::Command;
+
 use plumbing::cargo::{self, Program};
 use serde_json::Value;
 
@@ -19,4 +21,14 @@ fn each_program_of_the_table_is_a_binary_of_the_package_in_its_folder() {
         let is_binary = |target: &Value| target["name"] == program.binary && target["kind"][0] == "bin";
         assert!(package["targets"].as_array().unwrap().iter().any(is_binary), "{program:?}");
     }
+}
+
+/// The installed `lab` prints its help from this table.
+#[test]
+fn the_table_of_commands_matches_the_help() {
+    let output = Command::new(env!("CARGO_BIN_EXE_course")).arg("--help").current_dir(root()).output().unwrap();
+    let help = String::from_utf8(output.stdout).unwrap();
+    let rows = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let names = rows.filter_map(|row| row.split_whitespace().next()).take_while(|name| *name != "help");
+    assert_eq!(Vec::from_iter(names), Vec::from_iter(plumbing::commands::ALL.iter().map(|command| command.name)));
 }

@@ -1,0 +1,45 @@
+//! Lists the subcommands of `lab`, so that a program can describe and forward them without building their programs.
+
+use crate::cargo::Program;
+
+/// A subcommand of `lab`.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Subcommand {
+    /// The program that implements the subcommand.
+    pub program: Program,
+    /// The word on the command line.
+    pub name: &'static str,
+    /// One line for a list of commands.
+    pub summary: &'static str,
+}
+
+/// All subcommands, in the order in which help lists them.
+pub const ALL: &[Subcommand] = &[
+    row(Program::GUIDE, "watch", "Follow the course: after each save, show the first failing step or test"),
+    row(Program::GUIDE, "next", "Print the first failing step or test, with its task"),
+    row(Program::GUIDE, "hint", "Like `next`, and also print the first hint"),
+    row(Program::LAB, "list", "List the lab parts, their tests and their points"),
+    row(Program::LAB, "run", "Run all tests, or the named parts and tests"),
+    row(Program::LAB, "report", "Combine saved results into one report card"),
+    row(Program::LAB, "replay", "Repeat one run, and record its events"),
+    row(Program::LAB, "why", "List each change to a field of a server's state, with its cause"),
+    row(Program::LAB, "shrink", "Find the smallest run that fails in the same way"),
+    row(Program::LAB, "diff", "Show where two runs diverge"),
+    row(Program::LAB, "scenario", "Print a run as a scenario file"),
+    row(Program::LAB, "explain", "Explain a rule, a finding code or a step"),
+    row(Program::LAB, "history", "Check whether recorded client histories are linearizable"),
+    row(Program::SUBMIT, "submit", "Test your work with extra seeds, and pack it for submission"),
+    row(Program::GRADER, "grade", "Grade the submissions of a class"),
+    row(Program::AUDIT, "book", "Build the manual as a book"),
+    row(Program::AUDIT, "bugs", "Plant known bugs in the solution, and see which tests find them"),
+    row(Program::AUDIT, "generate", "Regenerate files from the lab manifests"),
+    row(Program::AUDIT, "habits", "Measure how many points harmless coding habits lose"),
+    row(Program::AUDIT, "mutants", "Mutate a correct Raft, and see which mutants the tests find"),
+    row(Program::AUDIT, "starter", "Create a student's workspace, without the solution"),
+    row(Program::AUDIT, "package", "Package the `lab` command for students, without the solution"),
+];
+
+const fn row(program: Program, name: &'static str, summary: &'static str) -> Subcommand {
+    Subcommand { program, name, summary }
+}
