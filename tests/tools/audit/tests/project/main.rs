@@ -33,6 +33,8 @@ mod packages;
 mod program_table;
 mod rebuilds;
 mod recorded_events;
+mod released_files;
+mod released_names;
 mod resumed_sweeps;
 mod rule_citations;
 mod runner_api;
