@@ -32,17 +32,32 @@ use serde::de::DeserializeOwned;
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     /// The initial capacity of the buffer that `encode` writes to. Most messages fit, so it seldom has to grow.
     const USUAL_BYTES: usize = 120;
-    let mut bytes = Sink(Vec::with_capacity(USUAL_BYTES));
-    bincode::serde::encode_into_writer(value, &mut bytes, bincode::config::standard())
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    encode_into(value, &mut bytes);
+    bytes
+}
+
+/// Appends the encoding of `value` to `bytes`. This saves an allocation per value when many values share a buffer.
+///
+/// # Panics
+///
+/// Panics in the same case as [`encode`].
+///
+/// ```
+/// let mut bytes = labrpc::encode(&7u64);
+/// labrpc::encode_into("seven", &mut bytes);
+/// assert_eq!(bytes, labrpc::encode(&(7u64, "seven")));
+/// ```
+pub fn encode_into<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
+    bincode::serde::encode_into_writer(value, Sink(bytes), bincode::config::standard())
         .unwrap_or_else(|error| panic!("a {} cannot be encoded: {error}", std::any::type_name::<T>()));
-    bytes.0
 }
 
 /// The byte buffer that `encode` writes to. It is a non-generic type, so that its code is compiled with this crate's
 /// optimizations even if the calling crate is built without any.
-struct Sink(Vec<u8>);
+struct Sink<'a>(&'a mut Vec<u8>);
 
-impl bincode::enc::write::Writer for Sink {
+impl bincode::enc::write::Writer for Sink<'_> {
     fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
         match bytes {
             [byte] => self.0.push(*byte),

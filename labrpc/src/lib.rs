@@ -94,7 +94,7 @@ mod unreliable;
 
 pub use arrival_faults::Arrival;
 pub use client_end::ClientEnd;
-pub use codec::{DecodeError, decode, encode};
+pub use codec::{DecodeError, decode, encode, encode_into};
 pub use compat::*;
 pub use diversion::Diversion;
 pub use error::CallError;

@@ -91,10 +91,12 @@ impl LogFile {
         let before = self.len();
         let mut bytes = Vec::new();
         for entry in entries {
-            let encoded = labrpc::encode(entry);
-            let len = EntryLen::try_from(encoded.len()).expect("an entry has less than 4 GiB");
-            bytes.extend_from_slice(&len.to_le_bytes());
-            bytes.extend_from_slice(&encoded);
+            // The length comes first, but is known only after the entry is encoded.
+            let start = bytes.len();
+            bytes.extend_from_slice(&[0; size_of::<EntryLen>()]);
+            labrpc::encode_into(entry, &mut bytes);
+            let (len, encoded) = bytes[start..].split_first_chunk_mut().expect("room was left for the length");
+            *len = EntryLen::try_from(encoded.len()).expect("an entry has less than 4 GiB").to_le_bytes();
             self.ends.push(before + bytes.len());
         }
         bytes
