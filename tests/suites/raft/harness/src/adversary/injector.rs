@@ -111,8 +111,8 @@ impl Injector {
             let moments = state.armed.read(event);
             (state.armed.due(moments), state.script.is_some().then_some(moments))
         };
-        for (moment, server) in for_script.into_iter().flatten().flatten() {
-            self.observe_moment(moment, server, event);
+        if let Some(moments) = &for_script {
+            moments.iter().flatten().for_each(|&(moment, server)| self.observe_moment(moment, server, event));
         }
         if actions.is_empty() {
             return;

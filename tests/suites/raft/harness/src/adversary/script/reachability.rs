@@ -23,7 +23,8 @@ pub(super) fn reach_each_other(lab: &Lab, servers: &[usize]) -> bool {
 
 /// Returns true if `server` and some others are a majority, and its links to them work in both directions.
 pub(super) fn reaches_majority(lab: &Lab, server: usize) -> bool {
-    (0..lab.count()).filter(|peer| reaches(lab, server, *peer) && reaches(lab, *peer, server)).count() > lab.count() / 2
+    let mut reached = (0..lab.count()).filter(|peer| reaches(lab, server, *peer) && reaches(lab, *peer, server));
+    reached.nth(lab.count() / 2).is_some()
 }
 
 /// Returns a bare majority of servers that reach each other.
