@@ -89,9 +89,8 @@ impl ScratchCopy {
     /// Updates the scratch copy to the workspace's files with `change` applied. Files that are already up to date are
     /// not rewritten, so that cargo rebuilds only what changed.
     fn copy_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<(), String> {
-        // These are the files of starters. Cargo finds the workspace's own `.cargo` above the copy.
-        let mut copied = course_config::Course::read(&self.workspace)?.starter.copied;
-        copied.retain(|name| name != ".cargo");
+        // These are the files of starters, so a starter at the same path reuses the build.
+        let copied = course_config::Course::read(&self.workspace)?.starter.copied;
         let files_in =
             |root: &Path| collect(root, copied.iter().map(String::as_str).filter(|name| root.join(name).exists()));
         let mut wanted = files_in(&self.workspace)?;
