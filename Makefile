@@ -9,7 +9,7 @@ PARTS := $(filter $(KNOWN) $(shell echo $(KNOWN) | tr a-z A-Z) 1% 2% 3% 4% 5% 6%
 help:
 	@echo "make 2a     the tests of a part, as cargo runs them; cargo lab list shows the parts"
 	@echo "make lab    all graded parts, many seeds, a report card"
-	@echo "make test   the tests of all crates, except for a few that take minutes each"
+	@echo "make test   the tests of all crates, except for the slow ones"
 	@echo "make check  format, lints and docs"
 	@echo "make real   the first part on OS threads, in real time"
 

@@ -4,7 +4,7 @@ help: help-course
 .PHONY: help-course
 help-course:
 	@echo "make book     the manual as a book, in target/book; it needs mdBook 0.5"
-	@echo "make thorough the tests that are ignored, since each takes minutes"
+	@echo "make thorough the slow tests, which build another workspace or wait for real timeouts"
 	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
 	@echo "make tls      the cluster with the feature tls, which no other command compiles"
 	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
@@ -22,7 +22,7 @@ thorough:
 	cargo test --workspace --no-fail-fast --tests -- --ignored
 
 cluster:
-	cargo test --package cluster --test real
+	cargo test --package cluster --test real -- --include-ignored
 
 tls:
 	cargo test --package labrpc --package cluster --features cluster/tls --lib --test real tls

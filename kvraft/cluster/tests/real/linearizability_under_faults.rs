@@ -110,8 +110,17 @@ fn lose_power(machines: &mut Machines, _victim: usize) {
 }
 
 #[test]
+fn a_history_with_a_killed_server_is_linearizable() {
+    play_and_check(1);
+}
+
+#[test]
+#[ignore = "waits for real timeouts under each fault"]
 fn every_history_is_linearizable_and_nothing_is_lost() {
-    let rounds = std::env::var("CLUSTER_ROUNDS").map_or(FAULTS.len(), |rounds| rounds.parse().unwrap());
+    play_and_check(std::env::var("CLUSTER_ROUNDS").map_or(FAULTS.len(), |rounds| rounds.parse().unwrap()));
+}
+
+fn play_and_check(rounds: usize) {
     let (mut machines, mut draws) = (Machines::new(), Stream::new(1, "faults", 0, 0));
     let (cluster, folder) = (machines.cluster(MACHINES), machines.folder.path().to_owned());
     let history = |round: usize| folder.join(format!("{round}.json"));

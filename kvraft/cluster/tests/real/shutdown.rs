@@ -100,7 +100,6 @@ fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
 fn a_leader_hands_over_before_it_ends() {
     let mut machines = Machines::new();
     let term = |machines: &Machines, machine: usize| machines.status()[machine]["figures"]["term"].as_u64();
-    // A busy machine may let a handover run out of time.
     let has_handed_over = (0..5).any(|_| {
         machines.ask("append key +").unwrap();
         let leader = machines.leader();
@@ -111,6 +110,8 @@ fn a_leader_hands_over_before_it_ends() {
         // Alone it begins no term. So a later term on its disk is that of its successor.
         let others = machines.running();
         machines.kill(&others);
+        // A handover has a time limit. In case this machine was too slow for it, the next attempt has slower clocks.
+        machines.rates = machines.rates.map(|percent| percent / 2);
         machines.start(leader, &[]);
         let after = eventually("its term", || term(&machines, leader));
         others.iter().for_each(|machine| machines.start(*machine, &[]));

@@ -19,7 +19,19 @@ fn assert_nothing_is_left(folder: &Path) {
 }
 
 #[test]
+fn three_workers_give_the_sequential_counts() {
+    count_words(&[]);
+}
+
+#[test]
+#[ignore = "waits for a real timeout of 10 s"]
 fn three_workers_give_the_sequential_counts_although_a_worker_is_killed() {
+    let log = count_words(&["--kill"]);
+    assert!(log.contains("has ended"), "{log}");
+}
+
+/// Runs a job with these flags, checks its counts, and returns its log.
+fn count_words(flags: &[&str]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let long = String::from_iter((0..400_000_u64).map(|number| format!("wörd\\{}\r\n", number * number % 9973)));
     let texts = [("a book", "\u{feff}first last"), ("empty", ""), ("long", &long)];
@@ -29,12 +41,13 @@ fn three_workers_give_the_sequential_counts_although_a_worker_is_killed() {
         text.trim_start_matches('\u{feff}').split_whitespace().for_each(|word| *counts.entry(word).or_default() += 1);
     }
 
-    let output = coordinator(folder.path()).arg("--kill").args(texts.map(|(name, _)| name)).output().unwrap();
+    let output = coordinator(folder.path()).args(flags).args(texts.map(|(name, _)| name)).output().unwrap();
     let log = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && log.contains("map tasks: 3") && log.contains("has ended"), "{log}");
+    assert!(output.status.success() && log.contains("map tasks: 3"), "{log}");
     let expected = String::from_iter(counts.iter().map(|(word, count)| format!("{count:>7} {word}\n")));
     assert!(output.stdout == expected.as_bytes(), "the counts differ");
     assert_nothing_is_left(folder.path());
+    log.into_owned()
 }
 
 #[test]

@@ -7,25 +7,50 @@
 use std::fs;
 #[cfg(target_os = "linux")]
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use course::cli_testing::{Cli, Finished, report_of};
-use course::hostile::{self, CPU_LIMIT_MS, Needs, Program};
+use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, STALL_LIMIT_MS};
 use serde_json::json;
 use tests::check::Kind;
 
 /// The command-line option that lowers each run's memory limit to 1 GiB, so that programs which hoard memory do not
 /// strain the machine. That is still enough to load the debug information for a backtrace.
 const MEMORY: &str = "--limit-memory-mib 1024";
-/// The command-line option that limits each run to 1.1 s of wall time. That is short enough to kill a hung program
-/// before labsim's watchdog reports it. It is also long enough that the runner skips a test's remaining seeds after
-/// repeated timeouts.
-const WALL: &str = "--limit-wall-ms 1100";
-/// The failure message of a run that exceeds the wall-time limit `WALL`.
-const TIMED_OUT: &str = "no end after 1.1 s of wall time";
+/// A time limit in milliseconds that no test reaches.
+const AN_HOUR_MS: &str = "3600000";
 
 /// Returns a `Cli` for the `hostile` binary in strict mode, where every warning is an error.
 fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR")).with("LAB_STRICT", "1")
+}
+
+/// Returns a `Cli` whose runs never reach labsim's limits on real time.
+fn without_watchdog() -> Cli {
+    cli().with("LAB_STALL_LIMIT_MS", AN_HOUR_MS).with("LAB_CPU_LIMIT_MS", AN_HOUR_MS)
+}
+
+/// A short wall-time limit that an innocent program does not reach on this machine.
+struct WallLimit {
+    /// The command-line option that sets the limit.
+    option: String,
+    /// The failure message of a run that exceeds the limit.
+    message: String,
+}
+
+impl WallLimit {
+    /// Allows each run several times as long as a whole command with one innocent run takes.
+    fn measure() -> Self {
+        // The runner skips a test's remaining seeds only after timeouts of more than a second.
+        const SHORTEST_MS: u64 = 1100;
+        let begun = Instant::now();
+        run(&without_watchdog(), "innocent_last --seeds 1").exits(0);
+        let limit_ms = SHORTEST_MS.max(5 * begun.elapsed().as_millis() as u64);
+        Self {
+            option: format!("--limit-wall-ms {limit_ms}"),
+            message: format!("no end after {} s of wall time", Duration::from_millis(limit_ms).as_secs_f64()),
+        }
+    }
 }
 
 /// Runs `hostile run --verbose` with these arguments. Adds the memory limit `MEMORY` unless they set their own.
@@ -127,9 +152,17 @@ hard_on_their_process! {
 /// When the misbehaving programs all run in one command, each still gets its expected failure report. The test uses
 /// eight worker processes, so that the programs that block can time out in parallel.
 #[test]
+#[ignore = "waits for the default limits of the watchdog"]
 fn all_at_once_cost_each_other_nothing() {
     let output = cli().run(&format!("run {} --seeds 1 --jobs 8 --verbose", names(Needs::Nothing)));
     assert_reported(needing(Needs::Nothing), &output.exits(13), 1);
+}
+
+#[test]
+fn the_watchdog_names_the_place_where_a_program_hangs() {
+    let tests = "bare_loops holding_loops hook_loops mutex_outside stdin_outside pipe_outside accept_outside";
+    let output = run(&cli().with("LAB_STALL_LIMIT_MS", STALL_LIMIT_MS), &format!("{tests} --seeds 1 --jobs 4"));
+    assert_reported(tests.split(' ').map(hostile::find), &output.exits(13), 1);
 }
 
 /// A slow program is stopped by the CPU limit. The wall-time limit is set high, since a busy machine yields CPU time
@@ -227,12 +260,13 @@ fn assert_each_seed_counts(output: &Finished, seeds: usize) {
 
 #[test]
 fn a_run_that_fails_twice_in_the_same_way_is_deterministic() {
+    let limit = format!("--limit-wall-ms {AN_HOUR_MS}");
     let tests = "thread_panics exit_endings another_endings terminated_endings threads_floods innocent_last";
-    let output = run(&cli(), &format!("{tests} --seeds 2 --jobs 2 --check-determinism"));
+    let output = run(&without_watchdog(), &format!("{tests} --seeds 2 --jobs 2 --check-determinism {limit}"));
     assert_reported(tests.split(' ').map(hostile::find), &output, 2);
     for jobs in [1, 3] {
-        let arguments = format!("now_and_then --seeds 32 --jobs {jobs} --check-determinism --json");
-        assert_each_seed_counts(&run(&cli(), &arguments), 32);
+        let arguments = format!("now_and_then --seeds 32 --jobs {jobs} --check-determinism {limit} --json");
+        assert_each_seed_counts(&run(&without_watchdog(), &arguments), 32);
     }
 }
 
@@ -250,8 +284,9 @@ fn one_worker_makes_one_of_two_runs_at_a_time() {
 
 #[test]
 fn a_timeout_is_no_difference_between_two_runs() {
-    let output = run(&cli(), &format!("bare_loops --seed 0 --check-determinism {WALL}"));
-    assert!(report_of(&output.stdout, "bare_loops").contains(&format!("]: {TIMED_OUT}")), "{output}");
+    let WallLimit { option, message } = WallLimit::measure();
+    let output = run(&without_watchdog(), &format!("bare_loops --seed 0 --check-determinism {option}"));
+    assert!(report_of(&output.stdout, "bare_loops").contains(&format!("]: {message}")), "{output}");
 }
 
 #[test]
@@ -267,10 +302,11 @@ fn a_report_says_if_its_seed_fails_only_after_other_runs() {
 /// has not yet reported the hang.
 #[test]
 fn a_program_that_stands_still_is_killed_at_the_time_limit() {
+    let WallLimit { option, message } = WallLimit::measure();
     let tests = "bare_loops everywhere_loops mutex_outside";
-    let output = run(&cli(), &format!("{tests} innocent_last --seeds 1 --jobs 3 {WALL}")).exits(15);
+    let output = run(&without_watchdog(), &format!("{tests} innocent_last --seeds 1 --jobs 3 {option}")).exits(15);
     for test in tests.split(' ') {
-        assert!(report_of(&output.stdout, test).contains(&format!("]: {TIMED_OUT}")), "{output}");
+        assert!(report_of(&output.stdout, test).contains(&format!("]: {message}")), "{output}");
     }
     assert_passed(&output, "innocent_last", 1);
 }
@@ -278,8 +314,9 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
 /// The runner skips a test's remaining seeds after three in a row time out. It prints the first report without waiting.
 #[test]
 fn a_test_that_only_costs_time_is_given_up() {
-    let cli = cli();
-    let output = run(&cli, &format!("bare_loops mutex_outside innocent_last --seeds 40 --jobs 3 {WALL}"));
+    let WallLimit { option, message } = WallLimit::measure();
+    let cli = without_watchdog();
+    let output = run(&cli, &format!("bare_loops mutex_outside innocent_last --seeds 40 --jobs 3 {option}"));
     for test in ["bare_loops", "mutex_outside"] {
         assert!(has_row(&output, [test, "0.0/1", "0/40"]), "{output}");
         let [report, note] =
@@ -290,7 +327,7 @@ fn a_test_that_only_costs_time_is_given_up() {
     assert_passed(&output, "innocent_last", 40);
     let record = cli.read("target/lab/last.ndjson");
     let counts =
-        [&format!("\"message\":\"{TIMED_OUT}"), "\"code\":\"not-tried\""].map(|part| record.matches(part).count());
+        [&format!("\"message\":\"{message}"), "\"code\":\"not-tried\""].map(|part| record.matches(part).count());
     assert_eq!(counts, [6, 74], "{record}");
 }
 
@@ -400,17 +437,19 @@ fn a_run_that_died_is_recorded_and_can_be_run_again() {
     assert_eq!(run(&cli, "--failed --json").json().len(), 3);
 }
 
-/// A run that times out because two busy loops starve it of CPU gets the verdict `unknown` instead of failing.
+/// A run that times out because busy loops starve it of CPU gets the verdict `unknown` instead of failing.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_run_without_a_processor_is_unknown() {
+    let WallLimit { option, .. } = WallLimit::measure();
     let status = fs::read_to_string("/proc/self/status").unwrap();
     let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap();
     let processor = allowed.trim().split([',', '-']).next().unwrap();
     let spin = || Command::new("taskset").args(["-c", processor, "sh", "-c", "while :; do :; done"]).spawn();
-    let busy = [(); 2].map(|()| spin().expect("Linux has taskset"));
-    let cli = cli().with("HOSTILE_STARVES", processor);
-    let output = run(&cli, "starved_harmless innocent_last --seeds 1 --jobs 1 --limit-wall-ms 500");
+    // Linux gives an idle-priority process 3/1024 of a busy loop's share, and starvation begins at 1/1000.
+    let busy = [(); 6].map(|()| spin().expect("Linux has taskset"));
+    let cli = without_watchdog().with("HOSTILE_STARVES", processor);
+    let output = run(&cli, &format!("starved_harmless innocent_last --seeds 1 --jobs 1 {option}"));
     for mut spinner in busy {
         spinner.kill().and_then(|()| spinner.wait()).unwrap();
     }
@@ -428,7 +467,6 @@ fn a_run_without_a_processor_is_unknown() {
 #[test]
 fn workers_die_with_their_pool() {
     use std::process::Stdio;
-    use std::time::Duration;
 
     /// Returns the process id and parent process id of every running process on the machine, read from `/proc`.
     fn processes() -> Vec<(u32, u32)> {

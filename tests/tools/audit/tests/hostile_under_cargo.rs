@@ -8,7 +8,7 @@ use std::io::Read;
 use std::process::{Output, Stdio};
 
 use course::cli_testing::{Cli, Finished};
-use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, UnderCargo};
+use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, STALL_LIMIT_MS, UnderCargo};
 
 /// The environment variable that makes each generated `#[test]` run the misbehaving program of its name.
 const ENABLED: &str = "HOSTILE_UNDER_CARGO";
@@ -167,8 +167,16 @@ fn assert_survives(cli: &Cli, programs: Vec<&Program>) {
 }
 
 #[test]
+#[ignore = "waits for the default limits of the watchdog"]
 fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
     assert_survives(&cli(), programs(UnderCargo::Lives).collect());
+}
+
+#[test]
+fn a_process_survives_panics_and_deadlocks() {
+    let quick = ["first", "panics", "locks", "harmless", "dice", "last"];
+    let programs = programs(UnderCargo::Lives).filter(|program| quick.contains(&program.test.part.name));
+    assert_survives(&cli(), programs.collect());
 }
 
 #[test]
@@ -184,14 +192,24 @@ fn a_process_survives_programs_that_use_up_their_cpu_time() {
 /// lost.
 #[test]
 fn a_process_that_must_end_reports_first() {
-    for program in programs(UnderCargo::Ends) {
-        let output = run(&cli(), program.test.name).exits(FAILED).warns(&["it has ended the process"]);
-        match program.thread {
-            Some(_) => program.assert_reported(&output.stderr),
-            None if program.kind.is_none() => _ = output.warns(&["keeps the lock on what tests print to"]),
-            // The test runner keeps the output, so a flood of output is a flood of memory.
-            None => _ = output.warns(&["without a call into labsim"]),
+    let usual = cli();
+    let impatient = usual.with("LAB_STALL_LIMIT_MS", STALL_LIMIT_MS);
+    // Several programs wait for a timeout, so all run at the same time.
+    std::thread::scope(|scope| {
+        for program in programs(UnderCargo::Ends) {
+            let cli = if program.test.part.name == "loops" { &impatient } else { &usual };
+            scope.spawn(move || assert_reports_and_ends(cli, program));
         }
+    });
+}
+
+fn assert_reports_and_ends(cli: &Cli, program: &Program) {
+    let output = run(cli, program.test.name).exits(FAILED).warns(&["it has ended the process"]);
+    match program.thread {
+        Some(_) => program.assert_reported(&output.stderr),
+        None if program.kind.is_none() => _ = output.warns(&["keeps the lock on what tests print to"]),
+        // The test runner keeps the output, so a flood of output is a flood of memory.
+        None => _ = output.warns(&["without a call into labsim"]),
     }
 }
 
@@ -204,6 +222,7 @@ fn the_last_line_after_a_death_names_the_run() {
 }
 
 #[test]
+#[ignore = "waits for the default limits of the watchdog"]
 fn a_process_that_spoils_its_output_ends() {
     for program in programs(UnderCargo::Spoils) {
         assert!(run(&cli(), program.test.name).code.is_some(), "{}", program.test.name);

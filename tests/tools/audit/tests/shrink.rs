@@ -1,10 +1,8 @@
 //! Tests the commands that shrink, save and compare runs, using a Raft whose leader believes stale replies.
 
-#![cfg_attr(not(unix), allow(unused_imports, reason = "the tests that send signals need Unix"))]
-
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::LazyLock;
 
 use course::bank::{self, Assertions, ScratchCopy};
@@ -189,16 +187,9 @@ fn ctrl_c_keeps_the_best_run_so_far() {
     use std::os::unix::process::CommandExt;
 
     let student = Student::with_bug();
-    // The signal has to come during the search, whose time depends on the machine.
-    let is_stopped = |millis| {
-        let mut command = student.command(&format!("shrink {FAILING} -o best.run --jobs 1"));
-        let child = command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        std::thread::sleep(std::time::Duration::from_millis(millis));
-        Command::new("bash").args(["-c", &format!("kill -INT -- -{}", child.id())]).output().unwrap();
-        let output = child.wait_with_output().unwrap();
-        output.status.code() == Some(130) && String::from_utf8_lossy(&output.stdout).contains("the best so far")
-    };
-    assert!((0..33).map(|attempt| 20 << (attempt % 11)).any(is_stopped));
+    let mut command = student.command(&format!("shrink {FAILING} -o best.run --jobs 1"));
+    command.process_group(0).env("LAB_EMULATOR", root().join("tests/tools/audit/tests/interrupt-search"));
+    expect(&mut command, 130, &["the best so far"]);
     student.lab("run best.run", 10, &["StaleReply"]);
 }
 

@@ -26,6 +26,8 @@ use crate::cli_testing::report_of;
 
 /// The CPU time after which the slow programs expect to be stopped, as a value of `LAB_CPU_LIMIT_MS`.
 pub const CPU_LIMIT_MS: &str = "1000";
+/// A value of `LAB_STALL_LIMIT_MS` for programs that only hang, so that a test need not wait for the default.
+pub const STALL_LIMIT_MS: &str = "500";
 
 /// A deliberately misbehaving test program, with the report that it must get.
 pub struct Program {

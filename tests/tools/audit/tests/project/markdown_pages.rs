@@ -67,19 +67,35 @@ fn links(page: &str) -> Vec<String> {
     events(page).filter_map(target).collect()
 }
 
+/// The links and the anchors of a page.
+struct Outline {
+    links: Vec<String>,
+    anchors: BTreeSet<String>,
+}
+
+/// The outlines of pages by their text. Starters share most pages, which are parsed only once.
+#[derive(Default)]
+struct Outlines(BTreeMap<String, Outline>);
+
+impl Outlines {
+    fn of(&mut self, page: &str) -> &Outline {
+        self.0.entry(page.to_owned()).or_insert_with(|| Outline { links: links(page), anchors: anchors(page) })
+    }
+}
+
 /// Asserts that each local link in the Markdown pages of `files` leads to a file, folder or heading in `files`.
 #[track_caller]
-fn check_links(files: &Files, whose: &str) {
+fn check_links(files: &Files, whose: &str, outlines: &mut Outlines) {
     let (pages, mut count, mut broken) = (pages_in(files), 0, Vec::new());
     // The links of a starter's first page are checked in a starter.
     for (page, text) in pages.iter().filter(|(page, _)| !page.starts_with("tests/starter")) {
-        for link in links(text).into_iter().filter(|link| !link.contains("://")) {
+        for link in outlines.of(text).links.clone().into_iter().filter(|link| !link.contains("://")) {
             count += 1;
             let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
             let target = if file.is_empty() { page.clone() } else { linked_file(page, file) };
             let leads = match heading {
-                "" => files.keys().any(|file| file.starts_with(&target)),
-                _ => pages.get(&target).is_some_and(|text| anchors(text).contains(heading)),
+                "" => files.range(target.clone()..).next().is_some_and(|(file, _)| file.starts_with(&target)),
+                _ => pages.get(&target).is_some_and(|text| outlines.of(text).anchors.contains(heading)),
             };
             broken.extend((!leads).then(|| format!("{}: {link}", page.display())));
         }
@@ -90,11 +106,12 @@ fn check_links(files: &Files, whose: &str) {
 
 #[test]
 fn links_lead_somewhere() {
-    check_links(&repository(), "the repository");
+    let outlines = &mut Outlines::default();
+    check_links(&repository(), "the repository", outlines);
     let usual = ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"];
     for parts in usual.into_iter().chain(["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS]) {
         let starter = starter(parts);
-        check_links(starter.files(), &format!("the starter {parts}"));
+        check_links(starter.files(), &format!("the starter {parts}"), outlines);
         assert!(!starter.files()[Path::new("README.md")].contains(&b'{'), "{parts}: something is not filled in");
     }
 }

@@ -1,7 +1,7 @@
 //! Tests that the documented commands reuse the labsim library that `cargo lab` has built.
 //!
 //! The real cargo plans each build, with a compiler wrapper that compiles nothing. Cargo then reports exactly the
-//! artifacts that are up to date. `.ci/starter` checks a student's workspace.
+//! artifacts that are up to date. For students' workspaces, `.ci/run` counts the real builds.
 
 #![cfg(unix)]
 

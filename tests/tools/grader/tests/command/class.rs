@@ -109,8 +109,13 @@ fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
 #[ignore = "builds the framework"]
 fn a_hand_in_ends_at_its_time_limit() {
     let desk = Desk::new();
-    desk.hand_in("slow", &starting_with("(0..3_000_000_u64).for_each(|n| _ = std::hint::black_box(n));"));
-    desk.run("grade class/slow --parts 2a --seeds 1000 --time-limit 15", 0);
+    // Each server takes at least 0.1 s of real time to start, so no machine finishes even one test. The simulator
+    // replaces std's clocks, but not this file.
+    let wait = r#"let uptime = || std::fs::read_to_string("/proc/uptime").unwrap().split(' ').next().unwrap().parse::<f64>().unwrap();
+        let end = uptime() + 0.11;
+        while uptime() < end {}"#;
+    desk.hand_in("slow", &starting_with(wait));
+    desk.run("grade class/slow --parts 2a --seeds 200 --time-limit 15", 0);
     let grade = desk.grade("slow");
     assert!(
         grade["notes"][0].as_str().unwrap().contains("time limit") && grade["points"].as_f64() < Some(4.0),

@@ -21,7 +21,8 @@ use tempfile::TempDir;
 const QUICK_PROFILE: &str = "[profile.dev.package]\n\
     labsim = { opt-level = 1, codegen-units = 16 }\nraft.opt-level = 0\nkvraft.opt-level = 0\nsingle.opt-level = 0\n\
     shards.opt-level = 0\nreplica.opt-level = 0\nversioned.opt-level = 0\nshard-tests.opt-level = 0\ntests.opt-level = 0\n\
-    testbed.opt-level = 1\nwatchers.opt-level = 1\ngrading.opt-level = 0\npage.opt-level = 0\nhistory-reader.opt-level = 0\n";
+    testbed.opt-level = 1\nwatchers.opt-level = 1\ngrading.opt-level = 0\npage.opt-level = 0\nhistory-reader.opt-level = 0\n\
+    linear.opt-level = 0\n";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap()
@@ -86,6 +87,8 @@ impl Desk {
     fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
         command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
+        // This selects the build layout of Cargo 1.100 in earlier releases.
+        command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
         if words.starts_with("grade") && !words.contains("--kit gradescope") {
             command.arg("--cache").arg(cache());
         }

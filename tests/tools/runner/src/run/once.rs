@@ -172,15 +172,14 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
 fn config(job: Job, options: RunOptions<'_>) -> Config {
     let RunLimits { cpu: cpu_limit, busy_steps, time, .. } =
         job.case.test.limits(job.case.setup().under(job.seed).service);
-    // The tests of this limit set the variable, so that they need not wait for the default.
-    let cpu_limit =
-        variable("LAB_CPU_LIMIT_MS").and_then(|ms| ms.parse().ok()).map_or(cpu_limit, Duration::from_millis);
+    let cpu_limit = limit_from("LAB_CPU_LIMIT_MS").unwrap_or(cpu_limit);
     // Recording takes time, which must not count against the run.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
     Config {
         rules: labsim::Rules::STRICT,
         busy_limit: busy_steps.unwrap_or(limits.busy_limit),
+        stall_limit: limit_from("LAB_STALL_LIMIT_MS").unwrap_or(limits.stall_limit),
         lock_order: true,
         trace: options.trace,
         record: options.record,
@@ -189,6 +188,11 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits
     }
+}
+
+/// Reads a real-time limit in milliseconds from the environment. Tests of the limits set these variables.
+fn limit_from(name: &str) -> Option<Duration> {
+    variable(name)?.parse().ok().map(Duration::from_millis)
 }
 
 /// Turns the failure with which the simulator ended a run into the run's outcome.

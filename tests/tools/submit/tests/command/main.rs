@@ -267,3 +267,12 @@ fn calls_that_the_sandbox_refuses_get_a_warning_and_are_packed() {
     workspace.submit("--time 0", 0, &warnings);
     assert_eq!(workspace.hand_in()[1].1, library);
 }
+
+#[test]
+fn indirect_dependencies_are_found_in_the_build_layout_of_cargo_1_100() {
+    let workspace = Workspace::new();
+    workspace.write_crate("log", "other.path = '../other'", "pub use other;");
+    let mut command = workspace.command("--time 0");
+    command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
+    assert_says(command.output().expect("it starts"), 0, &["hand-in.zip"]);
+}
