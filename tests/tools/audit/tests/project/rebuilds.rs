@@ -25,7 +25,7 @@ fn selection_of(command: &str) -> Option<Vec<&str>> {
         selection.extend(pair);
     }
     if verb == "test" || words.contains(&"--example") {
-        selection.extend(["--tests", "--examples"]);
+        selection.push("--all-targets");
     }
     (!words.contains(&"--release")).then_some(selection)
 }
@@ -55,7 +55,7 @@ fn fresh_library(name: &str, selection: &[&str]) -> (BTreeSet<PathBuf>, String) 
 fn depends_on_labsim(selection: &[&str]) -> bool {
     let mut tree = cargo::command();
     tree.current_dir(root()).args(["tree", "--offline", "--prefix=none"]);
-    let output = tree.args(selection.iter().filter(|word| !["--tests", "--examples"].contains(word))).output().unwrap();
+    let output = tree.args(selection.iter().filter(|word| **word != "--all-targets")).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).lines().any(|line| line.starts_with("labsim "))
 }

@@ -19,7 +19,8 @@ fn a_saved_run_still_fits_and_fails_with_the_same_hash() {
     let lab = other_labs();
     for text in [CRASH, TICKETS] {
         lab.write("saved.run", text);
-        let run = lab.run("run saved.run --json").exits(10).json().remove(0);
+        let run = lab.run("run saved.run --json").json().remove(0);
+        assert_eq!(run["verdict"], "fail");
         assert_eq!(run["hash"].as_str(), text.lines().find_map(|line| line.strip_prefix("hash: ")));
         let report = lab.run("run saved.run").to_string();
         assert!(!report.contains("no longer fits"), "{report}");
