@@ -195,7 +195,7 @@ fn commands(page: &str) -> Vec<String> {
 /// Returns the `cargo` and `make` commands of all pages.
 #[cfg(unix)]
 pub(crate) fn documented_commands() -> BTreeSet<String> {
-    pages_in(&repository()).into_iter().flat_map(|(_, text)| commands(&text)).collect()
+    pages_in(&repository()).into_values().flat_map(|text| commands(&text)).collect()
 }
 
 /// Strips leading environment variables, such as `LAB_SEED=17`, from a shell command.
