@@ -39,6 +39,13 @@ pub(crate) fn addresses() -> Vec<usize> {
     addresses
 }
 
+/// Converts the exact address of an instruction for [`Stack::from_addresses`]. Both that function and the `backtrace`
+/// crate step back by one byte, which would leave a function that was interrupted at its first instruction.
+#[cfg(unix)]
+pub(crate) fn as_return_address(instruction: usize) -> usize {
+    instruction + 2
+}
+
 impl Stack {
     /// Resolves return addresses that were captured earlier, perhaps by another thread.
     pub(crate) fn from_addresses(addresses: &[usize]) -> Self {
@@ -201,9 +208,15 @@ fn package_folder() -> &'static Path {
     folder.parent().filter(|_| cfg!(test) && folder.ends_with("tests")).unwrap_or(folder)
 }
 
+/// Returns labsim's `src` folder as debug information spells it, with a trailing slash.
+fn source_folder() -> String {
+    let built_in = env!("CARGO_MANIFEST_DIR");
+    if Path::new(built_in) == package_folder() { format!("{built_in}/src/") } else { format!("{built_in}/../src/") }
+}
+
 fn is_students(file: &str, function: &str) -> bool {
     let file = with_slashes(file);
-    let own = with_slashes(&format!("{}/src/", package_folder().display()));
+    let own = with_slashes(&source_folder());
     let from_library = ["/rustc/", "/rustlib/src/", "/registry/src/", "/git/checkouts/"];
     file.ends_with(".rs")
         && !file.starts_with(&own)
@@ -228,6 +241,12 @@ mod tests {
         let stack = deep(3);
         assert!(stack.mentions("deep"), "the stack was walked");
         assert!(!stack.render().contains("deep"), "{}", stack.render());
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_first_instruction_of_a_function_belongs_to_that_function() {
+        assert!(Stack::from_addresses(&[as_return_address(deep as *const () as usize)]).mentions("deep"));
     }
 
     #[test]
@@ -268,7 +287,7 @@ mod tests {
 
     #[test]
     fn students_code_is_recognised_by_file_and_function() {
-        let own = &format!("{}/src/thread.rs", package_folder().display());
+        let own = &(source_folder() + "thread.rs");
         let rows = [
             ("/home/x/raftlab/raft/src/state.rs", "raft::State::f", true),
             ("/home/x/labsim/tests/facade/main.rs", "main::f", true),

@@ -22,6 +22,7 @@ use super::current_simulation::with;
 use super::fiber;
 use super::signal_mailbox::Caught;
 use crate::base::execution_mode::{Mode, mode};
+use crate::base::stack_traces::as_return_address;
 
 /// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.
 const ASK: libc::c_int = libc::SIGURG;
@@ -77,7 +78,7 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
         // that were sent. Otherwise each is merely a number.
         let (address, code, sender) = unsafe { ((*info).si_addr() as usize, (*info).si_code, (*info).si_pid()) };
         if let Some(caught) = meaning(signal, code, address, sender) {
-            note(caught);
+            note(caught, None);
             sleep_for_ever();
         }
     }
@@ -125,11 +126,24 @@ fn meaning(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc:
     }
 }
 
-extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
+extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     // Between two stacks there is no stack to walk.
     if mode() == Mode::Simulated && !fiber::is_switching() {
-        note(Caught::Sampled);
+        note(Caught::Sampled, interrupted_at(context));
     }
+}
+
+/// Returns the address of the instruction that a signal interrupted, given the third argument of its handler.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn interrupted_at(context: *mut libc::c_void) -> Option<usize> {
+    // SAFETY: the kernel passes a valid `ucontext_t` to a handler that was installed with `SA_SIGINFO`.
+    let registers = unsafe { &(*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
+    Some(registers[libc::REG_RIP as usize] as usize)
+}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+fn interrupted_at(_context: *mut libc::c_void) -> Option<usize> {
+    None
 }
 
 /// Stores the stack trace and the name of the running simulated thread where the watchdog can read them. It runs in a
@@ -137,7 +151,7 @@ extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context
 ///
 /// Allocates nothing, takes no lock and makes no system call, so `errno` does not change. It only reads thread-locals
 /// that need no initialisation, and writes atomics.
-fn note(caught: Caught) {
+fn note(caught: Caught, interrupted_at: Option<usize>) {
     with(|core| {
         let trap = &core.pulse.trap;
         if !trap.begin(caught) {
@@ -164,7 +178,8 @@ fn note(caught: Caught) {
         // print or allocate.
         unsafe {
             backtrace::trace_unsynchronized(|frame| {
-                trap.add(frame.ip() as usize);
+                let address = frame.ip() as usize;
+                trap.add(if Some(address) == interrupted_at { as_return_address(address) } else { address });
                 true
             });
         }
