@@ -6,6 +6,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use course::bank::{self, Assertions, ScratchCopy};
+use course::cli_testing::Finished;
 use tests::harness::{Lab, Setup};
 use tests::suites::{LabTest, PART_2A};
 
@@ -139,7 +140,10 @@ fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
         "--> raft/src/replication.rs:",
         "^^^",
     ];
-    let text = student.lab("run 2b --seeds 1", 10, &parts);
+    let arguments = "run 2b --seeds 1";
+    let output = Finished::new(arguments, student.command(arguments).output().unwrap());
+    // On a slow machine, stderr also shows progress and an early summary of the first error.
+    let text = output.exits(10).prints(&parts).stdout;
     let points: u32 = tests::suites::all().filter(|test| test.part.name == "2b").map(|test| test.points).sum();
     let half = format!(" {:.1}/{points} ", f64::from(points) / 2.0);
     assert!(text.lines().any(|line| line.starts_with("total") && line.contains(&half)), "{text}");
