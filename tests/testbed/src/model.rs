@@ -38,6 +38,10 @@ pub(crate) enum Verdict {
 type Candidate<M> = (M, BTreeSet<usize>);
 
 pub(crate) fn check<M: Model>(initial: M, history: &[Operation<M::Call, M::Reply>]) -> Verdict {
+    check_within(STATES_MAX, initial, history)
+}
+
+fn check_within<M: Model>(states_max: usize, initial: M, history: &[Operation<M::Call, M::Reply>]) -> Verdict {
     let mut events = Vec::new();
     for (index, operation) in history.iter().enumerate() {
         events.push((operation.tick, index));
@@ -53,7 +57,9 @@ pub(crate) fn check<M: Model>(initial: M, history: &[Operation<M::Call, M::Reply
         if open.insert(index) {
             continue;
         }
-        let Some(remaining) = after_return(candidates, index, &open, history) else { return Verdict::Undecided(index) };
+        let Some(remaining) = after_return(candidates, index, &open, history, states_max) else {
+            return Verdict::Undecided(index);
+        };
         if remaining.is_empty() {
             return Verdict::Impossible(index);
         }
@@ -69,6 +75,7 @@ fn after_return<M: Model>(
     returning: usize,
     open: &BTreeSet<usize>,
     history: &[Operation<M::Call, M::Reply>],
+    states_max: usize,
 ) -> Option<BTreeSet<Candidate<M>>> {
     let mut due = Vec::from_iter(seen.iter().cloned());
     let mut remaining = BTreeSet::new();
@@ -84,7 +91,7 @@ fn after_return<M: Model>(
                 due.push(candidate);
             }
         }
-        if seen.len() > STATES_MAX {
+        if seen.len() > states_max {
             return None;
         }
     }
@@ -158,6 +165,6 @@ mod tests {
     #[test]
     fn too_many_overlapping_calls_are_refused() {
         let history = history_of((0..30).map(|client| (client, 1)).chain([(0, 9)]));
-        assert_eq!(check(Register(0), &history), Verdict::Undecided(0));
+        assert_eq!(check_within(2000, Register(0), &history), Verdict::Undecided(0));
     }
 }
