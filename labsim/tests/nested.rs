@@ -130,6 +130,7 @@ fn the_outer_run_does_not_notice() {
 
 /// An outer simulation does not count as stalled while it waits for an inner one, even beyond its `stall_limit`.
 #[test]
+#[ignore = "waits for real timeouts"]
 fn a_wait_for_an_inner_run_is_no_stall() {
     alone(|| {
         let inner = || {
@@ -154,6 +155,7 @@ fn a_wait_for_an_inner_run_is_no_stall() {
 /// A simulation's CPU time includes that of a simulation nested in it. Waiting for the nested one does not count as
 /// being blocked in the OS.
 #[test]
+#[ignore = "waits for real timeouts"]
 fn cpu_time_of_an_inner_run_counts_for_the_outer_one() {
     fn works() {
         for _ in 0..30_000 {

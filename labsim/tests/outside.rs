@@ -107,6 +107,7 @@ fn waits_for_std_are_distinguished() {
 
 /// Where the system reports nothing about a thread, as on macOS, the watchdog still distinguishes a loop from a wait.
 #[test]
+#[ignore = "waits for real timeouts"]
 fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
     if std::env::var_os("LAB_WATCHDOG").is_none() {
         let mut command = Command::new(std::env::current_exe().unwrap());
@@ -415,6 +416,7 @@ fn steps_that_are_too_slow_are_named() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "waits for real timeouts"]
 fn a_step_that_is_too_slow_is_given_up() {
     alone(|| {
         let config = Config { stall_limit: Duration::from_secs(3600), ..short_cpu_limit(1) };
@@ -424,6 +426,7 @@ fn a_step_that_is_too_slow_is_given_up() {
 }
 
 #[test]
+#[ignore = "waits for real timeouts"]
 fn destructors_that_are_too_slow_are_given_up() {
     struct SlowInDrop;
     impl Drop for SlowInDrop {

@@ -159,10 +159,20 @@ fn all_at_once_cost_each_other_nothing() {
 }
 
 #[test]
+#[ignore = "waits for a real timeout in each program"]
 fn the_watchdog_names_the_place_where_a_program_hangs() {
     let tests = "bare_loops holding_loops hook_loops mutex_outside stdin_outside pipe_outside accept_outside";
+    assert_hangs_are_named(tests, 13);
+}
+
+#[test]
+fn the_watchdog_names_an_endless_loop() {
+    assert_hangs_are_named("bare_loops", 15);
+}
+
+fn assert_hangs_are_named(tests: &str, exit_code: i32) {
     let output = run(&cli().with("LAB_STALL_LIMIT_MS", STALL_LIMIT_MS), &format!("{tests} --seeds 1 --jobs 4"));
-    assert_reported(tests.split(' ').map(hostile::find), &output.exits(13), 1);
+    assert_reported(tests.split(' ').map(hostile::find), &output.exits(exit_code), 1);
 }
 
 /// A slow program is stopped by the CPU limit. The wall-time limit is set high, since a busy machine yields CPU time
@@ -313,6 +323,7 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
 
 /// The runner skips a test's remaining seeds after three in a row time out. It prints the first report without waiting.
 #[test]
+#[ignore = "waits for six real timeouts"]
 fn a_test_that_only_costs_time_is_given_up() {
     let WallLimit { option, message } = WallLimit::measure();
     let cli = without_watchdog();
@@ -440,6 +451,7 @@ fn a_run_that_died_is_recorded_and_can_be_run_again() {
 /// A run that times out because busy loops starve it of CPU gets the verdict `unknown` instead of failing.
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "waits for three real timeouts"]
 fn a_run_without_a_processor_is_unknown() {
     let WallLimit { option, .. } = WallLimit::measure();
     let status = fs::read_to_string("/proc/self/status").unwrap();

@@ -191,6 +191,7 @@ fn a_process_survives_programs_that_use_up_their_cpu_time() {
 /// When a program forces the test process to end, its report goes to stderr first, since libtest's captured output is
 /// lost.
 #[test]
+#[ignore = "waits for real timeouts"]
 fn a_process_that_must_end_reports_first() {
     let usual = cli();
     let impatient = usual.with("LAB_STALL_LIMIT_MS", STALL_LIMIT_MS);
@@ -201,6 +202,13 @@ fn a_process_that_must_end_reports_first() {
             scope.spawn(move || assert_reports_and_ends(cli, program));
         }
     });
+}
+
+#[test]
+fn a_process_that_exits_or_crashes_reports_first() {
+    for name in ["exit_endings", "fault_endings"] {
+        assert_reports_and_ends(&cli(), hostile::find(name));
+    }
 }
 
 fn assert_reports_and_ends(cli: &Cli, program: &Program) {

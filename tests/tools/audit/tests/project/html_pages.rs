@@ -53,13 +53,14 @@ fn expected(record: &Record, servers: usize) -> Value {
 }
 
 /// Writes the page data and the expected states of many runs to JavaScript files for the browser tests, which then need
-/// not open a separate HTML page for each run. The environment variable `LAB_PAGES` sets the number of runs.
+/// not open a separate HTML page for each run. The environment variable `LAB_PAGES` sets the number of runs, and
+/// `.ci/run` raises it.
 #[test]
 fn generated_runs_are_written_for_the_browser() {
     let folder = root().join("target/pages/generated");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).expect("the folder can be made");
-    let wanted = std::env::var("LAB_PAGES").map_or(40, |count| count.parse().expect("LAB_PAGES is a number"));
+    let wanted = std::env::var("LAB_PAGES").map_or(4, |count| count.parse().expect("LAB_PAGES is a number"));
     let tests: Vec<_> = suites::all().filter(|test| ["2a", "2b", "2c", "2d", "2e"].contains(&test.part.name)).collect();
     for number in 0..wanted {
         let (test, seed) = (tests[number % tests.len()], number as u64);
