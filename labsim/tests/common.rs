@@ -11,7 +11,8 @@ pub(crate) fn in_own_process() -> Option<Output> {
     const IS_ALONE: &str = "LABSIM_TEST_IS_ALONE";
     std::env::var_os(IS_ALONE).is_none().then(|| {
         let mut command = Command::new(std::env::current_exe().expect("a test knows its own file"));
-        command.args([std::thread::current().name().expect("it is named after its test"), "--exact", "--nocapture"]);
+        command.arg(std::thread::current().name().expect("it is named after its test"));
+        command.args(["--exact", "--nocapture", "--include-ignored"]);
         command.env(IS_ALONE, "1").output().expect("a test can be started again")
     })
 }

@@ -107,11 +107,10 @@ fn waits_for_std_are_distinguished() {
 
 /// Where the system reports nothing about a thread, as on macOS, the watchdog still distinguishes a loop from a wait.
 #[test]
-#[ignore = "waits for real timeouts"]
 fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
     if std::env::var_os("LAB_WATCHDOG").is_none() {
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args([std::thread::current().name().unwrap(), "--exact", "--nocapture"]);
+        command.args([std::thread::current().name().unwrap(), "--exact", "--nocapture", "--include-ignored"]);
         let output = command.env("LAB_WATCHDOG", "clock").output().unwrap();
         return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }

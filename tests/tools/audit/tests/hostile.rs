@@ -323,7 +323,6 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
 
 /// The runner skips a test's remaining seeds after three in a row time out. It prints the first report without waiting.
 #[test]
-#[ignore = "waits for six real timeouts"]
 fn a_test_that_only_costs_time_is_given_up() {
     let WallLimit { option, message } = WallLimit::measure();
     let cli = without_watchdog();

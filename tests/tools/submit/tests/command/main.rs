@@ -138,7 +138,6 @@ fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
 }
 
 #[test]
-#[ignore = "builds another workspace several times"]
 fn what_builds_only_here_is_refused_with_its_file() {
     let workspace = Workspace::new();
     let refuses = |phrases: &[&str]| {
