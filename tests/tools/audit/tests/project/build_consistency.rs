@@ -14,10 +14,11 @@ use super::root;
 /// Returns the packages, with their features, that a build of the crates in `selection` and their tests needs.
 fn packages(selection: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["tree", "--offline", "--locked", "--edges", "normal,build,dev", "--prefix", "none", "--no-dedupe"]);
+    cargo.args(["tree", "--offline", "--locked", "--edges", "normal,build,dev", "--prefix", "none"]);
     let told = cargo.args(["--format", "{p} {f}"]).args(selection).current_dir(root()).output().expect("cargo starts");
     assert!(told.status.success(), "{}", String::from_utf8_lossy(&told.stderr));
-    String::from_utf8(told.stdout).expect("cargo prints text").lines().map(str::to_owned).collect()
+    let tree = String::from_utf8(told.stdout).expect("cargo prints text");
+    tree.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
 #[test]
