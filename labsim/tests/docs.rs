@@ -103,6 +103,7 @@ fn line_matches(quoted: &str, printed: &str) -> bool {
 }
 
 #[test]
+#[ignore = "the example `failures` waits for real timeouts"]
 fn quoted_output_is_what_the_example_prints() {
     // Some examples wait for a limit on real time, so all run at once.
     let running = EXAMPLES.map(|(example, package)| (example, spawn(move || paragraphs_of(package, example))));
