@@ -167,4 +167,11 @@ mod tests {
         let history = history_of((0..30).map(|client| (client, 1)).chain([(0, 9)]));
         assert_eq!(check_within(2000, Register(0), &history), Verdict::Undecided(0));
     }
+
+    #[test]
+    #[ignore = "searches until the default limit"]
+    fn the_default_limit_ends_a_search() {
+        let history = history_of((0..30).map(|client| (client, 1)).chain([(0, 9)]));
+        assert_eq!(check(Register(0), &history), Verdict::Undecided(0));
+    }
 }
