@@ -105,22 +105,29 @@ macro_rules! select {
     };
 
     // How long to wait.
-    (@selected $select:ident ($($selected:tt)*) []) => {{
-        let selected = { $select }.select(); // Dropped here, so that an arm may drop or replace an end.
-        $crate::select!(@finish selected $($selected)*)
+    (@selected $select:ident $ends:tt ($($selected:tt)*) []) => {{
+        let selected = { $select }.select();
+        $crate::select!(@finish selected $ends $($selected)*)
     }};
-    (@selected $select:ident ($($selected:tt)*) [$method:ident ($($timeout:expr)?) ($default:expr)]) => {
-        match { let selected = { $select }.$method($($timeout)?); selected } {
-            Ok(selected) => $crate::select!(@finish selected $($selected)*),
-            Err(_) => $default,
+    (@selected $select:ident $ends:tt ($($selected:tt)*) [$method:ident ($($timeout:expr)?) ($default:expr)]) => {{
+        let selected = { $select }.$method($($timeout)?);
+        // A `match` would keep the result, which borrows the ends, alive during the default arm.
+        if selected.is_ok() {
+            let selected = selected.unwrap();
+            $crate::select!(@finish selected $ends $($selected)*)
+        } else {
+            ::core::mem::drop(selected);
+            let _ = { $ends };
+            $default
         }
-    };
+    }};
 
-    (@finish $selected:ident
+    (@finish $selected:ident $ends:tt
         $([$kind:ident $type:ident $end:ident $index:ident $expr:tt ($($message:expr)?) ($result:pat) ($body:expr)])*
     ) => {
         $(if $selected.index() == $index {
-            let result = $selected.$kind($end $(, $message)?);
+            let result = $selected.$kind(&$end $(, $message)?);
+            ::core::mem::drop($ends);
             let $result = result;
             $body
         } else)* {
@@ -133,13 +140,14 @@ macro_rules! select {
         [$([$kind:ident $type:ident $end:ident $index:ident ($expr:expr) $message:tt $result:tt $body:tt])*]
         $default:tt
     ) => {
-        // Temporaries in the subject of a `match` live as long as its arms run.
-        match ($(::core::convert::identity::<&$crate::channel::$type<_>>(&$expr),)*) {
+        // The selection works on clones, so that any other part of the macro call can borrow the owner of an end
+        // mutably. The clones are dropped before an arm runs, so that the arm can close a channel.
+        match ($(<$crate::channel::$type<_> as ::core::clone::Clone>::clone(&$expr),)*) {
             ($($end,)*) => {
                 #[allow(unused_mut)] // There may be no arm but `default`.
                 let mut select = $crate::channel::Select::$new();
-                $(let $index = select.$kind($end);)*
-                $crate::select!(@selected select
+                $(let $index = select.$kind(&$end);)*
+                $crate::select!(@selected select ($($end,)*)
                     ($([$kind $type $end $index ($expr) $message $result $body])*)
                     $default
                 )

@@ -167,6 +167,8 @@ enum ReceiverKind<T> {
     /// The receiver of a resettable [`Timer`] on OS threads. The function converts each tick to the message type `T`,
     /// which is always `Instant`.
     Alarm(Arc<Alarm>, fn(Instant) -> T),
+    /// The receiver that [`never`] returns.
+    Never,
 }
 
 impl<T> Sender<T> {
@@ -292,6 +294,7 @@ impl<T> Receiver<T> {
                 }
                 channel.receive(core, timeout.until(core), place)
             }),
+            ReceiverKind::Never => timers::silent().receive(timeout),
             ReceiverKind::Real(rx, _) => os_threads::receive(rx, timeout),
             ReceiverKind::RealTimer(rx, as_message) => {
                 os_threads::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
@@ -314,6 +317,7 @@ impl<T> Receiver<T> {
             ReceiverKind::Real(rx, _) => rx.len(),
             ReceiverKind::RealTimer(rx, _) => rx.len(),
             ReceiverKind::Alarm(alarm, _) => alarm.is_due().into(),
+            ReceiverKind::Never => 0,
         }
     }
 
@@ -336,15 +340,15 @@ impl<T> Receiver<T> {
             ReceiverKind::Real(rx, _) => rx.capacity(),
             ReceiverKind::RealTimer(rx, _) => rx.capacity(),
             ReceiverKind::Alarm(..) => Some(1),
+            ReceiverKind::Never => Some(0),
         }
     }
 
     /// True if both take from the same channel.
     pub fn same_channel(&self, other: &Receiver<T>) -> bool {
         match (&self.0, &other.0) {
-            (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => {
-                Arc::ptr_eq(a, b) || [a, b].iter().all(|channel| channel.queue.lock().is_never)
-            }
+            (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => Arc::ptr_eq(a, b),
+            (ReceiverKind::Never, ReceiverKind::Never) => true,
             (ReceiverKind::Real(a, _), ReceiverKind::Real(b, _)) => a.same_channel(b),
             (ReceiverKind::RealTimer(a, _), ReceiverKind::RealTimer(b, _)) => a.same_channel(b),
             (ReceiverKind::Alarm(a, _), ReceiverKind::Alarm(b, _)) => Arc::ptr_eq(a, b),
@@ -385,6 +389,7 @@ impl<T> Clone for Receiver<T> {
             ReceiverKind::Real(rx, gate) => ReceiverKind::Real(rx.clone(), gate.clone()),
             ReceiverKind::RealTimer(rx, as_message) => ReceiverKind::RealTimer(rx.clone(), *as_message),
             ReceiverKind::Alarm(alarm, as_message) => ReceiverKind::Alarm(Arc::clone(alarm), *as_message),
+            ReceiverKind::Never => ReceiverKind::Never,
         })
     }
 }
@@ -402,7 +407,10 @@ impl<T> Drop for Receiver<T> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.drop_end(Side::Receive),
             ReceiverKind::Real(rx, Some(gate)) => gate.close(rx),
-            ReceiverKind::Real(_, None) | ReceiverKind::RealTimer(..) | ReceiverKind::Alarm(..) => {}
+            ReceiverKind::Real(_, None)
+            | ReceiverKind::RealTimer(..)
+            | ReceiverKind::Alarm(..)
+            | ReceiverKind::Never => {}
         }
     }
 }

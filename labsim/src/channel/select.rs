@@ -63,6 +63,8 @@ pub struct Select<'a> {
     /// For each added send or receive, its index and the address of its `Sender` or `Receiver`. The address is used to
     /// check that the caller finishes the operation with the same channel end.
     ends: Vec<(usize, usize)>,
+    /// The indexes of the receives on `never()`. They cannot be selected, so they are not in `ends`.
+    disabled: Vec<usize>,
     added: usize,
     is_biased: bool,
 }
@@ -99,6 +101,13 @@ impl<'a> Select<'a> {
             ReceiverKind::Real(rx, _) => _ = self.machine.recv(rx),
             ReceiverKind::RealTimer(rx, _) => _ = self.machine.recv(rx),
             ReceiverKind::Alarm(alarm, _) => self.alarms.push((self.machine.recv(&alarm.nudges), alarm)),
+            ReceiverKind::Never => {
+                static NEVER: crossbeam_channel::Receiver<()> = crossbeam_channel::never();
+                self.machine.recv(&NEVER); // Keeps crossbeam's indexes equal to ours.
+                self.disabled.push(self.added);
+                self.added += 1;
+                return self.added - 1;
+            }
         }
         self.add(address(rx))
     }
@@ -115,6 +124,9 @@ impl<'a> Select<'a> {
     ///
     /// If there is none under `index`.
     pub fn remove(&mut self, index: usize) {
+        if self.disabled.contains(&index) {
+            return self.disabled.retain(|other| *other != index);
+        }
         let at = self.ends.iter().position(|(known_as, _)| *known_as == index);
         let at = at.expect("no operation has this index");
         self.ends.remove(at);
@@ -136,7 +148,7 @@ impl<'a> Select<'a> {
     /// If the list is empty.
     #[track_caller]
     pub fn select(&mut self) -> SelectedOperation<'a> {
-        assert!(!self.ends.is_empty(), "{EMPTY}");
+        assert!(self.ends.len() + self.disabled.len() > 0, "{EMPTY}");
         self.run(Timeout::Never, Location::caller()).expect("a wait without end ends with an operation")
     }
 
@@ -162,7 +174,7 @@ impl<'a> Select<'a> {
     /// Waits until an operation is ready, and returns its index without claiming it. Panics if the list is empty.
     #[track_caller]
     pub fn ready(&mut self) -> usize {
-        assert!(!self.ends.is_empty(), "{EMPTY}");
+        assert!(self.ends.len() + self.disabled.len() > 0, "{EMPTY}");
         self.find_ready(Timeout::Never).expect("a wait without end ends with an operation")
     }
 

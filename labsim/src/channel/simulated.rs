@@ -59,8 +59,6 @@ pub(super) struct Queue<T> {
     /// The messages that are passing from a sender to a receiver just now. Only a channel of capacity 0 has any.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
-    /// True if the channel was created by `never`.
-    pub(super) is_never: bool,
 }
 
 /// The schedule of a timer channel's ticks. No thread sends them: a waiting receiver wakes by itself when one is due.
@@ -118,7 +116,6 @@ impl<T> Channel<T> {
             clock,
             meetings: Vec::new(),
             tickets: 0,
-            is_never: false,
         };
         let [receivers_waiting, senders_waiting, onlookers] = [const { WaitList::new() }; 3];
         Arc::new(Self {

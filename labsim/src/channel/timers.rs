@@ -121,7 +121,7 @@ impl Timer {
                 let due = due.filter(|due| due.to_std().is_some());
                 !dispatch::is_dying() && alarm.set(due)
             }
-            ReceiverKind::Real(..) | ReceiverKind::RealTimer(..) => unreachable!("`stopped` makes no such receiver"),
+            _ => unreachable!("`stopped` makes no such receiver"),
         }
     }
 }
@@ -194,17 +194,18 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
 }
 
 /// Returns a receiver that never gets a message and is never disconnected. Use it to switch an arm of `select!` off.
+pub const fn never<T>() -> Receiver<T> {
+    Receiver(ReceiverKind::Never)
+}
+
+/// Returns a channel for one receive on [`never()`], which belongs to no run and so has nothing to wait on.
 #[track_caller]
-pub fn never<T>() -> Receiver<T> {
-    match mode() {
+pub(super) fn silent<T>() -> Receiver<T> {
+    Receiver(match mode() {
         // It counts a sender, which is never gone, and never sends.
-        Mode::Simulated => {
-            let channel = Channel::new(Some(0), Unread::GoWithReceivers, None);
-            channel.queue.lock().is_never = true;
-            Receiver(ReceiverKind::Simulated(channel))
-        }
-        Mode::Real | Mode::Outside => Receiver(ReceiverKind::Real(crossbeam_channel::never(), None)),
-    }
+        Mode::Simulated => ReceiverKind::Simulated(Channel::new(Some(0), Unread::GoWithReceivers, None)),
+        Mode::Real | Mode::Outside => ReceiverKind::Real(crossbeam_channel::never(), None),
+    })
 }
 
 #[track_caller]

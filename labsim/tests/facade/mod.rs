@@ -20,6 +20,7 @@
 //! | `channel.rs` | messages, room, and ends that are gone |
 //! | `message_drop_timing.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
 //! | `select.rs` | channels without room, timers, and one of several channels |
+//! | `crossbeam_usage.rs` | code that compiles with both crossbeam and labsim |
 //! | `thread.rs` | spawn, join, park, names |
 //! | `scope.rs` | threads that borrow |
 //! | `time.rs` | moments, and virtual time |
@@ -30,6 +31,7 @@ mod atomic;
 mod barrier;
 mod channel;
 mod condvar;
+mod crossbeam_usage;
 mod isolation_endings_races;
 mod lock_guards;
 mod message_drop_timing;
