@@ -10,6 +10,7 @@ pub(crate) mod failure;
 pub(crate) mod ids;
 pub(crate) mod link;
 pub mod load;
+mod loaded_program;
 pub(crate) mod node_clock;
 pub(crate) mod note;
 pub(crate) mod outcome;

@@ -17,7 +17,7 @@
 //!
 //! # Statics
 //!
-//! On Linux, a static of one of these types is reset for each run. In two cases that is not possible, and the second
+//! A static of one of these types is reset for each run. In two cases that is not possible, and the second
 //! run fails with a hint:
 //!
 //! - The data of a lock can be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`,

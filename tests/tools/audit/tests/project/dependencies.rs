@@ -127,7 +127,8 @@ const LAYERS: &[(&str, &[&str])] = &[
 ];
 
 /// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
-const UNSAFE_FILES: [&str; 6] = [
+const UNSAFE_FILES: [&str; 7] = [
+    "labsim/src/base/loaded_program.rs",
     "labsim/src/sim/current_simulation.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",
