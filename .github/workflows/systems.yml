@@ -38,7 +38,7 @@ jobs:
         run: |
           cargo lab run 2a 2b 2c 2d --seeds 2 --json >runs.ndjson
           jq -r 'select(.hash) | [.test, .seed, .hash] | join(" ")' runs.ndjson | tr -d '\r' >hashes.txt
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.os }}
           path: hashes.txt
@@ -55,7 +55,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 5
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
       - name: Compare the hashes with those of Linux
         run: |
           test -s ubuntu-latest/hashes.txt

@@ -15,6 +15,7 @@
 //!
 //! Boundary: knows seeds and names. Does not know which code draws, or why.
 
+use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -59,4 +60,44 @@ pub fn chance(p: f64) -> bool {
 /// ```
 pub fn between(range: Range<Duration>) -> Duration {
     between_with(range, below)
+}
+
+/// Returns a generator that implements the traits of the `rand` crate. Unlike `rand::rng()`, it follows the seed on every
+/// operating system.
+///
+/// ```
+/// use rand::RngExt;
+/// let draw = |seed| {
+///     let outcome = labsim::simulate(labsim::Config::seed(seed), || labsim::rand::rng().random_range(0..1_000_000));
+///     outcome.result.unwrap()
+/// };
+/// assert_eq!(draw(1), draw(1));
+/// assert_ne!(draw(1), draw(2));
+/// ```
+pub fn rng() -> NodeRng {
+    NodeRng
+}
+
+/// The generator that [`rng`] returns. It draws from the random stream of the calling thread's node.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NodeRng;
+
+impl rand::TryRng for NodeRng {
+    type Error = Infallible;
+
+    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+        Ok(next_u64() as u32)
+    }
+
+    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+        Ok(next_u64())
+    }
+
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+        for chunk in bytes.chunks_mut(8) {
+            chunk.copy_from_slice(&next_u64().to_le_bytes()[..chunk.len()]);
+        }
+        Ok(())
+    }
 }

@@ -90,7 +90,7 @@ impl Pulse {
         };
         let stack = Stack::from_addresses(&catch.addresses);
         // The CPU time of a process may be that of another run.
-        let busy = computes && (is_of_thread || known_wait(&stack).is_none());
+        let busy = computes && (is_of_thread || known_wait(|name| stack.mentions(name)).is_none());
         if busy && stack.place().is_none() && self.ask_again(passed) {
             return; // Now and then a stack cannot be read at the interrupted instruction.
         }
@@ -198,7 +198,7 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         );
         return (FailureKind::BusyLoop, message);
     }
-    let what = match (known_wait(stack), stack.callee()) {
+    let what = match (known_wait(|name| stack.mentions(name)), stack.callee()) {
         // An async runtime waits with std's means, which the program's author has not written.
         _ if ASYNC_RUNTIMES.iter().any(|name| stack.mentions(name)) => {
             "an async runtime, whose timers and threads are the machine's; use \
@@ -213,14 +213,19 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
     (FailureKind::OutsideWorld, format!("thread `{thread}` waits for {what}{at}"))
 }
 
-/// Returns what of std a stalled thread waits for, and what to use instead.
-fn known_wait(stack: &Stack) -> Option<(&'static str, &'static str)> {
+/// Returns what of std a stalled thread waits for, and what to use instead. `mentions` searches the function names
+/// in its stack.
+fn known_wait(mentions: impl Fn(&str) -> bool) -> Option<(&'static str, &'static str)> {
+    const MUTEX: &str = "labsim::sync::Mutex, as in `let guard = mutex.lock();`";
     const CHANNEL: &str = "labsim::channel, as in `let (tx, rx) = labsim::channel::unbounded();`";
     // Names of std's own functions. If they change, only a general message is left.
-    let known: [(&[&str], &str, &str); 9] = [
+    let known: [(&[&str], &str, &str); 11] = [
         // First, because it may wait for the lock that std has around standard input.
         (&["Stdin"], "standard input", "a constant"),
-        (&["Mutex", "lock_contended"], "a std::sync::Mutex", "labsim::sync::Mutex, as in `let guard = mutex.lock();`"),
+        (&["Mutex", "lock_contended"], "a std::sync::Mutex", MUTEX),
+        // On macOS, std's Mutex wraps that of pthreads. A stack may contain only one of these two frames.
+        (&["Mutex", "pthread_mutex"], "a std::sync::Mutex", MUTEX),
+        (&["psynch_mutexwait"], "a std::sync::Mutex", MUTEX),
         (&["RwLock", "contended"], "a std::sync::RwLock", "labsim::sync::RwLock, as in `let guard = lock.read();`"),
         (&["std::sync::barrier"], "a std::sync::Barrier", "labsim::sync::Barrier"),
         (&["std::sync::mpsc"], "a std::sync::mpsc channel", CHANNEL),
@@ -229,6 +234,19 @@ fn known_wait(stack: &Stack) -> Option<(&'static str, &'static str)> {
         (&["Condvar", "wait"], "a std::sync::Condvar", "labsim::sync::Condvar, as in `condvar.wait(&mut guard);`"),
         (&["thread", "park"], "std::thread::park", "labsim::thread::park"),
     ];
-    let found = known.into_iter().find(|(parts, ..)| parts.iter().all(|part| stack.mentions(part)));
+    let found = known.into_iter().find(|(parts, ..)| parts.iter().all(|part| mentions(part)));
     found.map(|(_, what, instead)| (what, instead))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_wait_for_a_mutex_is_recognized_in_the_stacks_of_macos() {
+        for stack in
+            ["__psynch_mutexwait", "_pthread_mutex_firstfit_lock_slow std::sys::sync::mutex::pthread::Mutex::lock"]
+        {
+            let wait = super::known_wait(|name| stack.contains(name));
+            assert_eq!(wait.map(|(what, _)| what), Some("a std::sync::Mutex"), "{stack}");
+        }
+    }
 }

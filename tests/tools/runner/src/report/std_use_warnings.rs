@@ -98,7 +98,7 @@ fn wording(kind: Kind) -> Wording {
                 on_linux: "the seed decides them",
                 elsewhere: "they change with each run, so a seed does not repeat its run",
             },
-            instead: "labsim::rand::below(10), or labsim::rand::between(shortest..longest) for a Duration",
+            instead: "labsim::rand::rng(), or labsim::rand::between(shortest..longest) for a Duration",
         },
         Kind::Lock => Wording {
             code: "std-lock",

@@ -92,6 +92,9 @@ pub(super) struct Process {
 impl Process {
     pub(super) fn spawn(launcher: &Launcher) -> std::io::Result<Self> {
         let setting = launcher.setting.clone();
+        // On macOS, a new pipe is inheritable for a moment. A worker that inherits another's pipe keeps it open.
+        static SPAWNING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
+        let spawning = SPAWNING.lock();
         let (pipe, write_end) = std::io::pipe()?;
         let mut command = command_for(setting.program.as_deref())?;
         match &launcher.kind {
@@ -103,6 +106,7 @@ impl Process {
         command.stdin(Stdio::piped()).stdout(write_end.try_clone()?).stderr(write_end);
         let mut child = command.spawn()?;
         drop(command); // This closes our copies of the pipe's write end.
+        drop(spawning);
         let token = draw_token();
         let mut requests = child.stdin.take().expect("standard input is piped");
         // If the token cannot be sent, the process is dead, and its pipe will show it.
