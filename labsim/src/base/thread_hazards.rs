@@ -22,6 +22,8 @@ pub struct Hazard {
     pub place: &'static Location<'static>,
     /// The message with which the run fails if the hazard is not tolerated.
     pub message: String,
+    /// True for a receive or a selection under a lock that completes without blocking. It may block under another seed.
+    pub is_ready: bool,
 }
 
 /// The kinds of [`Hazard`].

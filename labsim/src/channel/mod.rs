@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use self::os_thread_timer::Alarm;
 use self::simulated::{Channel, Unread};
-use self::simulated_select::Side;
+use self::simulated_select::{Selectable, Side};
 use self::unread_cleanup::Gate;
 use crate::base::execution_mode::{Mode, mode};
 use crate::sync::{Timeout, opaque};
@@ -167,7 +167,7 @@ enum ReceiverKind<T> {
     /// The receiver of a resettable [`Timer`] on OS threads. The function converts each tick to the message type `T`,
     /// which is always `Instant`.
     Alarm(Arc<Alarm>, fn(Instant) -> T),
-    /// The receiver that [`never`] returns.
+    /// The receiver that [`never()`] returns.
     Never,
 }
 
@@ -289,8 +289,7 @@ impl<T> Receiver<T> {
                 core.point(place);
                 channel.owner.in_simulation(core, place);
                 if timeout != Timeout::Zero {
-                    // Checked even if a message is there already, since that depends on the schedule.
-                    core.no_lock_held("receives", place);
+                    core.no_lock_held_at_channel("receives", place, || channel.is_ready(core, Side::Receive));
                 }
                 channel.receive(core, timeout.until(core), place)
             }),

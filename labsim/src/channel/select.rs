@@ -235,7 +235,8 @@ impl<'a> Select<'a> {
         assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
         self.simulated.iter().for_each(|operation| operation.target.bind(core, place));
         if timeout != Timeout::Zero {
-            core.no_lock_held("selects", place); // As with a receive, even if an operation is ready.
+            let is_ready = || self.simulated.iter().any(|operation| operation.target.is_ready(core, operation.side));
+            core.no_lock_held_at_channel("selects", place, is_ready);
         }
         self.simulated.iter().map(|operation| **operation).collect()
     }

@@ -79,13 +79,20 @@ impl Core {
     /// Fails the run if the running thread holds a lock. Called before a wait that may take long.
     #[inline]
     pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
+        self.no_lock_held_at_channel(doing, place, || false);
+    }
+
+    /// Like [`no_lock_held`](Self::no_lock_held), for an operation that does not block if `is_ready` returns true. Since
+    /// that depends on the schedule, it is a hazard either way.
+    #[inline]
+    pub(crate) fn no_lock_held_at_channel(&self, doing: &str, place: CallSite, is_ready: impl FnOnce() -> bool) {
         if let Some(taken) = self.last_taken() {
-            self.report_wait_under_lock(doing, taken, place);
+            self.report_wait_under_lock(doing, taken, place, is_ready());
         }
     }
 
     #[cold]
-    fn report_wait_under_lock(&self, doing: &str, taken: CallSite, place: CallSite) {
+    fn report_wait_under_lock(&self, doing: &str, taken: CallSite, place: CallSite, is_ready: bool) {
         // A thread that unwinds drops its guards soon, and will not wait.
         if !self.config.rules.waits_with_lock && !self.must_not_switch() {
             if self.schedule.borrow().slots[self.current.get() as usize].waits_briefly {
@@ -93,7 +100,8 @@ impl Core {
             }
             let name = self.current_name();
             let message = format!("thread `{name}` {doing} while it holds a lock, taken at {taken}; release it first");
-            let Some(message) = self.unless_tolerated(HazardKind::WaitUnderLock, message, place) else {
+            let hazard = Hazard { is_ready, ..self.hazard(HazardKind::WaitUnderLock, message, place) };
+            let Some(message) = self.unless_tolerated(hazard) else {
                 return self.has_waited_under_lock.set(true);
             };
             self.world.remark("Rules::waits_with_lock allows this".to_owned());
@@ -102,11 +110,14 @@ impl Core {
         }
     }
 
-    /// Returns `message` if a risky act of the running thread, such as a wait under a lock, must fail the run. Returns
-    /// `None` if the run's hazard listener tolerates the act.
-    pub(super) fn unless_tolerated(&self, kind: HazardKind, message: String, place: CallSite) -> Option<String> {
+    /// Describes a risky operation of the running thread, such as a wait under a lock.
+    pub(super) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
         let node = self.host().or_else(|| self.life()).map(|life| life.node);
-        let hazard = Hazard { kind, thread: self.current_name().into_owned(), node, place, message };
+        Hazard { kind, thread: self.current_name().into_owned(), node, place, message, is_ready: false }
+    }
+
+    /// Returns the message with which `hazard` fails the run, or `None` if the run's hazard listener tolerates it.
+    pub(super) fn unless_tolerated(&self, hazard: Hazard) -> Option<String> {
         let is_tolerated = self.hazard_listener.borrow_mut().as_mut().is_some_and(|listener| listener(&hazard));
         (!is_tolerated).then_some(hazard.message)
     }

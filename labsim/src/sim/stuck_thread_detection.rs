@@ -117,7 +117,7 @@ impl Core {
              the Condvar was not notified since; is that the condition to wait for? If so, notify after each change \
              that it depends on, and all waiters if they wait for different conditions"
         );
-        if let Some(message) = self.unless_tolerated(HazardKind::MissedNotification, message, place) {
+        if let Some(message) = self.unless_tolerated(self.hazard(HazardKind::MissedNotification, message, place)) {
             self.fail(FailureKind::Stuck, message, Some(place));
         }
     }

@@ -166,6 +166,10 @@ impl FindingLog {
     }
 
     fn tolerates_hazard(&self, hazard: &Hazard) -> bool {
+        // The program may know that the channel is ready. If it does not, another seed blocks and reports the wait.
+        if hazard.is_ready {
+            return true;
+        }
         let mut finding = Finding::from_hazard(hazard);
         // A call under a lock is reported at its line, and then waits inside of labrpc: that is the same mistake.
         let is_reported = |model: &Finding| model.code == Code::WaitUnderLock;
@@ -213,4 +217,29 @@ pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
         log.entries.lock().fatal.get_or_insert(finding);
     }
     labsim::fail(message, broken);
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::{Config, channel, select, simulate};
+
+    use super::*;
+
+    #[test]
+    fn a_receive_under_a_lock_is_a_warning_only_if_it_blocks() {
+        for (messages, expected) in [(2, &[][..]), (1, &[Code::WaitUnderLock])] {
+            let outcome = simulate(Config::seed(0), move || {
+                let log = FindingLog::default();
+                log.install();
+                let (tx, rx) = channel::unbounded();
+                (0..messages).for_each(|message| tx.send(message).unwrap());
+                let lock = labsim::sync::Mutex::new(());
+                let _held = lock.lock();
+                select! { recv(rx) -> _ => {} }
+                let _ = rx.recv_timeout(Duration::from_secs(1));
+                Vec::from_iter(log.warnings().iter().map(|warning| warning.code))
+            });
+            assert_eq!(outcome.result.unwrap(), expected);
+        }
+    }
 }
