@@ -165,9 +165,14 @@ impl Search<'_, '_> {
 
 /// Returns what a run has tried, if it has printed an error that the sandbox causes.
 fn printed_error(done: &Finished) -> Option<&'static str> {
-    let printed = format!("{} {}", String::from_utf8_lossy(&done.stdout), done.stderr);
+    error_in(&format!("{} {}", String::from_utf8_lossy(&done.stdout), done.stderr))
+}
+
+fn error_in(printed: &str) -> Option<&'static str> {
     // A report wraps its lines.
     let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
+    // Such an error does not come from the operating system. A lab's simulated files return them.
+    let printed = printed.replace("Custom { kind:", "");
     ERRORS.iter().find(|(_, words)| words.iter().any(|words| printed.contains(words))).map(|(attempt, _)| *attempt)
 }
 
@@ -195,5 +200,13 @@ mod tests {
             assert_eq!(place(line).as_deref(), Some("raft/src/lib.rs:2"), "{line}");
         }
         assert_eq!([place("disk.read(name)"), place("// std::fs::read")], [None, None]);
+    }
+
+    #[test]
+    fn only_an_error_of_the_operating_system_is_blamed_on_the_sandbox() {
+        use std::io::{Error, ErrorKind};
+        let simulated = Error::new(ErrorKind::NotFound, "there is no file in-0");
+        assert_eq!(error_in(&format!("{simulated} {simulated:?} {simulated:#?}")), None);
+        assert!(error_in(&format!("{:?}", Error::from_raw_os_error(2))).is_some());
     }
 }
