@@ -172,7 +172,9 @@ impl<'a> Copies<'a> {
         let (mut files, mut notes, mut chosen, mut workspaces) = (Files::new(), vec![], vec![], BTreeSet::new());
         for (name, copies) in self.crates.iter().zip(&mut self.copies) {
             copies.retain(|_, copy| !copy.files.is_empty() || copy.defect.is_some());
-            let Some(src) = winner(name, copies, &mut notes)? else { continue };
+            // A bare `src` has no folders of its crate around it.
+            let depth = if self.takes_bare_src { 0 } else { name.split('/').count() };
+            let Some(src) = winner(name, depth, copies, &mut notes)? else { continue };
             let copy = copies.remove(&src).expect("the winner is one of the copies");
             if let Some(defect) = copy.defect.clone().or_else(|| copy.clash(&src)) {
                 return Err(defect);
@@ -180,7 +182,7 @@ impl<'a> Copies<'a> {
             files
                 .extend(copy.files.into_iter().map(|(path, text)| (PathBuf::from(format!("{name}/src/{path}")), text)));
             notes.extend(copy.notes);
-            workspaces.insert(workspace(name, &src).to_vec());
+            workspaces.insert(workspace(depth, &src).to_vec());
             if self.takes_bare_src {
                 notes.push(format!("The hand-in has no `{name}/src`, so {} is taken for that folder.", shown(&src)));
             }
@@ -292,6 +294,7 @@ impl Copy {
 /// Returns the path of the copy of the crate `name` that is graded.
 fn winner(
     name: &str,
+    depth: usize,
     copies: &BTreeMap<Vec<String>, Copy>,
     notes: &mut Vec<String>,
 ) -> Result<Option<Vec<String>>, Defect> {
@@ -303,7 +306,8 @@ fn winner(
         if let Some((one, other)) = attempt(one).zip(attempt(other)).filter(|(one, other)| one != other) {
             return one > other;
         }
-        let (one, other) = (workspace(name, one), workspace(name, other));
+        let one = workspace(depth, one);
+        let other = workspace(depth, other);
         let common = one.iter().zip(other).take_while(|(a, b)| a == b).count();
         let is_spare = |path: &[String]| path[common..].iter().any(|name| names::is_spare(name));
         (common == one.len() && common < other.len()) || (is_spare(other) && !is_spare(one))
@@ -326,9 +330,9 @@ fn winner(
     Ok(Some(src.clone()))
 }
 
-/// Returns the folder that has the crate `name` with this `src`.
-fn workspace<'p>(name: &str, src: &'p [String]) -> &'p [String] {
-    &src[..src.len().saturating_sub(1 + name.split('/').count())]
+/// Returns the workspace that contains `src`, whose crate is `depth` folders below the root.
+fn workspace(depth: usize, src: &[String]) -> &[String] {
+    &src[..src.len().saturating_sub(1 + depth)]
 }
 
 fn ambiguity<'p>(name: &str, copies: impl Iterator<Item = &'p Vec<String>>) -> Defect {

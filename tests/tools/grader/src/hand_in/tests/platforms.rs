@@ -91,6 +91,17 @@ fn a_bare_src_is_taken_for_the_only_graded_crate() {
 }
 
 #[test]
+fn the_outermost_bare_src_is_graded() {
+    for prefix in ["", "mine/"] {
+        let [own, checks] = ["src", "checks/src"].map(|src| format!("{prefix}{src}/lib.rs"));
+        let folder = Folder::with(&[("a.zip", &zip(&[(&checks, b"given"), (&own, b"own")]))]);
+        let crates = ["labs/paxos".to_owned()];
+        let contents = HandIn::at(&folder.path("a.zip")).read(&crates, crates.first()).unwrap();
+        assert_eq!(Vec::from_iter(contents.files.into_values()), [b"own"]);
+    }
+}
+
+#[test]
 fn names_with_dates_are_not_taken_for_those_of_canvas() {
     for names in [["ada_2026_12_01", "bob_2026_11_01"], ["lab_2_1_ada", "lab_2_1_bob"]] {
         let files = names.map(|name| format!("class/{name}.zip"));
