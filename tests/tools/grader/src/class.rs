@@ -136,7 +136,7 @@ impl Class<'_> {
     fn still_holds(&self, Entry { grade, limits, is_searched_for_refusals, .. }: &Entry) -> bool {
         let has_all =
             || self.assignment.parts.iter().zip(&grade.parts).all(|(part, earned)| earned.tenths == part.of * 10);
-        grade.status != Status::MachineFault && ((*limits == self.limits && *is_searched_for_refusals) || has_all())
+        !grade.needs_retry() && ((*limits == self.limits && *is_searched_for_refusals) || has_all())
     }
 
     /// Returns the grade of a hand-in, and the files that its student gets back.

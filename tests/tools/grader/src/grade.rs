@@ -67,7 +67,7 @@ pub(crate) struct PartGrade {
     /// The number of runs in which no harm was found, if a safety rule is broken and the part is not limited.
     #[serde(default)]
     pub(crate) runs_without_harm: Option<u64>,
-    /// True if the time limit has cut the part's search for harm short, so that the points may be too high.
+    /// True if the part's search for harm was cut short, so that the points may be too high.
     #[serde(default)]
     pub(crate) is_provisional: bool,
     /// Each test of the part. The list is empty if the part could not be run.
@@ -127,6 +127,23 @@ impl Assignment {
     pub(crate) fn command(&self) -> String {
         let parts = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(" ");
         format!("cargo lab run {parts} --seeds {}", self.seeds())
+    }
+}
+
+impl Grade {
+    /// Returns true if a search for harm was cut short, so that the points may be too high.
+    pub(crate) fn is_provisional(&self) -> bool {
+        self.parts.iter().any(|part| part.is_provisional)
+    }
+
+    /// Returns true if the points are not final, and must not be imported.
+    pub(crate) fn is_open(&self) -> bool {
+        self.status.is_open() || self.is_provisional()
+    }
+
+    /// Returns true if the next `lab grade` has to grade the submission again, even if nothing has changed.
+    pub(crate) fn needs_retry(&self) -> bool {
+        self.status == Status::MachineFault || self.is_provisional()
     }
 }
 

@@ -346,9 +346,10 @@ impl Grader {
             advice.push(format!("Runs have failed for lack of memory; --memory allows them {} MiB.", self.memory_mib));
         }
         if sweep.parts.iter().any(|part| part.is_provisional) {
-            let note = "the time limit has cut a search for harm short, so the points are provisional";
+            let note = "a search for harm was cut short, so the points are provisional";
             problems.push((Status::Graded, note.to_owned()));
-            advice.push("The points can only fall. The command in the student's report settles them.".to_owned());
+            advice
+                .push("Grade again with a higher --time-limit, or run the command in the student's report.".to_owned());
         }
         problems.sort_by_key(|(status, _)| (*status != Status::MachineFault, *status));
         let parts =

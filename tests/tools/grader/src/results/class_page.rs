@@ -62,7 +62,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[St
 }
 
 fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
-    let closed = grades.iter().filter(|grade| !grade.status.is_open());
+    let closed = grades.iter().filter(|grade| !grade.is_open());
     let rows = Vec::from_iter(closed.map(|grade| tenths_by_column(assignment, grade)));
     // The only part is the total.
     let parts = assignment.parts.iter().enumerate().filter(|_| assignment.parts.len() > 1).map(|(column, part)| {
@@ -106,13 +106,13 @@ fn histogram(title: &str, of: u64, distribution: &Distribution) -> String {
 fn attention(grades: &[Grade]) -> String {
     let mut grades =
         Vec::from_iter(grades.iter().filter(|grade| grade.status != Status::Graded || !grade.notes.is_empty()));
-    grades.sort_by_key(|grade| (grade.status != Status::MachineFault, grade.status));
+    grades.sort_by_key(|grade| (!grade.needs_retry(), grade.status));
     let items = grades.iter().map(|grade| {
         let notes = Vec::from_iter(grade.notes.iter().map(|note| with_code(&short_line(note, NOTE_WIDTH_MAX))));
         format!("<div class=\"row\">{}{}<span>{}</span></div>\n", student(grade), status(grade), notes.join("<br>"))
     });
     // No open grade is folded away.
-    let open = grades.iter().filter(|grade| grade.status.is_open()).count();
+    let open = grades.iter().filter(|grade| grade.is_open()).count();
     let repair = if open > 0 { format!("<p class=\"muted\">{}</p>", markup(table::REPAIR)) } else { String::new() };
     folded_after(open.max(SHOWN_MAX), items.collect(), "Every hand-in was graded without a note.") + &repair
 }

@@ -193,6 +193,7 @@ impl Roster {
                 Status::Stopped => Err(
                     "Stopped by the sandbox, so no grade is imported; repair the hand-in, or enter the points yourself",
                 ),
+                _ if grade.is_provisional() => Err(super::table::PROVISIONAL),
                 _ => Ok(grade),
             },
             _ => Err("Several hand-ins, so enter the points yourself"),

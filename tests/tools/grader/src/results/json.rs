@@ -80,7 +80,7 @@ fn of_grade(assignment: &Assignment, grade: &Grade) -> Value {
         "late": grade.hand_in.is_late == Some(true),
         "late_known": grade.hand_in.is_late.is_some(),
         "submitted": grade.hand_in.submitted_at.map(timestamp::format),
-        "open": grade.status.is_open(),
+        "open": grade.is_open(),
         "status": grade.status,
         "notes": grade.notes,
         "points": total.map(decimal),

@@ -14,6 +14,8 @@ const NAME_WIDTH_MAX: usize = 32;
 const NOTE_WIDTH_MAX: usize = 320;
 /// The next step for a hand-in that was not read or was stopped.
 pub(super) const REPAIR: &str = "To repair a hand-in of a download, put its sources into a folder with the name in the column \"hand-in\", and name that folder beside the download.";
+/// The heading of the submissions whose points are provisional.
+pub(super) const PROVISIONAL: &str = "A search for harm was cut short, so the grade is open; run `lab grade` again";
 
 /// Returns the table for a terminal, with a summary below it.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
@@ -52,6 +54,11 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
             "Not read or stopped, so the points are for you to decide ({}): {keys}\n{REPAIR}\n",
             undecided.len()
         );
+    }
+    let provisional = grades.iter().filter(|grade| grade.is_provisional());
+    let provisional = Vec::from_iter(provisional.map(|grade| text::line(&grade.hand_in.key)));
+    if !provisional.is_empty() {
+        table += &format!("{PROVISIONAL} ({}): {}\n", provisional.len(), provisional.join("; "));
     }
     for part in assignment.parts.iter().filter(|part| !part.is_in_total) {
         table += &format!("Part {} is optional, and is not in the total.\n", part.name);

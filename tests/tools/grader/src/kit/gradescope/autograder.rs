@@ -97,7 +97,7 @@ impl Autograder {
         secret.grade = Some(grade.clone());
         write(&secret)?;
         log(secret.report.trim_end());
-        if grade.status.is_open() {
+        if grade.is_open() {
             log(&format!("look at this submission before you publish its points. {}", grade.advice.join(" ")));
         }
         secret.report = student_report::report(&mut build, &secret.assignment, &grade, start + schedule.report)?;

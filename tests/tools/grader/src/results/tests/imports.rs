@@ -86,6 +86,16 @@ fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
 }
 
 #[test]
+fn a_provisional_grade_is_retried_and_not_imported() {
+    let mut grades = [grade("nunezjose", canvas("11"), [200, 300, 0]), grade("ada", canvas("12"), [170, 300, 0])];
+    grades[1].parts[0].is_provisional = true;
+    let written = fill_in(&grades, GRADEBOOK, Some("71"));
+    assert_eq!(written.lines("canvas.csv")[1..], ["\"Núñez, José\",11,A,100"]);
+    written.says("the grade is open; run `lab grade` again (1): Lovelace, Ada (12)");
+    assert_eq!(grades.map(|grade| grade.needs_retry()), [false, true]);
+}
+
+#[test]
 fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     use Status::*;
     let statuses = [Empty, Damaged, TooLarge, Refused, Stopped, DoesNotCompile, DoesNotCompile, Graded, Graded];
