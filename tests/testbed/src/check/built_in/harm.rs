@@ -20,7 +20,7 @@ pub enum Harm {
     LostCommand,
     /// A client gets an answer that no single store could give.
     WrongAnswer,
-    /// A server panics or hangs after a violation that was seen without a view.
+    /// A server panics or hangs after a violation that has damaged the cluster's state.
     StoppedServer,
 }
 
@@ -44,17 +44,19 @@ impl Harm {
 
     /// Returns the harm of a run that has gone on past `violation`, and has ended with `end`.
     ///
-    /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang is harm if the
-    /// violation is certain, which means that it rests on no view.
+    /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang on any server is
+    /// harm if the violation has certainly damaged the cluster's state. An unsaved term or a second vote has not: the
+    /// damage needs a crash or a second leader. A limit of the machine is never harm.
     pub fn after(violation: &Finding, end: &Finding) -> Option<Self> {
         use Code::*;
-        let stops = matches!(
-            end.code,
-            Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit | MachineLimit
-        );
+        let stops = matches!(end.code, Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit);
         let is_of_tests = end.code == Panic && end.place.as_deref().is_some_and(layout::is_of_checks);
-        let is_certain = Self::is_needed_for(violation) && !violation.rests_on_view;
-        Self::of(end).or((stops && !is_of_tests && is_certain).then_some(Self::StoppedServer))
+        let has_false_leader =
+            matches!(violation.code, TooFewVotes | StaleVotesCounted | WrongMajority | LeaderWithoutQuorum);
+        let has_false_entries =
+            matches!(violation.code, EntriesSentDiffer | AcceptsInPastTerm | AppliedWithoutMajority);
+        let is_damaged = (has_false_leader || has_false_entries) && !violation.rests_on_view;
+        Self::of(end).or((stops && !is_of_tests && is_damaged).then_some(Self::StoppedServer))
     }
 
     /// Returns true if `finding` breaks a safety rule of Raft, and is no harm itself. Such a finding limits the points of

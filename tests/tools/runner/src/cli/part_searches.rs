@@ -57,6 +57,8 @@ pub(super) fn search_parts(
         search.is_complete &= search.harm.is_some() || !is_too_short;
         if search.is_complete {
             store(&search);
+        } else if let Some(reason) = &search.cut_short {
+            crate::report::to_stderr(&format!("warning: a run of the search in {part} was cut short: {reason}\n"));
         }
         card.add_search(search);
     }

@@ -34,11 +34,23 @@ impl Continuation {
         run.finding().is_some_and(Harm::is_needed_for).then_some(Job { strictness: Strictness::UntilHarm, ..run.job })
     }
 
+    /// Adds the result of `continued` to the failing run that it continues. The points depend on both runs, so if the
+    /// machine gave `continued` no verdict, `failing` has none either.
+    pub(crate) fn attach(failing: &mut Run, continued: Run) {
+        failing.stats.cpu += continued.stats.cpu;
+        if continued.is_unknown() {
+            *failing = Run { job: failing.job, ..continued };
+        } else {
+            failing.continuation = Some(Self::of(failing, &continued));
+        }
+    }
+
     /// Judges the run `continued`, which has gone on where the run `red` has ended.
-    pub(crate) fn of(red: &Run, continued: &Run) -> Self {
+    fn of(red: &Run, continued: &Run) -> Self {
         let end = continued.finding();
         // A run whose process has died leaves no findings but its end.
-        let after_red = || Harm::after(red.finding()?, end?).filter(|_| continued.process.has_died());
+        let after_red =
+            || Harm::after(red.finding()?, end?).filter(|_| continued.process.has_died() && !continued.is_cut_short());
         let harm = harm_of(continued).or_else(after_red);
         let mut findings = continued.warnings.iter().chain(end);
         let breaks_other_rule = findings.any(|finding| {
@@ -50,7 +62,7 @@ impl Continuation {
         };
         let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
         Self {
-            passed: end.is_none() && !continued.is_unknown() && !breaks_other_rule && !has_fatal_warning,
+            passed: end.is_none() && !breaks_other_rule && !has_fatal_warning,
             code: end.map(|end| end.definition().name().to_owned()),
             harm,
             limits_part: harm.is_some() || breaks_other_rule,
@@ -66,6 +78,7 @@ mod tests {
     use grading::check::Finding;
 
     use super::*;
+    use crate::run::{Outcome, ProcessState};
 
     /// Judges a run that breaks the rules of `violations` one after the other, and then ends with `end`.
     fn judged(violations: &[Code], end: Option<Code>) -> (bool, Option<Harm>, bool) {
@@ -113,5 +126,37 @@ mod tests {
         for code in [Code::NoProgress, Code::NotLinearizable, Code::TwoHolders, Code::TwoConfigurations] {
             assert!(Continuation::job_after(&Run::sample("count_2b", 0, Some(Finding::new(code)))).is_none(), "{code}");
         }
+    }
+
+    #[test]
+    fn a_panic_is_not_harm_after_a_violation_that_has_damaged_no_state() {
+        let harm = |code| Harm::after(&Finding::new(code).seen_from_outside(true), &Finding::new(Code::Panic));
+        for code in [Code::TermNotSaved, Code::VoteNotSaved, Code::SecondVote, Code::CommitOfOldTerm] {
+            assert_eq!(harm(code), None, "{code}");
+        }
+        assert_eq!(harm(Code::TooFewVotes), Some(Harm::StoppedServer));
+    }
+
+    /// Returns a failing run whose continuation has lost its process with this outcome.
+    fn continued_until(outcome: Outcome) -> Run {
+        let mut failing = Run::sample("adversary_2b", 0, Some(Finding::new(Code::AcceptsInPastTerm)));
+        let continued = Run { outcome, process: ProcessState::Died { runs_before: 0 }, ..failing.clone() };
+        Continuation::attach(&mut failing, continued);
+        failing
+    }
+
+    #[test]
+    fn a_machine_limit_is_never_harm() {
+        assert_eq!(judged(&[Code::AcceptsInPastTerm], Some(Code::MachineLimit)), (false, None, false));
+        let harm = |code| continued_until(Finding::new(code).into()).continuation.unwrap().harm;
+        assert_eq!(
+            [Code::MachineLimit, Code::ThreadStuck, Code::Panic].map(harm),
+            [None, None, Some(Harm::StoppedServer)]
+        );
+    }
+
+    #[test]
+    fn a_starved_continuation_is_a_machine_fault() {
+        assert!(continued_until(Outcome::Unknown("it had no processor".to_owned())).is_unknown());
     }
 }

@@ -6,7 +6,7 @@
 //! `lab run --harm` searches with the tests of all finished parts. A graded run searches each part with its own tests.
 //!
 //! The budget is counted in simulator steps, and runs are chosen in batches of a fixed size. So the result depends neither
-//! on the machine nor on the number of workers.
+//! on the machine nor on the number of workers. If the machine cuts a run short, the search is incomplete.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -22,7 +22,7 @@ use super::job::{Job, TestCase};
 use super::part_search::PartSearch;
 use super::pool::protocol::Task;
 use super::pool::{FailFast, Pool};
-use super::result::{Report, Run};
+use super::result::{Outcome, Report, Run};
 use super::saved::Saved;
 use super::scenario;
 use super::seeds::SeedRange;
@@ -63,6 +63,8 @@ pub struct HarmSearch {
     pub cpu: Duration,
     /// The longest election timeout that the program declares, as its runs have reported it.
     election_timeout: Duration,
+    /// Why the first run that was cut short has ended. That run might have shown harm.
+    cut_short: Option<String>,
 }
 
 impl HarmSearch {
@@ -225,7 +227,8 @@ impl<'a> HarmSearcher<'a> {
             steps: self.result.steps,
             harm,
             harmful: self.result.harmful.as_ref().map(|report| report.run.job.to_string()),
-            is_complete: harm.is_some() || self.result.steps >= self.budget,
+            is_complete: self.result.is_complete(self.budget),
+            cut_short: self.result.cut_short,
         })
     }
 
@@ -302,7 +305,18 @@ impl<'a> HarmSearcher<'a> {
 }
 
 impl HarmSearch {
+    /// Returns true if the search has found harm, or has spent `budget` on runs that all reached their end.
+    fn is_complete(&self, budget: u64) -> bool {
+        self.harm().is_some() || self.steps >= budget && self.cut_short.is_none()
+    }
+
     fn count(&mut self, run: &Run) {
+        if run.is_cut_short() {
+            self.cut_short.get_or_insert_with(|| match &run.outcome {
+                Outcome::Unknown(reason) => format!("{reason}; search again when the machine is less busy"),
+                _ => format!("{}; fix that, or raise the limit (see `cargo lab run --help`)", run.ending()),
+            });
+        }
         match aimed_file(run.job) {
             Some(_) => self.aimed_runs += 1,
             None => *self.runs.entry(run.job.case.test.name).or_default() += 1,
@@ -326,5 +340,26 @@ impl HarmSearch {
         } else if run.failure().is_some() {
             self.other_failure.get_or_insert(report.run);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::ProcessState;
+
+    #[test]
+    fn a_run_that_is_cut_short_leaves_the_search_incomplete() {
+        let is_complete = |outcome: Outcome| {
+            let process = ProcessState::Died { runs_before: 0 };
+            let run = Run { outcome, process, ..Run::sample("adversary_2b", 0, None) };
+            let mut search = HarmSearch { steps: cost_of(&run), ..HarmSearch::default() };
+            search.count(&run);
+            search.is_complete(STOPPED_STEPS)
+        };
+        assert!(is_complete(Finding::new(Code::Panic).into()));
+        assert!(!is_complete(Finding::new(Code::MachineLimit).into()));
+        assert!(!is_complete(Finding::new(Code::ThreadStuck).into()));
+        assert!(!is_complete(Outcome::Unknown("it had no processor".to_owned())));
     }
 }

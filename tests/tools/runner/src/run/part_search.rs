@@ -21,4 +21,7 @@ pub struct PartSearch {
     pub harmful: Option<String>,
     /// True if the search has found harm or has used its whole budget, and false if it was cut short.
     pub is_complete: bool,
+    /// Why a run of the search was cut short, and the next step.
+    #[serde(skip)]
+    pub(crate) cut_short: Option<String>,
 }

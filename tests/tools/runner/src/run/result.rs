@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Finding, Kind, ResourceUsage, RuleId, Signature, Violation};
+use grading::check::{Code, Finding, Kind, ResourceUsage, RuleId, Signature, Violation};
 use grading::watch::Goal;
 use labsim::ThreadStack;
 use labsim::decision::Taken;
@@ -243,6 +243,13 @@ impl Run {
 
     pub(crate) fn depends_on_machine(&self) -> bool {
         self.failure().is_some_and(|failure| failure.depends_on_machine)
+    }
+
+    /// True if the run was starved, or was stopped at a limit on CPU time, wall time, memory or output.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        let is_limit = |end: &Finding| matches!(end.code, Code::MachineLimit | Code::ThreadStuck);
+        let was_killed = self.process.has_died() && self.finding().is_some_and(is_limit);
+        self.is_unknown() || self.depends_on_machine() || was_killed
     }
 
     /// True if the run passed or failed by itself, and left its process intact.

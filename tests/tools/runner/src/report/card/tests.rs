@@ -89,7 +89,16 @@ fn card_with(continuation: Option<Continuation>) -> Card {
 
 fn search(from: &str, harm: Option<Harm>) -> PartSearch {
     let harmful = harm.map(|_| "swarm_2a --seed 9".to_owned());
-    PartSearch { part: "2a".to_owned(), from: from.to_owned(), runs: 70, steps: 1, harm, harmful, is_complete: true }
+    PartSearch {
+        part: "2a".to_owned(),
+        from: from.to_owned(),
+        runs: 70,
+        steps: 1,
+        harm,
+        harmful,
+        is_complete: true,
+        cut_short: None,
+    }
 }
 
 /// Returns the tenths of 2A and 2B, and the words of the short card.

@@ -94,8 +94,7 @@ impl WorkerSlot {
         } else {
             once::until_known(|| self.attempt(launcher, job, &Task::Seed, is_cancelled))?
         };
-        red.stats.cpu += continued.run.stats.cpu;
-        red.continuation = Some(Continuation::of(red, &continued.run));
+        Continuation::attach(red, continued.run);
         Ok(())
     }
 
