@@ -48,10 +48,11 @@ pub(crate) fn complete_parts(parts: &mut Vec<Part>, labs: &[Lab]) {
         part.test_needs.clone_from(&own.test_needs);
         part.cpu_seconds = part.cpu_seconds.or(own.cpu_seconds);
     }
-    for later in labs.iter().filter(|lab| lab.number.is_none()).flat_map(|lab| &lab.parts) {
+    let unnumbered = labs.iter().filter(|lab| lab.number.is_none()).flat_map(|lab| &lab.parts);
+    for later in crate::part::in_order_of_needs(unnumbered.cloned().collect()) {
         let has = |name: &String| parts.iter().any(|part| part.name == *name);
         if !has(&later.name) && later.needs.iter().all(has) {
-            parts.push(later.clone());
+            parts.push(later);
         }
     }
 }

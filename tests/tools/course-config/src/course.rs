@@ -8,7 +8,7 @@ use std::path::Path;
 use serde::Deserialize;
 
 use crate::layout::{LAB_FILE, LABS};
-use crate::part::PartOverride;
+use crate::part::{PartOverride, in_order_of_needs};
 use crate::toml_file::TomlFile;
 use crate::{Lab, Part, compat};
 
@@ -67,9 +67,9 @@ pub struct Weights {
 pub struct Seeds {
     /// The number of seeds for an ordinary test.
     pub default: NonZeroU32,
-    /// The number of seeds for an adversary test, which picks its setup and its faults at random from the seed.
+    /// The number of seeds for a generated test, whose name begins with `adversary_` or `swarm_`.
     pub adversary: NonZeroU32,
-    /// The number of seeds for individual tests, by test name. It overrides `default` and `adversary`.
+    /// The number of seeds for individual tests, from the course and the labs' manifests. It overrides `default` and `adversary`.
     #[serde(default)]
     pub tests: BTreeMap<String, NonZeroU32>,
 }
@@ -166,6 +166,7 @@ fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, S
         }
         change.apply(part);
     }
+    let mut parts = in_order_of_needs(parts);
     for part in &parts {
         if part.needs.iter().any(|needed| dropped.contains(needed)) {
             dropped.push(part.name.clone());
@@ -258,6 +259,10 @@ impl Course {
             compat::complete_parts(&mut course.parts, &labs);
         }
         course.starter.update_paths();
+        let described = course.parts.iter().chain(labs.iter().flat_map(|lab| &lab.parts));
+        for (test, count) in described.flat_map(|part| &part.seeds) {
+            course.seeds.tests.entry(test.clone()).or_insert(*count);
+        }
         course.labs = labs;
         course.check().map(|()| course)
     }
@@ -270,6 +275,13 @@ impl Course {
     /// Returns the lab that has the part with this name.
     pub fn lab_of(&self, part: &str) -> Option<&Lab> {
         self.labs.iter().find(|lab| lab.part(part).is_some())
+    }
+
+    /// Returns the file that sets a value of `part`: the lab's manifest if `has_value` holds for the part as that
+    /// manifest describes it, and otherwise `tests/course.toml`.
+    pub fn file_with(&self, part: &str, has_value: impl Fn(&Part) -> bool) -> String {
+        let lab = self.lab_of(part).filter(|lab| lab.part(part).is_some_and(&has_value));
+        lab.map_or(COURSE_FILE.to_owned(), |lab| format!("{}/{LAB_FILE}", lab.folder))
     }
 
     /// Returns the lab parts with these names, in the order of the course.
@@ -310,12 +322,20 @@ impl Course {
                 return Err(format!("two parts are called `{name}`"));
             }
             if let Some(needed) = needs.iter().find(|needed| !is_earlier(needed)) {
-                return Err(format!("part {name} needs `{needed}`, which is not a part above it"));
+                let file = self.file_with(name, |own| own.needs.contains(needed));
+                return Err(format!(
+                    "part {name} needs `{needed}`, which is not a part above it; correct `needs` in {file}"
+                ));
             }
         }
         // The seeds of a dropped part may stay in the file.
         let known_parts = || self.parts.iter().chain(self.labs.iter().flat_map(|lab| &lab.parts));
-        match self.seeds.tests.keys().find(|test| !known_parts().any(|part| part.tests.contains_key(*test))) {
+        match self
+            .seeds
+            .tests
+            .keys()
+            .find(|test| !known_parts().any(|part| part.tests.contains_key(*test) || part.steps.contains(test)))
+        {
             Some(test) => Err(format!("`[seeds]` names the test `{test}`, which no part lists")),
             None => Ok(()),
         }
@@ -422,5 +442,28 @@ mod tests {
             assert!(error.contains(reason), "{text}: {error}");
         }
         assert!(Course::parse(Some(b"\xff\xfe#\0"), Vec::new()).unwrap_err().contains("save it as UTF-8"));
+    }
+
+    #[test]
+    fn a_part_may_need_a_lab_whose_name_sorts_later() {
+        let course = with_labs("version = 2\npart = [{ name = 'mr', needs = ['px'] }]");
+        assert_eq!(names(&course), ["2a", "2b", "px", "mr"]);
+        let parse = |text: &str, needs| {
+            let labs = vec![lab("mr", "", &[("mr", "'px'")]), lab("px", "", &[("px", needs)])];
+            Course::parse(Some(text.as_bytes()), labs)
+        };
+        for text in ["version = 1", "version = 2"] {
+            assert!(names(&parse(text, "").unwrap()).ends_with(&["px", "mr"]), "{text}");
+        }
+        assert!(parse("version = 2", "'mr'").unwrap_err().ends_with("correct `needs` in labs/mr/lab.toml"));
+    }
+
+    #[test]
+    fn a_manifest_sets_the_seeds_of_a_test_unless_the_course_does() {
+        let lab = |test| Lab::parse("labs/a", format!("version = 1\nlinked = 'a'\n{PART}seeds.{test} = 7").as_bytes());
+        let seeds = |text: &str| Course::parse(Some(text.as_bytes()), vec![lab("a_2a").unwrap()]).unwrap().seeds;
+        assert_eq!(seeds("version = 2").of("a_2a"), 7);
+        assert_eq!(seeds("[seeds]\ndefault = 1\nadversary = 1\ntests.a_2a = 9").of("a_2a"), 9);
+        assert!(lab("b_2a").unwrap_err().contains("`seeds` of part 2a names `b_2a`"));
     }
 }

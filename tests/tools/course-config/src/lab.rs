@@ -133,7 +133,12 @@ impl Lab {
             !name.is_empty() && name.chars().all(|char| matches!(char, 'a'..='z' | '0'..='9') || more.contains(char))
         };
         let mut names = BTreeSet::new();
-        for Part { name, tests, steps, .. } in &self.parts {
+        for Part { name, tests, steps, seeds, test_needs, .. } in &self.parts {
+            let mut named =
+                seeds.keys().map(|test| ("seeds", test)).chain(test_needs.keys().map(|test| ("test_needs", test)));
+            if let Some((key, test)) = named.find(|(_, test)| !tests.contains_key(*test) && !steps.contains(test)) {
+                return Err(format!("`{key}` of part {name} names `{test}`, which is not one of its tests"));
+            }
             if !is_word(name, "") {
                 return Err(format!("`{name}` is no name for a part; use the letters a to z, and digits"));
             }

@@ -1,6 +1,7 @@
 //! Defines a part of a course, as a lab describes it and as `tests/course.toml` may change it.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use serde::Deserialize;
 
@@ -37,6 +38,9 @@ pub struct Part {
     pub on_request: bool,
     /// The points of each test, by its name.
     pub tests: BTreeMap<String, u16>,
+    /// The number of seeds of individual tests, unless `[seeds.tests]` in `tests/course.toml` names them too.
+    #[serde(default)]
+    pub(crate) seeds: BTreeMap<String, NonZeroU32>,
     /// The names of the steps of the part's handout.
     #[serde(default)]
     pub steps: Vec<String>,
@@ -54,6 +58,17 @@ impl Part {
     pub fn package_name(&self) -> &str {
         self.package.rsplit('/').next().unwrap_or_default()
     }
+}
+
+/// Moves each part behind the parts that it needs, and otherwise keeps the order. Parts that need each other come last.
+pub(crate) fn in_order_of_needs(mut waiting: Vec<Part>) -> Vec<Part> {
+    let mut ordered = Vec::new();
+    while !waiting.is_empty() {
+        let is_ready = |part: &Part| !waiting.iter().any(|other| part.needs.contains(&other.name));
+        let next = waiting.iter().position(is_ready).unwrap_or(0);
+        ordered.push(waiting.remove(next));
+    }
+    ordered
 }
 
 /// A `[[part]]` of `tests/course.toml`, which overrides the keys that it has.

@@ -111,7 +111,7 @@ fn the_course_lists_every_test() {
     }
 }
 
-/// `lab submit` links no tests, so it tells by a test's name which number of `[seeds]` the grade uses.
+/// The name of a test decides which number of `[seeds]` it gets.
 #[test]
 fn the_name_of_a_test_says_whether_it_gets_the_seeds_of_an_adversary() {
     for test in tests::suites::all() {

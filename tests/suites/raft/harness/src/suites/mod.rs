@@ -141,9 +141,7 @@ impl LabTest {
 
     /// Returns the number of seeds with which this test is run for grading.
     pub fn seeds(&self) -> u64 {
-        let seeds = &workspace().course.seeds;
-        let usual = if self.setup.drawn.is_some() { &seeds.adversary } else { &seeds.default };
-        seeds.tests.get(self.name).unwrap_or(usual).get().into()
+        workspace().course.seeds.of(self.name)
     }
 }
 

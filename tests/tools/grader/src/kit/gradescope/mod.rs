@@ -92,8 +92,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
     replace(&path, &pack(&contents).map_err(|error| at(&path)(error.into()))?, 0o600)?;
 
     let Settings { parts, timeout_minutes: minutes, .. } = &settings;
-    let seed_count = request.seed_count.unwrap_or(workspace.course.seeds.default.get().into());
-    for warning in schedule::warning(*minutes, &workspace.course, parts, seed_count)
+    for warning in schedule::warning(*minutes, &workspace.course, parts, request.seed_count)
         .into_iter()
         .chain(changed_skeletons(workspace, sources))
     {

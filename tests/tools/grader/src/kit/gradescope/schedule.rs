@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use course_config::{Course, Seeds};
+use course_config::{Course, Part, Seeds};
 
 /// The number of seeds for which a lab states the CPU-seconds of its parts.
 const COSTED_SEEDS: u64 = 20;
@@ -55,11 +55,22 @@ pub(super) fn mean_seeds(seeds: &Seeds, test_seconds: &BTreeMap<String, f64>) ->
     (graded / test_seconds.values().sum::<f64>()).ceil() as u64
 }
 
+/// Estimates the CPU-seconds of a part. `seed_count` replaces the course's number of seeds for every test.
+fn cost_of(course: &Course, part: &Part, seed_count: Option<u64>) -> u64 {
+    let runs = part.tests.keys().map(|test| seed_count.unwrap_or_else(|| course.seeds.of(test)));
+    let costed_runs = COSTED_SEEDS * part.tests.len().max(1) as u64;
+    part.cpu_seconds.unwrap_or(OTHER_PART_COST).saturating_mul(runs.fold(0, u64::saturating_add)) / costed_runs
+}
+
 /// Returns a warning if a right hand-in could lose points for lack of time.
-pub(super) fn warning(timeout_minutes: u32, course: &Course, parts: &[String], seed_count: u64) -> Option<String> {
-    let cost_of = |name: &String| course.part(name).and_then(|part| part.cpu_seconds).unwrap_or(OTHER_PART_COST);
-    let cost = parts.iter().map(cost_of).fold(0, u64::saturating_add);
-    let cpu = Duration::from_secs(cost.saturating_mul(seed_count) / COSTED_SEEDS);
+pub(super) fn warning(
+    timeout_minutes: u32,
+    course: &Course,
+    parts: &[String],
+    seed_count: Option<u64>,
+) -> Option<String> {
+    let costs = parts.iter().filter_map(|name| course.part(name)).map(|part| cost_of(course, part, seed_count));
+    let cpu = Duration::from_secs(costs.fold(0, u64::saturating_add));
     let is_enough = |minutes: &u32| Schedule::new(*minutes).has_room_for(cpu);
     let advice = match [10, 20, 30, 40].into_iter().find(is_enough) {
         _ if is_enough(&timeout_minutes) => return None,
@@ -84,5 +95,16 @@ mod tests {
         let seeds = Course::parse(Some(text), Vec::new()).unwrap().seeds;
         let times = [("reliable_churn_2c", 8.0), ("persist1_2c", 1.0), ("swarm_2c", 1.0)];
         assert_eq!(mean_seeds(&seeds, &times.map(|(test, seconds)| (test.to_owned(), seconds)).into()), 16);
+    }
+
+    #[test]
+    fn the_warning_counts_the_seeds_of_every_test() {
+        let warns = |seeds: &str| {
+            let course = Course::parse(Some(format!("[seeds]\ndefault = 20\n{seeds}").as_bytes()), Vec::new()).unwrap();
+            warning(10, &course, &["2c".to_owned()], None).is_some()
+        };
+        assert!(!warns("adversary = 40"));
+        assert!(warns("adversary = 4000"));
+        assert!(warns("adversary = 40\ntests.figure8_2c = 4000"));
     }
 }

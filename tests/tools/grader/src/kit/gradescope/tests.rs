@@ -112,7 +112,7 @@ fn the_autograder_ends_early_and_a_short_time_out_is_named() {
     assert!(schedule.public_share(seconds(40)) <= seconds(60) && Schedule::new(1).end < seconds(30));
     let warning = |minutes, parts: &str, seeds| {
         let course = course_config::Course::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")).unwrap();
-        schedule::warning(minutes, &course, &Vec::from_iter(parts.split(',').map(str::to_owned)), seeds)
+        schedule::warning(minutes, &course, &Vec::from_iter(parts.split(',').map(str::to_owned)), Some(seeds))
             .unwrap_or_default()
     };
     assert_eq!([warning(10, "2a,2b,2c,2d", 20), warning(30, "3a,3b", 20)], ["", ""]);
