@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use course_config::layout::LAB_FILE;
 use course_config::{COURSE_FILE, Course, Lab, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
@@ -149,8 +148,7 @@ impl Starter {
         if let Some(Part { name, page, .. }) =
             written.iter().find(|part| !self.files.contains_key(Path::new(&part.page)))
         {
-            let lab = course.lab_of(name).filter(|lab| lab.part(name).is_some_and(|own| own.page == *page));
-            let file = lab.map_or(COURSE_FILE.to_owned(), |lab| format!("{}/{LAB_FILE}", lab.folder));
+            let file = course.file_with(name, |own| own.page == *page);
             return Err(format!("{page} is not there; add it, or correct `page` of part {name} in {file}"));
         }
         for part in &others {

@@ -13,6 +13,7 @@ mod file_list;
 mod generate;
 mod git;
 mod manifest_merge;
+mod manifest_names;
 mod manifest_trimming;
 mod markdown_docs;
 mod optional_crates;

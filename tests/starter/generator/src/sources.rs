@@ -8,7 +8,7 @@ use course_config::layout::{self, LABS};
 use course_config::{COURSE_FILE, Course, Lab};
 
 use crate::git::tracked;
-use crate::{Starter, archive, markdown_docs, optional_crates};
+use crate::{Starter, archive, manifest_names, markdown_docs, optional_crates};
 
 /// The contents of files, keyed by their paths from the root of a workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -47,6 +47,7 @@ impl Sources {
         if !course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
             return Err("there is no solution here to take out; this workspace may be a starter itself".to_owned());
         }
+        manifest_names::check(root, &course)?;
         let (copied, left_out) = (&course.starter.copied, &course.starter.left_out);
         // A misspelled name would hand out the folder that it was meant for.
         if let Some(name) =

@@ -8,7 +8,7 @@ use course_config::layout::LAB_FILE;
 use course_config::{Course, Lab, Part};
 
 use crate::sources::with_lf;
-use crate::{Files, collect, optional_crates};
+use crate::{Files, collect, manifest_names, optional_crates};
 
 const NOTICE: &str = "\
 // Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
@@ -106,6 +106,7 @@ pub fn outdated_files(root: &Path) -> Result<Files, String> {
             optional_crates::TESTS_MANIFEST
         ));
     }
+    manifest_names::check(root, &course)?;
     let mut files = rust_files(&course, &Vec::from_iter(&course.parts), &Vec::from_iter(&course.labs));
     for lab in &course.labs {
         if let Some(Part { name, page, .. }) = lab.parts.iter().find(|part| !root.join(&part.page).is_file()) {

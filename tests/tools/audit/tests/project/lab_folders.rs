@@ -114,6 +114,29 @@ fn a_handout_that_is_not_there_is_refused_with_its_manifest() {
 }
 
 #[test]
+fn a_misspelled_name_is_rejected_with_its_file_and_key() {
+    const MANIFEST: &str = "labs/tickets/lab.toml";
+    let clone = tempfile::tempdir().unwrap();
+    let files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
+    starter::write_over(&files, clone.path()).unwrap();
+    for (file, correct, wrong, key) in [
+        (COURSE_FILE, "[hand_in]", "[[part]]\nname = '2a'\ntests = { reelection_2A = 6 }\n[hand_in]", "tests"),
+        (COURSE_FILE, "[hand_in]", "[[part]]\nname = '2a'\ntests = { count_2b = 6 }\n[hand_in]", "tests"),
+        (MANIFEST, "lossy_tk", "losy_tk", "tests"),
+        (MANIFEST, "step_first_tk", "step_frist_tk", "steps"),
+        (MANIFEST, "crate = \"labs/tickets", "crate = \"labs/ticket", "crate"),
+    ] {
+        let original = String::from_utf8_lossy(&files[Path::new(file)]);
+        std::fs::write(clone.path().join(file), original.replace(correct, wrong)).unwrap();
+        for error in [starter::outdated_files(clone.path()).err(), Sources::read(clone.path()).err()] {
+            let error = error.unwrap_or_default();
+            assert!(error.starts_with(&format!("{file}: `{key}` of part")), "{wrong}: {error}");
+        }
+        std::fs::write(clone.path().join(file), &*original).unwrap();
+    }
+}
+
+#[test]
 fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
     let explained = stdout(&lab(&["explain", "stale-ticket"]));
     assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");

@@ -1,0 +1,60 @@
+//! Checks the crates, tests and steps that a course names against the sources, without compiling them.
+//!
+//! `lab run` repeats the check exactly, with the tests that are linked. By then, students may already have the starter.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use course_config::layout::CHECKS;
+use course_config::{Course, Part};
+
+use crate::collect;
+
+/// The folder that defines the generated tests of all labs on Raft.
+const GENERATED_TESTS: &str = "tests/suites/raft/harness/src/suites";
+
+/// Returns an error that names the file and the key, if `course` names something that the workspace at `root` lacks.
+pub(crate) fn check(root: &Path, course: &Course) -> Result<(), String> {
+    for lab in &course.labs {
+        let checks = format!("{}/{CHECKS}/src", lab.folder);
+        if !root.join(&checks).is_dir() {
+            continue;
+        }
+        let files = collect(root, [&*checks, GENERATED_TESTS])?;
+        let texts = files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
+        let lines = texts.flat_map(str::lines).filter(|line| line.contains('_'));
+        let words = lines.flat_map(|line| line.split(|char: char| char != '_' && !char.is_ascii_alphanumeric()));
+        let names = HashSet::from_iter(words.filter(|word| word.len() > 1));
+        for part in course.parts.iter().filter(|part| lab.part(&part.name).is_some()) {
+            check_crate(root, course, part)?;
+            check_tests(course, part, &names).map_err(|error| format!("{error}, or define it in {checks}"))?;
+        }
+    }
+    Ok(())
+}
+
+fn check_crate(root: &Path, course: &Course, Part { name, package, .. }: &Part) -> Result<(), String> {
+    if root.join(package).join("Cargo.toml").is_file() {
+        return Ok(());
+    }
+    let file = course.file_with(name, |own| own.package == *package);
+    Err(format!("{file}: `crate` of part {name} names `{package}`, which contains no Cargo.toml; correct the path"))
+}
+
+/// Checks that each test and step of `part` is among the `names` that its lab's checks spell out.
+fn check_tests(course: &Course, part: &Part, names: &HashSet<&str>) -> Result<(), String> {
+    let name = &part.name;
+    // A bare suffix means that a macro builds the names, which only the compiler knows.
+    if names.contains(&*format!("_{name}")) {
+        return Ok(());
+    }
+    let tests = part.tests.keys().map(|test| ("tests", test));
+    let steps = part.steps.iter().map(|step| ("steps", step));
+    let Some((key, test)) =
+        tests.chain(steps).find(|(_, test)| !names.contains(test.as_str()) || !test.ends_with(name))
+    else {
+        return Ok(());
+    };
+    let file = course.file_with(name, |own| own.tests.contains_key(test) || own.steps.contains(test));
+    Err(format!("{file}: `{key}` of part {name} names `{test}`, which that part does not define; correct the name"))
+}
