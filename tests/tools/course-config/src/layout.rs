@@ -16,6 +16,8 @@ const FRAMEWORK: &str = "tests";
 pub const LABS: &str = "labs";
 /// The folder that has a folder for each lab whose students' crates lie elsewhere.
 pub const SUITES: &str = "tests/suites";
+/// The list of the files that a starter was given. `tests/starter/generator/src/file_list.rs` defines its format.
+pub const FILE_LIST: &str = "tests/handed-out.txt";
 /// The manifest in a lab's folder.
 pub const LAB_FILE: &str = "lab.toml";
 /// The folder in a lab's folder that has mistakes, which the lab's tests must find.

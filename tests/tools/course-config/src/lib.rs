@@ -10,6 +10,7 @@
 
 mod compat;
 mod course;
+mod dependencies;
 mod lab;
 pub mod layout;
 mod part;

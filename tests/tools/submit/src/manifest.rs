@@ -45,16 +45,10 @@ impl<'a> Manifest<'a> {
         let targets = own.get("target").and_then(Item::as_table_like).into_iter().flat_map(|targets| targets.iter());
         let tables = targets.map(|(_, target)| target).chain([own.as_item()]);
         let tables = tables.filter_map(|table| table.get("dependencies")?.as_table_like());
-        let offered = &workspace.course.hand_in.dependencies;
+        let unavailable = workspace.course.hand_in.unavailable_dependencies(&workspace.root, folder);
         for (name, entry) in tables.flat_map(|table| table.iter()) {
-            if !offered.iter().any(|own| own == name)
-                && !workspace.was_given_key(&path, &format!("dependencies.{name}"))
-            {
-                errors.push(format!(
-                    "{path}: the grader does not have the crate `{name}`; do without it, or move it to \
-                     [dev-dependencies] if only your tests use it. Besides the starter's crates, you may use: {}",
-                    offered.join(", ")
-                ));
+            if let Some((_, error)) = unavailable.iter().find(|(missing, _)| missing == name) {
+                errors.push(error.clone());
                 continue;
             }
             let common = shared(&["dependencies", name]);

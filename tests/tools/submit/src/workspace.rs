@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use course_config::layout::FILE_LIST;
 use course_config::{Course, Metadata, Part, workspace_around};
 use toml_edit::DocumentMut;
-
-/// The list of the files that a starter was given. `tests/starter/generator/src/file_list.rs` defines its format.
-const FILE_LIST: &str = "tests/handed-out.txt";
 
 /// The workspace around the working folder.
 pub(crate) struct Workspace {

@@ -119,3 +119,20 @@ fn the_name_of_a_test_says_whether_it_gets_the_seeds_of_an_adversary() {
         assert_eq!(test.setup.drawn.is_some(), is_named_so, "{}", test.name);
     }
 }
+
+#[test]
+fn a_run_warns_of_a_dependency_that_the_grader_lacks() {
+    let lab = super::lab_command::solution();
+    let copied = Course::read(root()).unwrap().starter.copied;
+    let files = starter::collect(root(), copied.iter().map(String::as_str)).unwrap();
+    starter::write_over(&files, &lab.folder).unwrap();
+    lab.write(COURSE_FILE, lab.read(COURSE_FILE) + "[[part]]\nname = '2a'\ncrate = 'mine'");
+    lab.write("tests/handed-out.txt", "version 1\r\nmine/Cargo.toml\tpackage.name\tdependencies.labsim\r\n");
+    lab.write(
+        "mine/Cargo.toml",
+        "dependencies = { anyhow = '1', labsim = '1', log = '1' }\ndev-dependencies.insta = '1'",
+    );
+    let run = lab.run("run initial_election_2a --seeds 1").exits(0);
+    let run = run.warns(&["warning: mine/Cargo.toml: the grader does not have the crate `anyhow`"]);
+    assert_eq!(run.stderr.matches("mine/Cargo.toml").count(), 1, "{run}");
+}

@@ -88,7 +88,10 @@ pub fn cargo_test_of(test: &'static LabTest) {
         panic!("{}", missed.refusal_of_tests());
     }
     static WARNED: Once = Once::new();
-    WARNED.call_once(|| report::to_stderr(&report::std_use_warnings(Style::for_stderr(false))));
+    WARNED.call_once(|| {
+        report::to_stderr(&report::dependency_warnings());
+        report::to_stderr(&report::std_use_warnings(Style::for_stderr(false)));
+    });
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
     if let Some(report) = failed {

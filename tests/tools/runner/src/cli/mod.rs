@@ -120,6 +120,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     };
     // These warnings come last, since they may name the cause of the failure above them.
     if runs_code && done.is_ok() {
+        report::to_stderr(&report::dependency_warnings());
         report::to_stderr(&report::std_use_warnings(Style::for_stderr(false)));
     }
     finish(done)

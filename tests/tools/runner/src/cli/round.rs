@@ -313,7 +313,11 @@ impl Examiner for Tests<'_> {
         if !warnings.is_empty() {
             notes.push("Your code uses std where it needs labsim: see the warnings at the end.".to_owned());
         }
-        let standing = Standing { parts, notes, warnings, ..Standing::default() };
+        let dependencies = report::dependency_warnings();
+        if !dependencies.is_empty() {
+            notes.push("Your code depends on a crate that the grader lacks: see the warnings at the end.".to_owned());
+        }
+        let standing = Standing { parts, notes, warnings: warnings + &dependencies, ..Standing::default() };
         let passable =
             failed.as_deref().and_then(|red| passing_over::offer(self.passed_over_in(red.run.job.case.test), red));
         let show = |report: Option<&Report>| {

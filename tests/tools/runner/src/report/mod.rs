@@ -20,6 +20,7 @@
 //! Boundary: makes no run, and changes no verdict.
 
 mod card;
+mod dependency_warnings;
 mod diagnostic;
 mod duplicate_reports;
 mod extra_notes;
@@ -44,6 +45,7 @@ mod std_use_warnings;
 use std::io::Write;
 
 pub use self::card::{Card, Tally};
+pub(crate) use self::dependency_warnings::dependency_warnings;
 pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
 pub(crate) use self::duplicate_reports::remarks;

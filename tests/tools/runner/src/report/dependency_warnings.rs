@@ -1,0 +1,15 @@
+//! Warns of dependencies that compile in the student's workspace, but that `lab submit` and the grader reject.
+
+use std::collections::BTreeSet;
+
+use grading::suites::course;
+
+use crate::run::{hand_in, sources};
+
+/// Returns a warning for each such dependency, or an empty text.
+pub(crate) fn dependency_warnings() -> String {
+    let Some(root) = sources::root().filter(|_| !hand_in::is_graded()) else { return String::new() };
+    let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
+    let unavailable = crates.iter().flat_map(|folder| course().hand_in.unavailable_dependencies(&root, folder));
+    unavailable.map(|(_, message)| format!("\nwarning: {message}\n")).collect()
+}
