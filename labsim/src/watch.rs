@@ -167,7 +167,8 @@ pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
     dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
 }
 
-/// Returns whether a thread of `node` holds a lock, or `None` outside of simulations. Takes no step.
+/// Returns whether a thread that belongs to `node` or visits it holds a lock, or `None` outside of simulations. Takes no
+/// step.
 pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }

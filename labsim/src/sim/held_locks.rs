@@ -3,7 +3,7 @@
 //! The locks themselves are in `sync`.
 
 use super::core::Core;
-use super::slot::{Held, Slot};
+use super::slot::Held;
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, NodeId};
 use crate::base::thread_hazards::{Hazard, HazardKind};
@@ -11,7 +11,9 @@ use crate::base::thread_hazards::{Hazard, HazardKind};
 impl Core {
     #[inline]
     pub(crate) fn lock_taken(&self, serial: u32, place: CallSite, is_shared: bool) {
-        self.schedule.borrow_mut().held(self.current.get()).push(Held { serial, place, is_shared });
+        let mut schedule = self.schedule.borrow_mut();
+        schedule.held(self.current.get()).push(Held { serial, place, is_shared });
+        schedule.lock_holders.push(self.current.get());
     }
 
     #[inline]
@@ -25,6 +27,9 @@ impl Core {
         });
         if let Some((held, thread)) = found.zip(schedule.slots.get_mut(self.current.get() as usize)) {
             thread.last_section = held.place;
+        }
+        if let Some(at) = schedule.lock_holders.iter().rposition(|slot| *slot == self.current.get()) {
+            schedule.lock_holders.swap_remove(at);
         }
         if self.config.record {
             schedule.settle_notified(self.current.get());
@@ -58,10 +63,13 @@ impl Core {
         Some(thread.held.last().map_or(thread.last_section, |held| held.place))
     }
 
-    /// Returns true if any thread of `node` holds any lock at this moment.
+    /// Returns true if a thread that belongs to `node`, or visits it, holds any lock.
     pub(crate) fn is_lock_held_on(&self, node: NodeId) -> bool {
-        let holds = |thread: &Slot| thread.life.is_some_and(|life| life.node == node) && !thread.held.is_empty();
-        self.schedule.borrow().slots.iter().any(holds)
+        let schedule = self.schedule.borrow();
+        let mut holders = schedule.lock_holders.iter().map(|slot| &schedule.slots[*slot as usize]);
+        // A thread that leaked a guard stays in the list after it has ended.
+        holders
+            .any(|thread| !thread.held.is_empty() && thread.host.or(thread.life).is_some_and(|life| life.node == node))
     }
 
     /// Sets whether the running thread is exempt from the rule against waiting while it holds a lock, as it is inside

@@ -21,6 +21,8 @@ const TIMERS_BEFORE_CLEARING: usize = 64;
 pub(super) struct Schedule {
     pub(super) slots: Vec<Slot>,
     pub(super) free: Vec<u32>,
+    /// The slot of the holder of each lock that is held.
+    pub(super) lock_holders: Vec<u32>,
     pub(super) ready: Ready,
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
@@ -37,6 +39,7 @@ impl Schedule {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
+            lock_holders: Vec::new(),
             ready,
             timers: Timers::default(),
             paused: Vec::new(),

@@ -219,6 +219,17 @@ impl ClusterModel {
         self.leader_of(term).is_some_and(|leader| leader != candidate)
     }
 
+    /// Notes that `sender` sends a message now, and returns true if its last view may be out of date. On OS threads that
+    /// is always possible, because their locks are not tracked.
+    pub(super) fn update_staleness(&mut self, sender: ServerId) -> bool {
+        let server = &mut self.servers[sender.0 as usize];
+        if server.last_view.is_none() {
+            return false;
+        }
+        server.is_stale |= labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
+        server.is_stale
+    }
+
     /// Marks a server as down, just before it crashes.
     pub fn crashes(&mut self, server: ServerId) {
         self.servers[server.0 as usize].is_down = true;
@@ -236,8 +247,8 @@ impl ClusterModel {
     /// hold.
     pub fn begin_life(&mut self, server: ServerId) {
         let known = &mut self.servers[server.0 as usize];
-        let Server { log, disk, snapshots_made, .. } = std::mem::take(known);
-        *known = Server { log, disk, snapshots_made, ..Server::default() };
+        let Server { log, disk, snapshots_made, is_stale, .. } = std::mem::take(known);
+        *known = Server { log, disk, snapshots_made, is_stale, ..Server::default() };
     }
 
     /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.
@@ -297,6 +308,7 @@ impl ClusterModel {
     /// Notes a server's published state, and returns true if it is unchanged, as after most critical sections.
     pub fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
+        known.is_stale = false;
         if known.timer.is_some() || view.election_deadline.is_some() {
             if known.timer != Some(view.election_deadline) {
                 known.sections.note_timer();

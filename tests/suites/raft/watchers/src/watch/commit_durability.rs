@@ -32,8 +32,8 @@ impl Watcher for Electable {
 
 /// Checks that the entries that server `by` newly commits would survive a crash of all servers and the next election.
 fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
-    // A server that has published nothing may have any entry.
-    if model.servers().any(|(_, server)| server.views == 0 && server.disk.view == 0) {
+    // A server that has published nothing, or whose view is stale, may have any entry.
+    if model.servers().any(|(_, server)| server.is_stale || server.views == 0 && server.disk.view == 0) {
         return Ok(());
     }
     for index in model.highest_commit() + 1..=commit_index.min(model.server(by).log.last().index) {

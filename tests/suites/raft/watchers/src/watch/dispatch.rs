@@ -12,18 +12,18 @@ use labsim::disk::{self, Change};
 use labsim::node::NodeId;
 use parking_lot::Mutex;
 use raft_config::Configuration;
-use raft_interface::{EntryId, Index, RoleName, ServerId, Settings, Term, View};
+use raft_interface::{Index, RoleName, ServerId, Settings, Term, View};
 use scenario_file::Change as StateChange;
 
+use super::deferred_events::DeferredEvent;
 use super::outside_witness::OutsideWitness;
-use super::pre_vote_detection::{MessageKind, PreVotes};
+use super::pre_vote_detection::PreVotes;
 use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
 use super::view_repair::{Repair, repair};
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
-    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
-    panic_diagnosis,
+    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, Reason, configuration_tracker, end_run, panic_diagnosis,
 };
 use crate::events::{self, Recorder};
 use crate::student::{Contents, student};
@@ -47,6 +47,8 @@ macro_rules! ask {
         }
     }};
 }
+
+mod messages;
 
 /// Runs one watcher's check, and returns its finding if that ends the run. The finding is boxed because it is large,
 /// and an unoptimised caller would otherwise keep several on its stack for each watcher.
@@ -82,6 +84,8 @@ pub struct Watchers {
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
+    /// For each server, the events that wait for its next view.
+    deferred: Vec<Vec<DeferredEvent>>,
     /// For each server, the views of its start that the watchers have not seen yet.
     startups: Vec<StartupViews>,
     /// The watchers that get no views. Only a run that goes on past violations has them.
@@ -136,6 +140,7 @@ impl Watchers {
             recorder: Recorder::new(servers),
             log: FindingLog::installed(),
             pre_votes: PreVotes::default(),
+            deferred: (0..servers).map(|_| Vec::new()).collect(),
             startups: vec![StartupViews::default(); servers],
             witness: witness_of(servers, servers),
             unplaced: BTreeMap::new(),
@@ -254,7 +259,7 @@ impl Watchers {
     /// Tells the watchers that a server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
         // This cannot end the run, but the restart shows a promise that the server has forgotten.
-        let _ = self.judge_postponed(server, None);
+        let _ = self.judge_unsaved_requests(server);
         self.startups[server.0 as usize].release();
         self.model.crashes(server);
         for_each_watcher!(self, |watcher| watcher.crashes(server));
@@ -269,6 +274,7 @@ impl Watchers {
     /// Tells the watchers that a server starts or restarts.
     pub fn begin_life(&mut self, moment: Duration, server: ServerId) {
         for_each_watcher!(self, |watcher| watcher.begin_life(&self.model, server, moment));
+        self.deferred[server.0 as usize].clear();
         self.model.begin_life(server);
         self.liveness.begin_life(server);
         if let Some(recorder) = &mut self.recorder {
@@ -335,14 +341,13 @@ impl Watchers {
             }
             self.end_startup(view.server)?;
         }
-        self.judge_postponed(view.server, Some(view.term))?;
         if let Some(recorder) = &mut self.recorder {
             recorder.observe(view);
         }
         self.liveness.observe(moment, view);
         if self.model.is_repeated(view) {
             ask!(self, |watcher, model| watcher.repeats(model, view, moment));
-            return Ok(());
+            return self.judge_deferred(view.server);
         }
         self.coverage.lock().note(view);
         if self.model.server(view.server).last_view.is_none() {
@@ -370,79 +375,14 @@ impl Watchers {
         if self.model.commits_first(&diff, view) {
             self.model.commit(view.server, view.commit_index, moment);
         }
+        self.judge_deferred(view.server)?;
         self.unplaced.remove(&view.server).map_or(Ok(()), |warning| self.warn_of_applier(view.server, warning))
-    }
-
-    /// Checks a message that is sent or delivered. Pre-vote messages are recognised and kept from the watchers.
-    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        self.end_startup(if event.leaves { event.from } else { event.to })?;
-        let kind = self.pre_votes.classify(&mut self.model, event);
-        let is_real = matches!(kind, MessageKind::Real);
-        match kind {
-            MessageKind::Real => self.judge_real_message(event)?,
-            MessageKind::Doubtful => {
-                self.model.hear(event);
-                self.note_other_call(event.from);
-            }
-            MessageKind::PreVote(warning) => {
-                self.model.close(event);
-                self.note_other_call(if event.leaves { event.from } else { event.to });
-                warning.map_or(Ok(()), |warning| self.warn(*warning))?;
-            }
-        }
-        let Some(witness) = &mut self.witness else { return Ok(()) };
-        let may_be_no_vote = !is_real || self.model.is_request_of_follower(event);
-        let violations = witness.hear(event, may_be_no_vote);
-        violations.into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))
-    }
-
-    /// Checks the RequestVotes that `server` sent before it released its lock, when it was still unclear whether they
-    /// were pre-votes. `term` is the term that the server has published since, if any. A request with a higher term was
-    /// a pre-vote.
-    #[inline]
-    fn judge_postponed(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
-        if self.pre_votes.has_postponed() { self.judge_postponed_requests(server, term) } else { Ok(()) }
-    }
-
-    #[cold]
-    fn judge_postponed_requests(&mut self, server: ServerId, term: Option<Term>) -> Result<(), Finding> {
-        for request in self.pre_votes.take_postponed(server) {
-            match term.and_then(|term| self.pre_votes.unmask(&mut self.model, &request, term)) {
-                Some(warning) => {
-                    self.note_other_call(server);
-                    self.warn(warning)?;
-                }
-                None => self.judge_real_message(&request.message_event())?,
-            }
-        }
-        Ok(())
     }
 
     /// Passes a warning from outside the individual watchers, such as one about a pre-vote, to the run's log of
     /// findings. Returns it as an error if it has to end the run. Does nothing once the test has killed all servers.
     fn warn(&self, warning: Finding) -> Result<(), Finding> {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
-    }
-
-    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it.
-    fn judge_real_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        if let RaftMessage::AppendEntries(args) = event.payload
-            && !event.leaves
-            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
-        {
-            let log = &self.model.server(event.to).log;
-            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
-            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
-            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits || !self.model.is_intact());
-        }
-        self.model.hear(event);
-        self.liveness.hear(&self.model, event);
-        ask!(self, |watcher, model| watcher.hear(model, event));
-        if let Some(commit_index) = self.model.announces(event) {
-            self.model.commit(event.from, commit_index, event.at);
-        }
-        self.model.close(event);
-        Ok(())
     }
 
     /// Tells the watchers that a server takes part in an RPC that is not in the paper.
@@ -480,12 +420,6 @@ impl Watchers {
         Some(finding)
     }
 
-    /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
-    pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
-        ask!(self, |watcher, model| watcher.applies(model, server, id, moment));
-        Ok(())
-    }
-
     /// Tells the watchers that a service has passed its snapshot up to `index` to `server`.
     pub fn given_snapshot(&mut self, moment: Duration, server: ServerId, index: Index) {
         for_each_watcher!(self, |watcher| watcher.given_snapshot(&self.model, server, index, moment));
@@ -498,7 +432,7 @@ impl Watchers {
 
     /// Updates the model after a sync of a server's disk, and runs the watchers on it.
     pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
-        self.judge_postponed(server, None)?;
+        self.judge_unsaved_requests(server)?;
         self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);

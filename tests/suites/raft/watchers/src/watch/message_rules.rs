@@ -27,6 +27,10 @@ use testbed::check::{Code, Finding};
 pub(super) struct Senders;
 
 impl Watcher for Senders {
+    fn reads_view(&self) -> bool {
+        true
+    }
+
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         roles(model, event)?;
         own_log(model, event)?;
@@ -39,6 +43,10 @@ impl Watcher for Senders {
 pub(super) struct Replies;
 
 impl Watcher for Replies {
+    fn reads_view(&self) -> bool {
+        true
+    }
+
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         logs(model, event)
     }

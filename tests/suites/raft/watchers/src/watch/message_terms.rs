@@ -63,7 +63,7 @@ impl ServerTerms {
     /// Those that arrived more than `late` ago still oblige it to adopt their terms.
     fn has_leader(&mut self, moment: Duration, late: Duration) {
         self.heed(moment, late);
-        self.leader = Some(moment);
+        self.leader = self.leader.max(Some(moment));
         self.candidates.clear();
     }
 
@@ -104,6 +104,10 @@ fn late(model: &ClusterModel) -> Duration {
 }
 
 impl Watcher for Terms {
+    fn reads_view(&self) -> bool {
+        true
+    }
+
     /// Resets the record of a server's terms when it starts. It may forget the terms that it only received, since it
     /// may not have saved them, but not those that it has sent. It may also ignore candidates for a while, as lease
     /// reads require: it may have heard from a leader just before the crash.

@@ -12,6 +12,7 @@
 //! |---|---|---|
 //! | `cluster_model.rs`, `server_model.rs`, `saved_state_estimate.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
 //! | `dispatch.rs`, `watcher.rs` | | how each event reaches the watchers, and in which order |
+//! | `deferred_events.rs` | | which checks wait until a server's critical section has ended |
 //! | `pre_vote_detection.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
 //! | `configuration_tracker.rs` | | the configuration by which each server has to count |
 //! | `state_change_locations.rs` | | the source lines that have changed each server's state |
@@ -74,6 +75,7 @@ mod commit_durability;
 mod commit_rules;
 mod configuration_tracker;
 mod coverage;
+mod deferred_events;
 mod dispatch;
 mod election_history;
 mod election_safety;

@@ -23,7 +23,9 @@ use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 use super::AboutEntry;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
-use super::{ClusterModel, Log, MessageEvent, OnDisk, RaftMessage, RequestSummary, Server, ViewDiff, of_term};
+use super::{
+    ClusterModel, Log, MessageEvent, OnDisk, PendingRequest, RaftMessage, RequestSummary, Server, ViewDiff, of_term,
+};
 use testbed::check::{Code, Finding};
 
 /// The watcher that checks that each server has saved what its messages vouch for, and still has it after a restart.
@@ -44,6 +46,9 @@ struct Notes {
     /// True if the server crashed while a leader's request may have been changing its disk, by a truncation or a
     /// snapshot. Entries that it had acknowledged may then rightly be missing after the restart.
     was_asked: bool,
+    /// An entry that the server acknowledged during a critical section, while neither its disk nor its last view had it.
+    /// The finding is reported if that section has appended the entry. Otherwise `message_rules.rs` names the cause.
+    unsaved: Option<(EntryId, Finding)>,
 }
 
 /// A term, vote, entry or snapshot that a server has claimed to have in a message, and must therefore still have after
@@ -101,6 +106,7 @@ impl Watcher for Persisted {
     fn begin_life(&mut self, model: &ClusterModel, server: ServerId, _moment: Duration) {
         let model = model.server(server);
         let notes = self.notes.or_default(server);
+        notes.unsaved = None;
         // If the server published nothing before this restart, what was known before still holds.
         let was_asked = notes.was_asked && model.last_view.is_none();
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
@@ -150,7 +156,10 @@ impl Watcher for Persisted {
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
             self.removed(view.server, first, &model.server(view.server).log);
         }
-        Ok(())
+        match &self.notes.or_default(view.server).unsaved {
+            Some((id, finding)) if model.server(view.server).log.contains(*id) => Err(finding.clone()),
+            _ => Ok(()),
+        }
     }
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
@@ -159,14 +168,25 @@ impl Watcher for Persisted {
         }
         let server = model.server(event.from);
         for promise in Promise::made_by(model, event) {
+            let is_unpublished = server.is_stale
+                && matches!(promise, Promise::Entry(_))
+                && model.open(event.from, event.call).is_some_and(|open| open.had_last.is_none());
+            if !is_unpublished && is_excused(model, event, promise) {
+                continue;
+            }
             // If the server has synced since its last view, the contents of its disk are not known
             // here: the message was sent before the end of the critical section that saved them.
             if server.last_view.is_some()
                 && !server.is_synced
-                && !is_excused(model, event, promise)
                 && let Some(knows) = lacks(&server.disk, &server.log, promise)
             {
-                return Err(would_know(event, promise, &knows, "nothing was synced since that changed"));
+                let finding = would_know(event, promise, &knows, "nothing was synced since that changed");
+                match promise {
+                    Promise::Entry(id) if is_unpublished => {
+                        self.notes.or_default(event.from).unsaved = Some((id, finding))
+                    }
+                    _ => return Err(finding),
+                }
             }
             self.note(event, promise);
         }
@@ -229,7 +249,12 @@ fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
 pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise: Promise) -> bool {
     let server = model.server(event.from);
     let Some(open) = model.open(event.from, event.call) else { return false };
+    let is_of_later_leader = |other: &PendingRequest| {
+        other.asked.term() > open.asked.term() && !matches!(other.asked, RequestSummary::Vote { .. })
+    };
     match promise {
+        // The current critical section may have removed the entry.
+        Promise::Entry(_) if server.is_stale && server.open.iter().any(is_of_later_leader) => true,
         // If it was never true, another rule judges that.
         Promise::Entry(id) => open.had_last.is_none_or(|view| view <= server.disk.view && !server.log.contains(id)),
         Promise::Snapshot(_) => open.was_committed, // It is ignored.

@@ -4,18 +4,16 @@
 //! a real request would report votes that nobody has given. So the sender is warned, and the call counts as one that is
 //! not in the paper.
 //!
-//! A request that leaves during a critical section may be real: that section may begin the candidacy. The watchers hear
-//! of such a request when the section is over, or else before its sender syncs or crashes.
+//! A stale view cannot tell the two kinds apart: the current critical section may begin the candidacy, or grant the vote.
+//! Such a message is classified again at the next view (`deferred_events.rs`).
 //!
 //! A thread may also send its pre-vote late, when its server has gone on. Then only the reply tells the two kinds apart.
 //! That benefit of the doubt is for programs that have sent a certain pre-vote in this run.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use raft_interface::{RequestVoteArgs, RoleName, ServerId, Term};
+use raft_interface::RoleName;
 
-use super::state_change_locations::Section;
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage};
 use testbed::check::{Code, Finding};
 
@@ -23,19 +21,7 @@ use testbed::check::{Code, Finding};
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
     calls: BTreeSet<u64>,
-    postponed: Vec<Request>,
-}
-
-/// A RequestVote that was sent and may be a pre-vote.
-#[derive(Debug)]
-pub(super) struct Request {
-    at: Duration,
-    call: u64,
-    from: ServerId,
-    to: ServerId,
-    args: RequestVoteArgs,
-    /// The source location at which the sending thread last took a lock. A warning about this request points there.
-    section: Section,
+    doubtful: BTreeSet<u64>,
 }
 
 /// Whether a message belongs to a real election or to a pre-vote.
@@ -43,8 +29,7 @@ pub(super) struct Request {
 pub(super) enum MessageKind {
     /// The message is an ordinary Raft message, not part of a pre-vote.
     Real,
-    /// It is not known yet whether this RequestVote is real or a pre-vote, because its sender holds its lock and may be
-    /// starting an election. The sender's next published state, or the reply, will tell.
+    /// The message looks like part of a pre-vote, but its sender's view is stale.
     Doubtful,
     /// The message is a pre-vote request or its reply. The field holds a warning for a request whose sender is
     /// certainly not a candidate.
@@ -53,7 +38,9 @@ pub(super) enum MessageKind {
 
 impl PreVotes {
     pub(super) fn classify(&mut self, model: &mut ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
-        if self.calls.contains(&event.call) {
+        // A reply may have shown that the call is a pre-vote. Its deferred request still gets its warning.
+        let is_new_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));
+        if self.calls.contains(&event.call) && !is_new_request {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
             let is_shown = |view: LastView| (view.term, view.voted_for) == (event.term(), Some(event.to));
             let is_vote = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted);
@@ -65,26 +52,27 @@ impl PreVotes {
             return MessageKind::Real;
         };
         let is_pre_vote = match event.payload {
-            RaftMessage::RequestVote(args) if own < args.term => {
-                let MessageEvent { at, call, from, to, .. } = *event;
-                let request = Request { at, call, from, to, args: args.clone(), section: labsim::sync::last_section() };
-                match labsim::watch::is_lock_held_on(model.group.node(from)) {
-                    // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
-                    Some(false) if !sender.is_synced => {
-                        return MessageKind::PreVote(self.unmask(model, &request, own).map(Box::new));
-                    }
-                    Some(true) if has_sent_some => return MessageKind::Doubtful,
-                    Some(true) if !sender.is_synced && !sender.is_down => {
-                        self.postponed.push(request);
-                        return MessageKind::Doubtful;
-                    }
-                    _ => false,
+            RaftMessage::RequestVote(args) if own < args.term && sender.is_stale => {
+                if sender.is_synced && !has_sent_some {
+                    return MessageKind::Real;
                 }
+                self.doubtful.insert(event.call);
+                true
             }
-            RaftMessage::RequestVote(args) => has_sent_some && !sender.was(RoleName::Candidate, args.term),
-            RaftMessage::Vote(reply)
-                if has_sent_some || self.postponed.iter().any(|request| request.call == event.call) =>
-            {
+            // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
+            RaftMessage::RequestVote(args) if own < args.term && sender.is_synced => false,
+            RaftMessage::RequestVote(args) if own < args.term => {
+                self.calls.insert(event.call);
+                model.has_pre_votes = true;
+                let warning = Finding::of(Code::VoteRequestWithoutCandidacy, event.from, event.at).peer(event.to);
+                let warning = warning.term(own).actual(args.term).expected(own).evidence([event.at]);
+                return MessageKind::PreVote(Some(Box::new(warning)));
+            }
+            RaftMessage::RequestVote(args) => {
+                self.end_doubt(event.call);
+                has_sent_some && !sender.was(RoleName::Candidate, args.term)
+            }
+            RaftMessage::Vote(reply) if has_sent_some || self.doubtful.contains(&event.call) => {
                 let asked = model.asked(event.call).map_or(reply.term, |asked| asked.term());
                 let has_not_voted = own < asked || own == asked && voted_for != Some(event.to);
                 // A refusal promises nothing, and may be that of a pre-vote as well.
@@ -95,37 +83,15 @@ impl PreVotes {
         if !is_pre_vote {
             return MessageKind::Real;
         }
+        if sender.is_stale {
+            return MessageKind::Doubtful;
+        }
         self.calls.insert(event.call);
         MessageKind::PreVote(None)
     }
 
-    /// Returns true if some RequestVote has not been passed to the watchers yet, because it is still unclear whether it
-    /// is a pre-vote.
-    pub(super) fn has_postponed(&self) -> bool {
-        !self.postponed.is_empty()
-    }
-
-    /// Removes and returns the RequestVotes of a server that were held back from the watchers.
-    pub(super) fn take_postponed(&mut self, server: ServerId) -> Vec<Request> {
-        self.postponed.extract_if(.., |request| request.from == server).collect()
-    }
-
-    /// Classifies `request` as a pre-vote, and returns a warning about it, if its term is above `own`, the sender's
-    /// published term. The sender must not be holding its lock, since it could then be starting a real election.
-    pub(super) fn unmask(&mut self, model: &mut ClusterModel, request: &Request, own: Term) -> Option<Finding> {
-        let Request { at, call, from, to, ref args, section } = *request;
-        (own < args.term).then(|| {
-            self.calls.insert(call);
-            model.has_pre_votes = true;
-            let finding = Finding::of(Code::VoteRequestWithoutCandidacy, from, at).peer(to).term(own);
-            finding.actual(args.term).expected(own).place(section).evidence([at])
-        })
-    }
-}
-
-impl Request {
-    pub(super) fn message_event(&self) -> MessageEvent<'_> {
-        let Self { at, call, from, to, ref args, .. } = *self;
-        MessageEvent { at, call, from, to, leaves: true, payload: RaftMessage::RequestVote(args), own: args }
+    /// Notes that the request of `call` no longer waits to be classified.
+    pub(super) fn end_doubt(&mut self, call: u64) {
+        self.doubtful.remove(&call);
     }
 }

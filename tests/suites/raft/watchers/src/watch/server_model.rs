@@ -34,6 +34,8 @@ pub struct Server {
     /// True if the server has written and synced its disk since it last published its state. The disk may then already
     /// hold changes of the current critical section that the watchers have not seen yet.
     pub is_synced: bool,
+    /// True if the server sent its last message during a critical section, and has published no view since.
+    pub(super) is_stale: bool,
     /// True if the server's last disk sync included a write that shortened a file.
     pub has_trimmed: bool,
     /// The order of the server's disk writes, relative to its syncs and its published views.

@@ -1,5 +1,7 @@
 //! Tests all watchers together: which findings are only warnings, and that checking stays correct after one.
 
+mod stale_views;
+
 use std::sync::Arc;
 
 use labsim::node::Node;

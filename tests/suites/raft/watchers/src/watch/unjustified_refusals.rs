@@ -126,6 +126,10 @@ impl Refuses {
 }
 
 impl Watcher for Refusals {
+    fn reads_view(&self) -> bool {
+        true
+    }
+
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         self.servers.insert(server, Refuses { heard: moment, ..Refuses::default() });
     }

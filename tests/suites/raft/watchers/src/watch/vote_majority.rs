@@ -82,9 +82,7 @@ impl Watcher for Quorum {
         {
             self.late.insert(event.from, (args.term, BTreeSet::new()));
         }
-        if let Some(vote) = model.vote(event) {
-            self.votes.entry(vote).or_default().insert(event.from);
-        }
+        self.count(model, event);
         if !event.is_a_leaders() {
             return Ok(());
         }
@@ -94,6 +92,13 @@ impl Watcher for Quorum {
 }
 
 impl Quorum {
+    /// Counts the vote in a leaving message, if it contains one.
+    pub(super) fn count(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+        if let Some(vote) = model.vote(event) {
+            self.votes.entry(vote).or_default().insert(event.from);
+        }
+    }
+
     /// Counts the late votes whose threads have now taken their candidate's lock, and forgets those of past elections.
     fn note_view(&mut self, view: &View) {
         self.doubtful.retain_mut(|DoubtfulVote { election, voter, at, receipt }| {

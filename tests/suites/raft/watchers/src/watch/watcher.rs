@@ -67,6 +67,12 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
+    /// Returns true if [`hear`](Self::hear) compares a leaving message with its sender's view. It is then called only when
+    /// that view is current, which may be after the message has arrived.
+    fn reads_view(&self) -> bool {
+        false
+    }
+
     /// Called when a Raft message leaves its sender, and again when it arrives.
     fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Finding> {
         Ok(())
@@ -88,6 +94,7 @@ pub(crate) trait Watcher: Debug + Send {
     fn given_snapshot(&mut self, _model: &ClusterModel, _server: ServerId, _index: Index, _moment: Duration) {}
 
     /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
+    /// If the server has not published that commit yet, the call waits for its next view.
     fn applies(
         &mut self,
         _model: &ClusterModel,

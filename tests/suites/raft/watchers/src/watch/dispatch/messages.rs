@@ -1,0 +1,167 @@
+//! Passes messages and applied commands to the watchers, immediately or when the view of their server is current.
+//!
+//! `deferred_events.rs` explains why some checks have to wait.
+
+use std::time::Duration;
+
+use raft_interface::{EntryId, Index, ServerId};
+
+use super::{Watchers, admit, fatal_finding};
+use crate::watch::deferred_events::{DeferredEvent, SentMessage};
+use crate::watch::pre_vote_detection::MessageKind;
+use crate::watch::watcher::{Watcher, for_each_watcher};
+use crate::watch::{MessageEvent, RaftMessage};
+use testbed::check::Finding;
+
+impl Watchers {
+    /// Checks a message that is sent or delivered. Pre-vote messages are recognized and kept from the watchers.
+    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        self.end_startup(if event.leaves { event.from } else { event.to })?;
+        let was_stale = event.leaves && self.model.server(event.from).is_stale;
+        let is_stale = event.leaves && self.model.update_staleness(event.from);
+        if was_stale && !is_stale {
+            // The section has ended without a view. It may have held another lock, such as the service's.
+            self.judge_deferred(event.from)?;
+        }
+        let kind = self.pre_votes.classify(&mut self.model, event);
+        let is_real = matches!(kind, MessageKind::Real);
+        match kind {
+            MessageKind::Real if is_stale => {
+                self.judge_real_message(event, true, None)?;
+                self.defer(event.from, DeferredEvent::Sent(SentMessage::new(event, false)));
+            }
+            MessageKind::Real => self.judge_real_message(event, false, None)?,
+            MessageKind::Doubtful => {
+                self.model.hear(event);
+                // The candidate may win before the voter's next view. Counting a vote can only excuse a server.
+                if let Some(watchers) = &mut self.watchers {
+                    watchers.quorum.count(&self.model, event);
+                }
+                self.note_other_call(event.from);
+                self.defer(event.from, DeferredEvent::Sent(SentMessage::new(event, true)));
+            }
+            MessageKind::PreVote(warning) => self.note_pre_vote(event, warning.map(|warning| *warning))?,
+        }
+        let Some(witness) = &mut self.witness else { return Ok(()) };
+        let may_be_no_vote = !is_real || self.model.is_request_of_follower(event);
+        let violations = witness.hear(event, may_be_no_vote);
+        violations.into_iter().try_for_each(|finding| admit(self.log.as_ref(), &self.model, finding))
+    }
+
+    /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
+    pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
+        // A committed entry never changes, so any view that shows the commit is current enough.
+        if self.model.server(server).last_view.is_some_and(|view| view.commit_index < id.index) {
+            self.defer(server, DeferredEvent::Applied(id, moment));
+        } else {
+            ask!(self, |watcher, model| watcher.applies(model, server, id, moment));
+        }
+        Ok(())
+    }
+
+    fn defer(&mut self, server: ServerId, event: DeferredEvent) {
+        self.deferred[server.0 as usize].push(event);
+    }
+
+    /// Checks the events that were waiting until the view of `server` is current.
+    #[inline]
+    pub(super) fn judge_deferred(&mut self, server: ServerId) -> Result<(), Finding> {
+        let events = &mut self.deferred[server.0 as usize];
+        if events.is_empty() {
+            return Ok(());
+        }
+        std::mem::take(events).iter().try_for_each(|event| self.judge_deferred_event(server, event))
+    }
+
+    #[cold]
+    fn judge_deferred_event(&mut self, server: ServerId, deferred: &DeferredEvent) -> Result<(), Finding> {
+        match deferred {
+            DeferredEvent::Applied(id, at) => ask!(self, |watcher, model| watcher.applies(model, server, *id, *at)),
+            DeferredEvent::Sent(sent) if sent.may_be_pre_vote => {
+                let event = &sent.event();
+                match self.pre_votes.classify(&mut self.model, event) {
+                    MessageKind::PreVote(warning) => self.note_pre_vote(event, warning.map(|it| sent.locate(*it)))?,
+                    MessageKind::Real | MessageKind::Doubtful => self.judge_real_message(event, false, Some(sent))?,
+                }
+            }
+            DeferredEvent::Sent(sent) => {
+                let event = &sent.event();
+                ask!(self, |watcher, model| match watcher.reads_view() {
+                    true => watcher.hear(model, event).map_err(|finding| sent.locate(finding)),
+                    false => Ok(()),
+                });
+                self.model.close(event);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the possible pre-votes of `server` against its disk, which is about to be synced or to crash. A pre-vote
+    /// needs no sync, so they count as real unless the program is known to send pre-votes.
+    pub(super) fn judge_unsaved_requests(&mut self, server: ServerId) -> Result<(), Finding> {
+        let mut events = std::mem::take(&mut self.deferred[server.0 as usize]);
+        for deferred in &mut events {
+            if let DeferredEvent::Sent(sent) = deferred
+                && matches!(sent.event().payload, RaftMessage::RequestVote(_))
+                && !self.model.has_pre_votes
+                && std::mem::take(&mut sent.may_be_pre_vote)
+            {
+                self.pre_votes.end_doubt(sent.event().call);
+                self.judge_real_message(&sent.event(), true, Some(sent))?;
+            }
+        }
+        self.deferred[server.0 as usize] = events;
+        Ok(())
+    }
+
+    fn note_pre_vote(&mut self, event: &MessageEvent<'_>, warning: Option<Finding>) -> Result<(), Finding> {
+        self.model.close(event);
+        self.note_other_call(if event.leaves { event.from } else { event.to });
+        warning.map_or(Ok(()), |warning| self.warn(warning))
+    }
+
+    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it. If its sender's view
+    /// `is_stale`, the watchers that read views are skipped. `earlier` is the message's copy if it left earlier.
+    fn judge_real_message(
+        &mut self,
+        event: &MessageEvent<'_>,
+        is_stale: bool,
+        earlier: Option<&SentMessage>,
+    ) -> Result<(), Finding> {
+        self.count_full_batch(event);
+        self.model.hear(event);
+        self.liveness.hear(&self.model, event);
+        ask!(self, |watcher, model| match is_stale && watcher.reads_view() {
+            true => Ok(()),
+            false => watcher.hear(model, event).map_err(|finding| locate(earlier, finding)),
+        });
+        if let Some(commit_index) = self.model.announces(event) {
+            self.model.commit(event.from, commit_index, event.at);
+        }
+        // The request stays open for a stale server, because it explains the changes in the next view.
+        if !is_stale {
+            self.model.close(event);
+        }
+        Ok(())
+    }
+
+    fn count_full_batch(&mut self, event: &MessageEvent<'_>) {
+        if let RaftMessage::AppendEntries(args) = event.payload
+            && !event.leaves
+            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
+        {
+            let log = &self.model.server(event.to).log;
+            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
+            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
+            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits || !self.model.is_intact());
+        }
+    }
+}
+
+#[cold]
+fn locate(earlier: Option<&SentMessage>, finding: Finding) -> Finding {
+    match earlier {
+        Some(sent) => sent.locate(finding),
+        None => finding,
+    }
+}
