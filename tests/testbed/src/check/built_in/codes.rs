@@ -497,4 +497,6 @@ codes! {
         "a `View` has an impossible value: {subject}";
     MajorityWithoutLeader = "majority-without-leader", Some(Rule::NoLeader), Warning, Liveness,
         "a majority elects nobody while a fault lasts";
+    SnapshotRepeated = "snapshot-repeated", Some(Rule::ApplyOrder), Warning, Safety,
+        "{node}'s service receives a snapshot up to index {index}[ at {at}]|, and |has already applied exactly those entries";
 }

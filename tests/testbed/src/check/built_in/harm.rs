@@ -31,11 +31,9 @@ impl Harm {
             _ if finding.rests_on_view => None,
             Code::TwoLeaders => Some(Self::TwoLeaders),
             Code::CommandsAppliedDiffer | Code::IndexReused => Some(Self::ReplacedCommand),
-            Code::CommittedCommandLost | Code::SnapshotDiffers => Some(Self::LostCommand),
+            Code::CommittedCommandLost | Code::SnapshotDiffers | Code::SnapshotBehindService => Some(Self::LostCommand),
             // The finding has a detail if the skipped entry is a leader's own, such as a no-op, which no client misses.
             Code::ApplyOutOfOrder if finding.detail.is_empty() => Some(Self::LostCommand),
-            // A snapshot of the state that the service already has takes nothing back.
-            Code::SnapshotBehindService if finding.index < finding.expected => Some(Self::LostCommand),
             Code::NotLinearizable | Code::ExecutedTwice | Code::MinorityAnswers => Some(Self::WrongAnswer),
             Code::WrongAnswer | Code::RefusedPutTookEffect | Code::TwoHolders => Some(Self::WrongAnswer),
             _ => None,

@@ -10,7 +10,7 @@ use raft_interface::{ApplyMsg, Bytes, EntryId, Index, ServerId};
 
 use super::observer::ServerEvent;
 use super::{RaftGroup, Service, Shared};
-use crate::check::{Code, Finding};
+use crate::check::{Class, Code, Finding};
 use crate::events;
 use crate::harness::server_id;
 use crate::student::{Server, Start, Unstarted, student};
@@ -183,7 +183,10 @@ impl RaftGroup {
             && !is_killed
         {
             let finding = self.shared.watchers.lock().at_applier(me, finding);
-            self.end_in_any_case(finding);
+            match finding.class() {
+                Class::Warning => self.report(finding),
+                _ => self.end_in_any_case(finding),
+            }
         }
         self.shared.observer.show(&event);
         // Without an offset, a leader's snapshot hardly ever ends between a follower's snapshot and its applied index.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raft_interface::{Bytes, Index, ServerId};
 
-use super::{FindingLog, at};
+use super::at;
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
 
@@ -116,15 +116,24 @@ impl Applies {
     }
 
     /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
-    /// forward, and that the snapshot holds the commands applied up to there.
+    /// forward, and that the snapshot holds the commands applied up to there. A snapshot that changes nothing is
+    /// a warning.
     pub fn install(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
         let last = self.last(server);
         let is_its_own = self.restored.remove(&server) && index == last;
-        if index <= last && !is_its_own {
-            let finding = Finding::of(Code::SnapshotBehindService, server, moment).index(index).expected(last);
-            let Some(log) = FindingLog::installed() else { return Err(finding) };
-            log.admit(finding)?;
+        let finding = |code| Finding::of(code, server, moment).index(index).expected(last);
+        if index < last {
+            return Err(finding(Code::SnapshotBehindService));
         }
+        // A server that has never saved a snapshot may deliver an empty one.
+        if index > 0 || !data.is_empty() {
+            self.check_snapshot(moment, server, index, data)?;
+        }
+        self.last[slot(server)] = index;
+        if index == last && !is_its_own { Err(finding(Code::SnapshotRepeated)) } else { Ok(()) }
+    }
+
+    fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
         let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
             return wrong("is none that a service wrote".to_owned());
@@ -142,7 +151,6 @@ impl Applies {
         if commands.len() > self.agreed.len() {
             return wrong(format!("has more than the {} commands that anybody applied", self.agreed.len()));
         }
-        self.last[slot(server)] = index;
         Ok(())
     }
 
@@ -293,5 +301,14 @@ mod tests {
         assert_eq!(take(3, &longer), (Some("SnapshotMatches"), 0), "nobody has applied index 3");
         let mut applies = applied();
         assert_eq!(rule(applies.snapshot(Duration::ZERO, A, 2, &snapshot)), Some("ApplyOrder"), "it has applied that");
+    }
+
+    #[test]
+    fn a_snapshot_that_changes_nothing_is_a_warning_2d() {
+        let snapshot = applied().write_snapshot(A);
+        let code =
+            |server, index, data: &[u8]| applied().install(Duration::ZERO, server, index, data).unwrap_err().code;
+        assert_eq!([code(A, 2, &snapshot), code(B, 0, b"")], [Code::SnapshotRepeated; 2]);
+        assert_eq!(code(A, 2, b""), Code::SnapshotDiffers);
     }
 }
