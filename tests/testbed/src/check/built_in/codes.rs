@@ -499,4 +499,6 @@ codes! {
         "a majority elects nobody while a fault lasts";
     SnapshotRepeated = "snapshot-repeated", Some(Rule::ApplyOrder), Warning, Safety,
         "{node}'s service receives a snapshot up to index {index}[ at {at}]|, and |has already applied exactly those entries";
+    TimeoutNotRedrawn = "timeout-not-redrawn", Some(Rule::Candidates1), Warning, Liveness,
+        "{node} always waits {actual} ms between two elections|, and |the other servers also keep their timeouts";
 }

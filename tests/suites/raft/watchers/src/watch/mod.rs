@@ -47,6 +47,7 @@
 //! | `slow_backtracking.rs` | a leader goes back by one entry for each refusal | Economy |
 //! | `ignored_snapshots.rs` | a server keeps the entries of its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
+//! | `fixed_timeouts.rs` | each server keeps its first election timeout | Candidates.1 |
 //! | `state_machine_safety.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `applied_terms.rs` | a service receives a command with another term than the log has | AllServers.1 |
 //! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
@@ -81,6 +82,7 @@ mod election_history;
 mod election_safety;
 mod election_timeout;
 mod findings;
+mod fixed_timeouts;
 mod heartbeats;
 mod ignored_snapshots;
 mod late_replies;

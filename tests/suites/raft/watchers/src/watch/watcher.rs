@@ -14,9 +14,9 @@ use raft_interface::{EntryId, Index, ServerId, Settings, View};
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
-    commit_durability, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index, membership,
-    message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking, term_and_index_regression,
-    unjustified_refusals,
+    commit_durability, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index,
+    membership, message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking,
+    term_and_index_regression, unjustified_refusals,
 };
 use testbed::check::Finding;
 
@@ -159,6 +159,7 @@ all_watchers! {
     send_deadline: SendDeadline where judges_time,
     terms: Terms where judges_time,
     election_timeout: ElectionTimeout where judges_time,
+    fixed_timeouts: fixed_timeouts::FixedTimeouts where judges_time,
     timers: overdue_elections::Timers where judges_time,
     apply_progress: ApplyProgress where judges_time,
     batch_limit: batch_limit::BatchLimit where is_intact,
