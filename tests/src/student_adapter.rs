@@ -12,7 +12,9 @@ use labsim::channel;
 use labsim::watch;
 
 use grading::raft_interface as known;
-use grading::student::{Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted};
+use grading::student::{
+    Applied, Clerk, Contents, Listener, STUDENTS, Server, Start, Student, Unstarted, VoteRequester,
+};
 
 use crate::raft_calls::{raft_settings, started};
 
@@ -65,6 +67,10 @@ impl Student for Own {
             listener(seen, owner, &view);
             buffers = (view.changed, view.progress);
         });
+    }
+
+    fn vote_requester(&self, template: &dyn Message) -> Option<Arc<dyn VoteRequester>> {
+        Some(Arc::new(EncodedVoteRequest(labrpc::encode(template.downcast_ref::<raft::RequestVoteArgs>()?))))
     }
 
     fn read(&self, message: &dyn Message) -> Option<Contents> {
@@ -196,6 +202,20 @@ fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProg
         changed,
         progress,
         election_deadline: view.election_deadline,
+    }
+}
+
+#[derive(Debug)]
+struct EncodedVoteRequest(Vec<u8>);
+
+impl VoteRequester for EncodedVoteRequest {
+    fn is_granted(&self, end: &ClientEnd, request: &known::RequestVoteArgs) -> bool {
+        let Ok(mut args) = labrpc::decode::<raft::RequestVoteArgs>(&self.0) else { return false };
+        args.term = request.term;
+        args.candidate = raft::ServerId(request.candidate.0);
+        args.last.term = request.last.term;
+        args.last.index = request.last.index;
+        end.call("RequestVote", &args).is_ok_and(|reply: raft::RequestVoteReply| reply.granted)
     }
 }
 

@@ -12,7 +12,7 @@ use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::bank::{
-    self, Assertions, Bug, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield, block_line,
+    self, Assertions, Bug, Edit, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield, block_line,
     block_seeds, first_finding, run_block,
 };
 
@@ -43,6 +43,9 @@ pub(crate) struct Bugs {
     /// Keep the solution's own assertions, which a student's Raft does not have
     #[arg(long)]
     assertions: bool,
+    /// Turn off the view that the solution publishes, so that only messages and disks reveal the bug
+    #[arg(long)]
+    no_view: bool,
     /// Also shrink each failed run to a minimal one, and replay that 100 times to check that it fails reliably
     #[arg(long)]
     shrink: bool,
@@ -65,7 +68,11 @@ pub(crate) struct Bugs {
 impl Bugs {
     pub(crate) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let root = workspace()?;
-        let bank = if self.hard { bank::load_hard(&root)? } else { bank::load(&root)? };
+        let mut bank = if self.hard { bank::load_hard(&root)? } else { bank::load(&root)? };
+        if self.no_view {
+            let edits = Edit::parse(include_str!("../../../suites/raft/bugs/no-view.edit"), 1)?;
+            bank.iter_mut().for_each(|bug| bug.edits.extend_from_slice(&edits));
+        }
         let bugs = self.choose(&bank)?;
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);

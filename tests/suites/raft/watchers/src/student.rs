@@ -58,8 +58,21 @@ pub trait Student: Sync {
     /// Converts a network message to one of Raft's requests or replies. Returns `None` for any other message.
     fn read(&self, message: &dyn Message) -> Option<Contents>;
 
+    /// Returns a sender of RequestVotes in the program's own type. It copies any additional fields from `template`.
+    #[doc(hidden)]
+    fn vote_requester(&self, _template: &dyn Message) -> Option<Arc<dyn VoteRequester>> {
+        None
+    }
+
     /// Returns the list of the source files that this program was built from, as `tests/build` writes it.
     fn sources(&self) -> &'static str;
+}
+
+/// Asks a server under test for its vote.
+#[doc(hidden)]
+pub trait VoteRequester: std::fmt::Debug + Send + Sync {
+    /// Returns true if the server at `end` grants the request.
+    fn is_granted(&self, end: &ClientEnd, request: &RequestVoteArgs) -> bool;
 }
 
 /// The arguments of a server's constructor.

@@ -501,4 +501,10 @@ codes! {
         "{node}'s service receives a snapshot up to index {index}[ at {at}]|, and |has already applied exactly those entries";
     TimeoutNotRedrawn = "timeout-not-redrawn", Some(Rule::Candidates1), Warning, Liveness,
         "{node} always waits {actual} ms between two elections|, and |the other servers also keep their timeouts";
+    RestartVotesAgain = "restart-votes-again", Some(Rule::OneVotePerTerm), Safety, PromisedBeforePersisted,
+        "{node} voted for S{expected} in term {term}[ at {since}]|; |restarted from its disk[ as it is at {at}], it would also vote for {peer}";
+    RestartVotesForShorterLog = "restart-votes-for-shorter-log", Some(Rule::LeaderCompleteness), Safety, PromisedBeforePersisted,
+        "{node} {subject} entry {index} of term {expected}[ at {since}]|; |restarted from its disk[ as it is at {at}], it would vote for a candidate that lacks this entry";
+    CommitUnjustified = "commit-unjustified", Some(Rule::Leaders4), Safety, Safety,
+        "{node} treats index {index} as committed[ at {at}]|, and |no leader has replicated an entry of its own term to a majority at or after that index";
 }

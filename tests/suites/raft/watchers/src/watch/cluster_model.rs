@@ -57,6 +57,8 @@ pub struct ClusterModel {
     /// The call numbers of the InstallSnapshot RPCs whose receiver replied without having the snapshot on disk, because
     /// it declined it or installs it later. Such a reply does not count as an acknowledgement.
     unstored: BTreeSet<u64>,
+    /// True once any server has published a view.
+    pub(super) has_views: bool,
     /// True once the run has gone on past a safety violation.
     pub(super) has_violation: AtomicBool,
 }
@@ -110,6 +112,11 @@ impl ClusterModel {
     /// were legal, and are not asked after a violation.
     pub(super) fn is_intact(&self) -> bool {
         !self.has_violation.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if the checks for a Raft that publishes no views apply.
+    pub(super) fn lacks_views(&self) -> bool {
+        !self.has_views && self.is_intact()
     }
 
     /// Returns what is known about one server: its last published state, its log, its disk and its unanswered requests.
@@ -222,11 +229,10 @@ impl ClusterModel {
     /// Notes that `sender` sends a message now, and returns true if its last view may be out of date. On OS threads that
     /// is always possible, because their locks are not tracked.
     pub(super) fn update_staleness(&mut self, sender: ServerId) -> bool {
+        let is_locked = self.has_views && labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
         let server = &mut self.servers[sender.0 as usize];
-        if server.last_view.is_none() {
-            return false;
-        }
-        server.is_stale |= labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
+        // A server that crashed in a critical section has a current view only after its restart.
+        server.is_stale = is_locked || server.is_stale && (server.is_down || server.last_view.is_none());
         server.is_stale
     }
 
@@ -329,6 +335,7 @@ impl ClusterModel {
 
     /// Updates the model with a server's newly published state, and returns how it differs from the previous one.
     pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
+        self.has_views = true;
         let model = &mut self.servers[view.server.0 as usize];
         let (before, base_before) = (model.last_view, model.log.base);
         if before.is_none() {

@@ -536,8 +536,7 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
     if model.excuses.cover(&finding) {
         return Ok(());
     }
-    let has_views = model.servers().any(|(_, server)| server.views > 0 || server.disk.view > 0);
-    let mut finding = finding.located().seen_from_outside(!has_views);
+    let mut finding = finding.located().seen_from_outside(!model.has_views);
     finding.group.clone_from(&model.group.name);
     let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
     log.admit(finding)?;

@@ -21,6 +21,7 @@
 //! | `view_repair.rs` | a view has a value that no server can have | |
 //! | `startup_views.rs` | | which view of a starting server is the first that counts |
 //! | `outside_witness.rs` | messages alone show a violation, in a run that goes on past violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
+//! | `without_views/` | a Raft without views contradicts its earlier messages, or would after a restart | AppendEntries.2, RequestVote.2, Leaders.4, InstallSnapshot.7, OneVotePerTerm, Figure3.LeaderCompleteness |
 //! | `findings.rs` | | how a finding names an entry |
 //! | `threads.rs` | | which threads of a Raft wait until they are woken |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
@@ -126,6 +127,7 @@ mod unjustified_refusals;
 mod view_repair;
 mod vote_majority;
 pub(crate) mod watcher;
+mod without_views;
 
 use std::time::Duration;
 

@@ -57,7 +57,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// The limit on simulator steps for a server started from a disk copy to publish its first view.
 const STEPS_MAX: u64 = 200_000;
 /// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
-const RESTORE_TIME: Duration = Duration::from_millis(20);
+pub(super) const RESTORE_TIME: Duration = Duration::from_millis(20);
 
 /// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
 #[derive(Debug, Default)]
@@ -246,6 +246,11 @@ fn can_compare(live: &Server) -> bool {
     live.last_view.is_some() && !is_asked_to_store(live)
 }
 
+/// Returns the limits of a simulation that restarts a copy of a server.
+pub(super) fn trial_config() -> Config {
+    Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) }.time_limit(PATIENCE)
+}
+
 /// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.
 fn start(
     servers: usize,
@@ -257,8 +262,7 @@ fn start(
     let has_past = super::has_past(&image);
     let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
     let views = Arc::clone(&shown);
-    let limits = Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) };
-    let outcome = simulate(limits.time_limit(PATIENCE), move || {
+    let outcome = simulate(trial_config(), move || {
         labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
         let nodes: Vec<Node> = (0..servers).map(|server| Node::new(format!("S{server}"))).collect();
         let (network, node) = (Network::new(), nodes[me.0 as usize]);

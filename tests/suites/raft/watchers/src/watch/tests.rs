@@ -1,6 +1,7 @@
 //! Tests all watchers together: which findings are only warnings, and that checking stays correct after one.
 
 mod stale_views;
+mod without_views;
 
 use std::sync::Arc;
 

@@ -16,7 +16,7 @@ use super::{
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
     commit_durability, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index,
     membership, message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking,
-    term_and_index_regression, unjustified_refusals,
+    term_and_index_regression, unjustified_refusals, without_views,
 };
 use testbed::check::Finding;
 
@@ -148,6 +148,8 @@ all_watchers! {
     restored_log: restored_log::RestoredLog where is_intact,
     recovery_check: RecoveryCheck where is_intact,
     log_matching: LogMatching where is_intact,
+    deliveries: without_views::Deliveries where lacks_views,
+    promises: without_views::Promises where lacks_views,
     leader_completeness: leader_completeness::LeaderCompleteness,
     match_index: match_index::MatchIndex where is_intact,
     committed: Committed where is_intact,
@@ -171,6 +173,7 @@ impl AllWatchers {
     pub(super) fn new(servers: usize, settings: Settings) -> Self {
         Self {
             recovery_check: RecoveryCheck::new(servers, settings, labsim::seed().unwrap_or_default()),
+            promises: without_views::Promises::new(settings),
             batch_limit: batch_limit::BatchLimit(settings.batch_entries),
             ..Self::default()
         }

@@ -1,0 +1,137 @@
+//! Checks that a server's votes respect its earlier vote and the entries that it has acknowledged, even after a restart.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use raft_interface::{EntryId, ServerId, Settings, Term};
+
+use super::vote_probe::{Obligations, probe};
+use crate::student::{VoteRequester, student};
+use crate::watch::server_map::ServerMap;
+use crate::watch::watcher::Watcher;
+use crate::watch::{AboutEntry, ClusterModel, MessageEvent, RaftMessage, RequestSummary, of_term};
+use testbed::check::{Code, Finding};
+
+/// The watcher that tracks what each server has promised in its replies.
+#[derive(Debug, Default)]
+pub(in crate::watch) struct Promises {
+    settings: Settings,
+    obligations: ServerMap<Obligations>,
+    /// For each server, the highest term of a leader whose request has reached it.
+    leader_terms: ServerMap<Term>,
+    occurrences: BTreeMap<Occasion, u64>,
+    requester: Option<Arc<dyn VoteRequester>>,
+    /// True once a restarted copy has failed. `recovery_check.rs` reports such failures.
+    cannot_probe: bool,
+}
+
+/// A kind of event after which a disk is probed. Each kind is sampled separately, so that rare kinds are not missed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Occasion {
+    Vote,
+    Acknowledgement,
+    /// The first acknowledgement to a leader, which may have replaced entries.
+    FirstAcknowledgement,
+    /// A rejection of an AppendEntries whose `prev` the server has acknowledged.
+    Contradiction,
+    Sync,
+    SyncAfterSnapshot,
+}
+
+impl Occasion {
+    /// Returns true if the `count`th occurrence in a run is probed. A probe costs about as much as twenty calls.
+    fn is_sampled(self, count: u64) -> bool {
+        let is_rare = matches!(self, Self::Contradiction | Self::SyncAfterSnapshot);
+        count.is_power_of_two() || is_rare && count < 16
+    }
+}
+
+impl Watcher for Promises {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves {
+            self.note_arrival(event);
+            return Ok(());
+        }
+        let Some(open) = model.open(event.from, event.call) else { return Ok(()) };
+        let own = self.obligations.or_default(event.from);
+        // Handlers overlap, so a promise binds only the requests that arrive after it.
+        let binding = own.entry.filter(|(_, since)| *since < open.since);
+        let is_of_last_leader = self.leader_terms.get(event.from) == Some(&open.asked.term());
+        let occasion = match (event.payload, open.asked) {
+            (RaftMessage::Vote(reply), RequestSummary::Vote { term, last, .. }) if reply.granted => {
+                if let Some((entry, since)) = binding.filter(|(entry, _)| last < *entry) {
+                    let finding = Finding::of(Code::VoteForShorterLog, event.from, event.at).peer(event.to).term(term);
+                    let acknowledged = format!("at least the acknowledged entry {}", of_term(entry));
+                    return Err(finding.seen_entry(last).subject(acknowledged).evidence([since, event.at]));
+                }
+                // A vote in a term that already has its leader decides nothing.
+                if model.leader_of(term).is_some() {
+                    return Ok(());
+                }
+                own.vote = Some((term, event.to, event.at));
+                Occasion::Vote
+            }
+            (RaftMessage::Appended(reply), RequestSummary::Append { prev, last, .. }) if is_of_last_leader => {
+                if reply.success && last > own.entry.map_or(EntryId::default(), |(entry, _)| entry) {
+                    let earlier = own.entry.replace((last, event.at));
+                    if earlier.is_some() { Occasion::Acknowledgement } else { Occasion::FirstAcknowledgement }
+                } else if !reply.success && binding.is_some_and(|(entry, _)| prev <= entry) {
+                    Occasion::Contradiction
+                } else {
+                    return Ok(());
+                }
+            }
+            _ => return Ok(()),
+        };
+        self.sample(model, event.from, occasion)
+    }
+
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, _moment: Duration) -> Result<(), Finding> {
+        let Obligations { entry, snapshot, .. } = *self.obligations.or_default(server);
+        let occasion = if snapshot > entry { Occasion::SyncAfterSnapshot } else { Occasion::Sync };
+        self.sample(model, server, occasion)
+    }
+
+    /// An RPC that is not in the paper may carry a later leader's snapshot, which can replace the log.
+    fn other_call(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
+        self.obligations.or_default(server).entry = None;
+    }
+}
+
+impl Promises {
+    pub(in crate::watch) fn new(settings: Settings) -> Self {
+        Self { settings, ..Self::default() }
+    }
+
+    fn note_arrival(&mut self, event: &MessageEvent<'_>) {
+        let own = self.obligations.or_default(event.to);
+        let leader_term = self.leader_terms.or_default(event.to);
+        if event.is_a_leaders() && event.term() > *leader_term {
+            // A later leader may replace acknowledged entries.
+            *leader_term = event.term();
+            own.entry = None;
+        }
+        match event.payload {
+            RaftMessage::InstallSnapshot(args) => own.snapshot = own.snapshot.max(Some((args.last_included, event.at))),
+            RaftMessage::RequestVote(_) if self.requester.is_none() => {
+                self.requester = student().vote_requester(event.own)
+            }
+            _ => {}
+        }
+    }
+
+    fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> Result<(), Finding> {
+        if model.is_volatile || model.has_changes() || self.cannot_probe || !labsim::is_simulated() {
+            return Ok(());
+        }
+        let own = self.obligations.or_default(server);
+        own.vote.take_if(|(term, candidate, _)| model.has_lost(*term, *candidate));
+        let count = self.occurrences.entry(occasion).or_default();
+        *count += 1;
+        let Some(requester) = self.requester.clone().filter(|_| occasion.is_sampled(*count)) else { return Ok(()) };
+        let verdict = probe(model, server, self.settings, requester, *own);
+        self.cannot_probe = verdict.is_none();
+        verdict.unwrap_or(Ok(()))
+    }
+}
