@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use super::lab_command::solution;
 use super::scenario_steps::{Played, ms, with_leader};
 
 /// Returns the times at which the only stall of a run begins and ends.
@@ -50,4 +51,33 @@ fn drawn_stalls_reach_the_threads_of_raft_and_of_a_service() {
         let stalls = run.all(&json!({"kind": "stall"}));
         assert!(stalls.iter().any(|stall| stall["place"].to_string().starts_with(folder)), "{folder}");
     }
+}
+
+#[test]
+fn a_stall_that_has_ended_excuses_nobody() {
+    let lab = solution();
+    for end in ["give A a command", "crash all for 1ms"] {
+        let stall = "stall a thread of all named AppendEntries until its log changes for 20s";
+        let start = format!("wait for a leader as A\n{stall}\nwait 200ms\n{end}\nwait 1s");
+        // The leader no longer receives replies, but its heartbeats prevent an election.
+        lab.write("a.scenario", format!("{start}\nwait for a leader as B\ncut to B\nexpect a leader"));
+        let run = lab.run("run a.scenario --seed 0 --json");
+        assert_eq!(run.json()[0]["code"], "no-leader", "{end}: {run}");
+    }
+}
+
+#[test]
+fn a_misspelled_thread_name_gets_a_note_with_the_real_names() {
+    let lab = solution();
+    let output = |name: &str| {
+        lab.write(
+            "a.scenario",
+            format!("wait for a leader as A\nstall a thread of A named {name}\ngive A a command\nwait 1s"),
+        );
+        let run = lab.run("run a.scenario --seed 0").exits(0);
+        run.stdout + &run.stderr
+    };
+    let misspelled = output("strat");
+    assert!(misspelled.contains("no thread named `strat`") && misspelled.contains(" start"), "{misspelled}");
+    assert!(!output("start").contains("no thread named"));
 }

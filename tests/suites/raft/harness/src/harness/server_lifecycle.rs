@@ -30,6 +30,9 @@ impl Program for Shared {
         // This comes first: a thread of that node that crashes it never returns.
         self.watchers.lock().crashes(server_id(server));
         self.end_pause(server);
+        if self.thread_stalls.lock().forget(server) {
+            self.excuse_timing(server);
+        }
         crash();
         drop(raft);
     }

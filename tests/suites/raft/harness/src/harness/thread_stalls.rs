@@ -4,6 +4,7 @@
 //! sections apart by their thread's name and by the order in which it first sees them. So a new line in the program, such
 //! as a `println!`, does not change which threads stall.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
 
 use course_config::layout;
@@ -34,6 +35,10 @@ pub(super) struct ThreadStalls {
     is_installed: bool,
     orders: Vec<Order>,
     stalled: Vec<StalledThread>,
+    /// The thread names that orders have selected, and whether such a thread has stalled.
+    wanted_names: BTreeMap<String, bool>,
+    /// The names of the threads that were seen during those orders.
+    seen_names: BTreeSet<String>,
 }
 
 struct Order {
@@ -79,6 +84,11 @@ impl RaftGroup {
     pub(crate) fn stall_threads(&self, server: usize, stall: &ThreadStall, owner: u64) {
         let life = self.node(server).life(); // This may switch threads, so it comes before the lock.
         let mut stalls = self.shared.thread_stalls.lock();
+        if let Threads::Named(name) = &stall.threads {
+            stalls.wanted_names.entry(name.clone()).or_default();
+            let waiting = labsim::watch::waiting_thread_infos(self.node(server).id());
+            stalls.seen_names.extend(waiting.iter().map(|thread| first_word(&thread.name).to_owned()));
+        }
         stalls.orders.push(Order {
             server,
             life,
@@ -126,6 +136,9 @@ impl RaftGroup {
         stalls
             .orders
             .retain(|order| !order.is_done && now < order.end && self.node(order.server).is_in_life(order.life));
+        if !stalls.wanted_names.is_empty() {
+            stalls.seen_names.insert(first_word(unlock.thread).to_owned());
+        }
         let mut orders = stalls.orders.iter_mut().filter(|order| order.server == server);
         let (order, mut draws) = orders.find_map(|order| order.choose(unlock).map(|draws| (&*order, draws)))?;
         let mut end = order.end;
@@ -135,6 +148,9 @@ impl RaftGroup {
         }
         let awaited = order.until.and_then(|field| Some((field, self.value_of(server, field)?)));
         let lag = Duration::from_micros(one_of(&mut draws, &LAGS_US));
+        if let Some(has_stalled) = stalls.wanted_names.get_mut(first_word(unlock.thread)) {
+            *has_stalled = true;
+        }
         stalls.stalled.retain(|thread| now < thread.end);
         stalls.stalled.push(StalledThread { server, stall: unlock.stall, end, awaited, lag });
         drop(stalls);
@@ -143,11 +159,28 @@ impl RaftGroup {
     }
 
     fn end_awaited_stalls(&self) {
+        let mut servers = Vec::new();
         for thread in &mut self.shared.thread_stalls.lock().stalled {
             if thread.awaited.is_some_and(|(field, before)| self.value_of(thread.server, field) != Some(before)) {
                 thread.awaited = None;
                 thread.stall.end_within(thread.lag);
+                let end = labsim::elapsed() + thread.lag;
+                if end < thread.end {
+                    thread.end = end;
+                    servers.push(thread.server);
+                }
             }
+        }
+        servers.into_iter().for_each(|server| self.shared.excuse_timing(server));
+    }
+
+    /// Tells the author of a scenario file about each thread name for which nothing has stalled.
+    pub(crate) fn report_missed_stalls(&self) {
+        let stalls = self.shared.thread_stalls.lock();
+        let seen = Vec::from_iter(stalls.seen_names.iter().map(String::as_str)).join(", ");
+        let seen = if seen.is_empty() { "none" } else { &seen };
+        for (name, _) in stalls.wanted_names.iter().filter(|(_, has_stalled)| !**has_stalled) {
+            self.warn(format!("no thread named `{name}` released a lock, so none stalled; the threads were: {seen}"));
         }
     }
 
@@ -165,6 +198,13 @@ impl RaftGroup {
 }
 
 impl ThreadStalls {
+    /// Forgets the stalled threads of a server that crashes. Returns true if one of them was still stalled.
+    pub(super) fn forget(&mut self, server: usize) -> bool {
+        let was_stalled = labsim::elapsed() < self.end_of(server);
+        self.stalled.retain(|thread| thread.server != server);
+        was_stalled
+    }
+
     /// Returns the time by which all threads of `server` that have stalled so far go on.
     pub(super) fn end_of(&self, server: usize) -> Duration {
         self.stalled.iter().filter(|thread| thread.server == server).map(|thread| thread.end).max().unwrap_or_default()
@@ -174,8 +214,7 @@ impl ThreadStalls {
 impl Order {
     /// Decides whether the thread of `unlock` stalls. If it does, returns the random numbers for that stall.
     fn choose(&mut self, unlock: &Unlock<'_>) -> Option<Stream> {
-        let first_word = unlock.thread.split(' ').next().unwrap_or_default();
-        let is_other = matches!(&self.threads, Threads::Named(name) if name != first_word);
+        let is_other = matches!(&self.threads, Threads::Named(name) if name != first_word(unlock.thread));
         if is_other || layout::is_given(unlock.section.file()) {
             return None;
         }
@@ -205,6 +244,10 @@ impl Order {
         self.sections.push(Section { thread: unlock.thread.to_owned(), place: unlock.section, visits: 1 });
         (position, 1)
     }
+}
+
+fn first_word(thread: &str) -> &str {
+    thread.split(' ').next().unwrap_or_default()
 }
 
 fn one_of(draws: &mut Stream, choices: &[u64]) -> u64 {

@@ -53,7 +53,10 @@ impl RaftGroup {
 
     /// Resumes a server, its stalled threads and its service, and gives its clock the true rate.
     pub(crate) fn thaw(&self, server: usize) {
-        *self.shared.stalled_until[server].lock() = Duration::ZERO;
+        let stalled_until = std::mem::take(&mut *self.shared.stalled_until[server].lock());
+        if labsim::elapsed() < stalled_until {
+            self.shared.excuse_timing(server);
+        }
         self.end_thread_stalls(server);
         self.resume(server);
         self.node(server).set_clock_rate(0);

@@ -170,6 +170,7 @@ impl Injector {
 
     /// Tells the author of a scenario file about each line whose moment has never come.
     pub(super) fn report_missed_moments(&self, lab: &Lab) {
+        lab.report_missed_stalls();
         self.with_script(|state| {
             state.armed.clear();
             let methods: BTreeSet<&str> = state.counts.keys().map(|(_, _, method)| *method).collect();
