@@ -248,7 +248,11 @@ fn action(words: &mut Words<'_>) -> Result<Action, String> {
     // A server may have the name `Thread`.
     if verb == "stall"
         && !words.clone().take("thread for")
-        && let Some(threads) = words.one_of(&[("thread", Threads::Next), ("some threads", Threads::Drawn)])
+        && let Some(threads) = words.one_of(&[
+            ("thread", Threads::Next),
+            ("some threads", Threads::Drawn),
+            ("some sections", Threads::AtDrawnSections),
+        ])
     {
         return thread_stall(words, threads).map(Action::StallThreads);
     }

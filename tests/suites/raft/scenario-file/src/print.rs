@@ -159,6 +159,7 @@ impl Display for ThreadStall {
             Threads::Next => write!(f, "stall a thread of {server}"),
             Threads::Named(name) => write!(f, "stall a thread of {server} named {name}"),
             Threads::Drawn => write!(f, "stall some threads of {server}"),
+            Threads::AtDrawnSections => write!(f, "stall some sections of {server}"),
         }?;
         until.iter().try_for_each(|field| write!(f, " until its {} changes", StateField::WORDS[*field as usize].0))?;
         write!(f, " for {}", Time(*duration))

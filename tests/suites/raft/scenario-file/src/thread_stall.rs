@@ -38,6 +38,8 @@ pub enum Threads {
     Named(String),
     /// The seed chooses the threads, and the critical sections after which they stall.
     Drawn,
+    /// The seed chooses critical sections, and threads stall briefly each time they leave one of them.
+    AtDrawnSections,
 }
 
 /// A part of a server's state.

@@ -24,6 +24,10 @@ pub(crate) const START_THREAD: &str = "start";
 /// The probability that a drawn order stalls a thread when it first sees the thread's critical section. It falls with the
 /// square of the visits, so that a rare section stalls about as often as the section of a loop.
 const FIRST_VISIT_CHANCE: f64 = 0.3;
+/// The probability that an order for drawn sections selects a critical section, however often or rarely that runs.
+const SECTION_CHANCE: f64 = 0.3;
+/// How long a thread stalls at each visit of such a section.
+const SECTION_STALL: Duration = Duration::from_millis(60);
 /// How long a thread may stay after the awaited change, in microseconds. The threads of the change then race with it or not.
 const LAGS_US: [u64; 4] = [0, 0, 1_000, 30_000];
 /// The limits for a thread that a drawn order stalls without an awaited change, in milliseconds.
@@ -146,6 +150,9 @@ impl RaftGroup {
             let most = Duration::from_millis(one_of(&mut draws, &DRAWN_MS_MAX));
             end = end.min(now + draws.between(Duration::ZERO..most));
         }
+        if order.threads == Threads::AtDrawnSections {
+            end = end.min(now + SECTION_STALL);
+        }
         let awaited = order.until.and_then(|field| Some((field, self.value_of(server, field)?)));
         let lag = Duration::from_micros(one_of(&mut draws, &LAGS_US));
         if let Some(has_stalled) = stalls.wanted_names.get_mut(first_word(unlock.thread)) {
@@ -221,13 +228,20 @@ impl Order {
         let (position, visits) = self.count_visit(unlock);
         let name = unlock.thread.bytes().fold(self.server as u64, |hash, byte| hash.wrapping_mul(31) ^ u64::from(byte));
         let number = name << 32 | position << 20 | visits;
-        let mut draws = Stream::new(labsim::seed().unwrap_or_default(), "stalls", self.owner, number);
-        if self.threads != Threads::Drawn {
-            self.is_done = true;
-            return Some(draws);
-        }
+        let seed = labsim::seed().unwrap_or_default();
+        let mut draws = Stream::new(seed, "stalls", self.owner, number);
         let text = || format!("S{}'s thread `{}` stalls after {}", self.server, unlock.thread, unlock.section);
-        let is_drawn = draws.chance(FIRST_VISIT_CHANCE / (visits * visits) as f64);
+        let is_drawn = match self.threads {
+            Threads::Drawn => draws.chance(FIRST_VISIT_CHANCE / (visits * visits) as f64),
+            // All servers draw the same sections, so that a correct copy of the state does not hide the damage.
+            Threads::AtDrawnSections => {
+                Stream::new(seed, first_word(unlock.thread), self.owner, position).chance(SECTION_CHANCE)
+            }
+            _ => {
+                self.is_done = true;
+                return Some(draws);
+            }
+        };
         (is_drawn && decision::keeps(Name(Kind::Fault, self.owner, number), text)).then_some(draws)
     }
 

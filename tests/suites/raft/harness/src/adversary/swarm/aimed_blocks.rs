@@ -3,6 +3,7 @@
 //! | block | the kind of mistake |
 //! |---|---|
 //! | stall | a thread reads in one critical section, and acts in the next as if nothing had changed |
+//! | sections | the same, in a critical section that runs rarely or rarely has work to do |
 //! | links | a server takes what it can reach for what the others can reach |
 //! | interruption | a save, a snapshot or a call takes several steps, and the program expects no fault between them |
 
@@ -30,6 +31,30 @@ impl Generator {
             self.rng.one_of(&kinds)(self);
             self.end_block();
         }
+    }
+
+    /// Adds a block that stalls some critical sections at every visit while commands arrive, and then restarts the
+    /// servers from what they have saved, or replaces the leader.
+    pub(super) fn section_block(&mut self) {
+        self.leaders = 0;
+        self.wait_for_leader();
+        self.act(Action::StallThreads(ThreadStall::new(Threads::AtDrawnSections, Target::All, None, STALL_TIME)));
+        // The stalls slow the cluster down, and a service needs many writes before it takes a snapshot.
+        let command = if self.has_service {
+            Action::Write(Some(Target::Leader))
+        } else {
+            Action::Give { to: Target::Leader, count: 1, bytes: None }
+        };
+        for _ in 0..if self.part.includes(Part::Logs) { self.rng.count(10, 18) } else { 0 } {
+            self.act(command.clone());
+            self.pause(40, 110);
+        }
+        if self.part.includes(Part::Persistence) {
+            self.act(Action::Crash(Target::All, None));
+        } else {
+            self.depose();
+        }
+        self.end_block();
     }
 
     /// Stalls threads, and then changes the state of their server.
