@@ -13,6 +13,7 @@
 //! | `world` | the [`Testbed`] with its [`Group`]s of servers: links, crashes, watchers and verdicts |
 //! | `clients`, `actor` | [`Clients`] whose calls are recorded, and nodes that do a test's jobs |
 //! | `fault_rule` | a [`FaultRule`], which loses, delays or duplicates chosen messages |
+//! | `races` | requests that arrive together, and threads that stall |
 //!
 //! Boundary: knows no program under test, and no particular test. Only the public enums [`Code`] and [`Rule`](check::Rule),
 //! whose variants have to stay, name the checks of particular labs.
@@ -31,6 +32,7 @@ mod fault_rule;
 pub mod finding_log;
 mod history;
 mod model;
+mod races;
 #[cfg(test)]
 mod tests;
 pub mod topology;

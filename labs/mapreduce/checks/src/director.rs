@@ -26,6 +26,8 @@ use crate::scenario::{Goal, Scenario};
 const GRACE: Duration = Duration::from_secs(2);
 /// The interval at which `done` is called, and at which the director looks after the workers.
 const TICK: Duration = Duration::from_millis(200);
+/// The longest time for which a request waits for other requests, and for which a thread stalls. The handout states it.
+const RACE_WINDOW: Duration = Duration::from_millis(50);
 /// A length that no run reaches, since one of the director's own limits comes first.
 pub(crate) const RUN_TIME_MAX: Duration =
     FAULTS_END.saturating_add(PAUSE_MAX).saturating_add(PATIENCE.saturating_mul(3));
@@ -41,6 +43,11 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
     scenario.faults.iter_mut().for_each(|fault| fault.number(&mut numbers));
     let goal = scenario.goal;
     let director = Director::start(testbed, scenario);
+    // These delays hide a worker that polls without a pause, so some runs omit them.
+    if testbed.chance(0.75) {
+        testbed.gather_requests(RACE_WINDOW);
+        testbed.stall_after_unlocks(RACE_WINDOW);
+    }
     director.wait_until(|ledger| ledger.done_at.is_some() || ledger.is_cut_short, Ledger::explain_endless_job);
     if goal < Goal::Exit {
         return;

@@ -59,7 +59,9 @@ impl Workload {
             Input { name: format!("in-{number}"), keys, map_time: Duration::ZERO }
         };
         let inputs = (0..inputs).map(input).collect();
-        Self { inputs, reduces, reduce_times: Vec::new(), value_suffix: "" }.taking(testbed, 10..1500)
+        // Tasks of equal length end together, so their reports race.
+        let range_ms = if testbed.chance(0.3) { 700..701 } else { 10..1500 };
+        Self { inputs, reduces, reduce_times: Vec::new(), value_suffix: "" }.taking(testbed, range_ms)
     }
 
     /// Draws the time of each task anew.

@@ -13,10 +13,6 @@ use testbed::Testbed;
 
 use crate::watcher::acceptor_of;
 
-/// Handlers begin at multiples of this interval. A handler takes microseconds, so two handlers would otherwise hardly
-/// ever run at once, and a race between them would go unnoticed.
-const HANDLER_INTERVAL_US: u64 = 2000;
-
 #[derive(Default)]
 pub(crate) struct Traps {
     /// The clerks whose next proposal gets stranded.
@@ -36,22 +32,18 @@ impl Traps {
         let shared = Arc::<Mutex<Self>>::default();
         let traps = Arc::clone(&shared);
         let weak = testbed.weak();
+        testbed.gather_requests(Duration::from_millis(2));
         testbed.network().observe(move |message| match message.moment {
             CallPhase::RequestLeaves => {
                 if let Some(testbed) = weak.get().filter(|_| traps.lock().loses(message)) {
                     testbed.network().divert(message.call, message.moment, Diversion::Lose);
                 }
             }
-            CallPhase::RequestArrives => {
-                let now = labsim::elapsed();
-                let next = Duration::from_micros((now.as_micros() as u64 + 1).next_multiple_of(HANDLER_INTERVAL_US));
-                labsim::record::quietly(|| labsim::thread::sleep(next - now));
-            }
             CallPhase::ReplyLeaves => {
                 let Some(listener) = traps.lock().next_reply.take() else { return };
                 let _ = listener.send(acceptor_of(message)); // The test may have stopped waiting.
             }
-            CallPhase::ReplyArrives => {}
+            CallPhase::RequestArrives | CallPhase::ReplyArrives => {}
         });
         shared
     }

@@ -13,9 +13,6 @@ use super::Client;
 /// The time that a message takes on a link without faults. So a client that never sleeps lets time pass too.
 const LATENCY: Range<Duration> = Duration::from_micros(500)..Duration::from_micros(501);
 
-/// The interval at which the server's handlers begin.
-const HANDLER_INTERVAL_US: u64 = 2000;
-
 /// The time by which the copy of a request follows the original. The handout promises that the original has been
 /// answered by then, since no clerk could otherwise trust the reply to its first try.
 const COPY_DELAY: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(800);
@@ -56,14 +53,6 @@ impl ClientFaults {
         let rules = [&mut self.current, &mut self.duplicates].into_iter().flatten();
         rules.filter(|rule| *rule.selector() == leg).find_map(|rule| rule.apply(message, || id))
     }
-}
-
-/// Lets the thread of a request that has arrived wait for the next multiple of an interval. A handler takes microseconds,
-/// so handlers would otherwise hardly ever overlap, and a race between them would go unnoticed.
-pub(super) fn gather_requests() {
-    let now = labsim::elapsed();
-    let next = Duration::from_micros((now.as_micros() as u64 + 1).next_multiple_of(HANDLER_INTERVAL_US));
-    labsim::record::quietly(|| labsim::thread::sleep(next - now));
 }
 
 impl Client {

@@ -80,9 +80,10 @@ impl SingleServer {
         let ledger = Arc::<Mutex<Ledger>>::default();
         let (weak, observed) = (testbed.weak(), Arc::clone(&ledger));
         testbed.network().set_long_delays(false);
+        testbed.gather_requests(Duration::from_millis(2));
         testbed.network().observe(move |message| {
             if message.moment == CallPhase::RequestArrives {
-                return faults::gather_requests();
+                return;
             }
             let Some(testbed) = weak.get() else { return };
             check_method(&testbed, message, &methods);
