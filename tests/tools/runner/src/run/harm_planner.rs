@@ -1,15 +1,17 @@
 //! Chooses the runs of a search for harm, and learns from their results which runs are worth their cost.
 //!
-//! Half of the budget goes to new seeds. Their *sources* are the test that has failed, the tests that draw their faults
+//! Two fifths of the budget go to new seeds. Their *sources* are the test that has failed, the tests that draw their faults
 //! from the seed, and each scenario of an adversary by itself. A source gets a larger share the more often its runs break
 //! a rule, and the nearer they come to harm.
 //!
-//! The other half repeats runs that have broken a rule, with added faults that are aimed at the violation. Each violation
+//! Another two fifths repeat runs that have broken a rule, with added faults that are aimed at the violation. Each violation
 //! is a *target*. Cheap runs are repeated more often, and so are violations that are near to harm.
+//!
+//! The last fifth goes to small scenarios that are generated for the class of a target's violation.
 
 use std::time::Duration;
 
-use grading::adversary::aimed_faults;
+use grading::adversary::{aimed_faults, aimed_scenario};
 use grading::check::{Class, Finding, Harm};
 use grading::suites::{LabTest, Part, Registry};
 
@@ -103,6 +105,8 @@ pub(super) struct HarmPlanner<'a> {
     sources: Vec<Source>,
     targets: Vec<Target>,
     aimed: Cost,
+    /// The cost of the generated scenarios, or `None` if the search may only use the test that has failed.
+    scenarios: Option<Cost>,
 }
 
 impl<'a> HarmPlanner<'a> {
@@ -127,16 +131,39 @@ impl<'a> HarmPlanner<'a> {
         }
         let sources = cases.into_iter().map(|case| Source { case, cost: Cost::default(), score: 0 }).collect();
         let targets = vec![Target { job: violating, violation: violation.clone(), steps: UNTRIED_STEPS, attempts: 0 }];
-        Self { registry, violating, seeds_after, sources, targets, aimed: Cost::default() }
+        // Scenarios run the program under test in the same way as the swarm tests.
+        let has_swarm = registry.all().filter(is_drawn).any(|test| test.generated_script(0).is_some());
+        let scenarios = has_swarm.then(Cost::default);
+        Self { registry, violating, seeds_after, sources, targets, aimed: Cost::default(), scenarios }
     }
 
     /// Chooses the next runs, for a program whose election timeout is at most `election_timeout`.
     pub(super) fn next_batch(&mut self, election_timeout: Duration) -> Vec<Job> {
-        let next = |_| {
-            let is_due = self.aimed.estimate(1) < self.sources.iter().map(|source| source.cost.estimate(0)).sum();
-            is_due.then(|| self.next_aimed(election_timeout)).flatten().unwrap_or_else(|| self.next_seed())
-        };
-        (0..BATCH_RUNS).map(next).collect()
+        (0..BATCH_RUNS).map(|_| self.next_job(election_timeout)).collect()
+    }
+
+    fn next_job(&mut self, election_timeout: Duration) -> Job {
+        let of_seeds: u64 = self.sources.iter().map(|source| source.cost.estimate(0)).sum();
+        if self.scenarios.as_ref().is_some_and(|cost| 2 * cost.estimate(1) < of_seeds)
+            && let Some(job) = self.next_scenario(election_timeout)
+        {
+            return job;
+        }
+        let is_due = self.aimed.estimate(1) < of_seeds;
+        is_due.then(|| self.next_aimed(election_timeout)).flatten().unwrap_or_else(|| self.next_seed())
+    }
+
+    /// Returns a run of a scenario for the next target in turn, or `None` if its part has no such scenarios.
+    fn next_scenario(&mut self, election_timeout: Duration) -> Option<Job> {
+        let cost = self.scenarios.as_mut()?;
+        let target = &self.targets[cost.chosen as usize % self.targets.len()];
+        let part = scenario_file::Part::named(target.job.case.test.part.name)?;
+        let seed = self.seeds_after.wrapping_add(cost.chosen);
+        let script = aimed_scenario(&target.violation, part, election_timeout, seed)?;
+        let path = scenario_of(&format!("{}-{seed}", part.name())).replace(".scenario", AIMED);
+        let file = ScenarioFile::new(self.registry, &path, &script.to_string()).ok()?;
+        cost.chosen += 1;
+        Some(Job { case: TestCase::of_file(file), seed, ..target.job })
     }
 
     fn next_seed(&mut self) -> Job {
@@ -165,7 +192,8 @@ impl<'a> HarmPlanner<'a> {
     /// Notes the result of a chosen run, which has cost `steps`.
     pub(super) fn learn(&mut self, run: &Run, steps: u64) {
         let Some(source) = self.sources.iter_mut().find(|source| is_same(source.case, run.job.case)) else {
-            return self.aimed.add(steps);
+            let is_scenario = run.job.case.file.is_some_and(|file| file.script.test.is_none());
+            return self.scenarios.as_mut().filter(|_| is_scenario).unwrap_or(&mut self.aimed).add(steps);
         };
         source.cost.add(steps);
         source.score += violations(run).map(weight).max().unwrap_or(0);

@@ -27,6 +27,7 @@
 //! Boundary: plays on a `Lab`. Knows its part only by the recipe.
 
 mod aimed_faults;
+mod aimed_scenarios;
 mod allowed;
 mod background_client;
 mod clients;
@@ -48,6 +49,7 @@ mod triggers;
 mod wake_up;
 
 pub use self::aimed_faults::aimed_faults;
+pub use self::aimed_scenarios::aimed_scenario;
 pub use self::allowed::Allowed;
 pub use self::background_client::Client;
 pub use self::fault_profile::FaultProfile;
