@@ -6,7 +6,7 @@
 //! | one habit | 95 % of the points of its parts, the findings of its header, and no other finding |
 //! | all compatible habits | 85 % of the points, and no safety violation |
 //! | each of these three | no failed run of a step of the handouts |
-//! | a mistake, with those habits | the finding of its header |
+//! | a mistake, with those habits | the finding of its header, and harm if the header says so |
 //! | a slip in the view | 70 % of the points, and no part that is limited for harm |
 //!
 //! `grade.rs` runs the program.
@@ -18,7 +18,7 @@ use ::tests::suites::handout_steps;
 
 use super::{Effect, Expectation, Grade, Grader, Habit, Program, Report};
 
-/// The total number of seeds after which `lab habits` stops running the adversary tests in search of a warning or
+/// The total number of seeds after which `lab habits` stops running the generated tests in search of a warning or
 /// failure that it expects but has not yet seen.
 const SEEDS_MAX: u64 = 40;
 /// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
@@ -38,6 +38,7 @@ pub struct Case<'a> {
     findings: &'a [Expectation],
     /// True if only the swarm tests of the lab parts are run. They need not show the expected findings.
     is_swarm: bool,
+    needs_harm: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,7 +59,15 @@ impl<'a> Case<'a> {
         let compatible: Vec<&str> = compatible.map(|habit| habit.name.as_str()).collect();
         let whole = |name, claim, habits| {
             let name = format!("{}-{name}", program.name);
-            Self { name, habits, parts: program.parts.to_vec(), claim, findings: &[], is_swarm: false }
+            Self {
+                name,
+                habits,
+                parts: program.parts.to_vec(),
+                claim,
+                findings: &[],
+                is_swarm: false,
+                needs_harm: false,
+            }
         };
         let single = |habit: &'a Habit| {
             let others = compatible.iter().copied().filter(|_| habit.effect == Effect::Mistake && habit.is_compatible);
@@ -73,6 +82,7 @@ impl<'a> Case<'a> {
                 },
                 findings: &habit.findings,
                 is_swarm: false,
+                needs_harm: habit.needs_harm,
             }
         };
         let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
@@ -85,10 +95,11 @@ impl<'a> Case<'a> {
     /// Restricts this case to the swarm tests, of all lab parts of `program`.
     pub fn restrict_to_swarm(&mut self, program: Program) {
         (self.parts, self.is_swarm) = (program.parts.to_vec(), true);
+        self.needs_harm = false;
     }
 
     /// Grades the program with this case's habits switched on, using `seeds` seeds or by default as many as grading
-    /// does. If `seeds` is given and an expected warning or failure has not appeared, the adversary tests try more
+    /// does. If `seeds` is given and an expected warning or failure has not appeared, the generated tests try more
     /// seeds to find it. Those runs do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         if self.is_swarm {
@@ -96,16 +107,21 @@ impl<'a> Case<'a> {
             let tests = Vec::from_iter(tests.iter().map(String::as_str));
             return grader.grade(&self.habits, &tests, seeds.map(|seeds| 0..seeds));
         }
+        if self.needs_harm {
+            return grader.grade_fully(&self.habits, &self.parts);
+        }
         let mut grade = grader.grade(&self.habits, &self.parts, seeds.map(|seeds| 0..seeds))?;
-        let adversaries: Vec<String> = self.parts.iter().map(|part| format!("adversary_{part}")).collect();
-        let adversaries: Vec<&str> = adversaries.iter().map(String::as_str).collect();
-        for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_AT_ONCE) {
-            if self.missing(&grade).next().is_none() {
-                break;
-            }
-            let further = first..SEEDS_MAX.min(first + SEEDS_AT_ONCE as u64);
-            for (report, run) in grader.grade(&self.habits, &adversaries, Some(further))?.reports {
-                grade.reports.entry(report).or_insert(run);
+        for kind in ["adversary", "swarm"] {
+            let tests = self.parts.iter().filter_map(|part| ::tests::suites::find(&format!("{kind}_{part}")));
+            let tests = Vec::from_iter(tests.map(|test| test.name));
+            for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_AT_ONCE) {
+                if tests.is_empty() || self.missing(&grade).next().is_none() {
+                    break;
+                }
+                let further = first..SEEDS_MAX.min(first + SEEDS_AT_ONCE as u64);
+                for (report, run) in grader.grade(&self.habits, &tests, Some(further))?.reports {
+                    grade.reports.entry(report).or_insert(run);
+                }
             }
         }
         Ok(grade)
@@ -161,6 +177,9 @@ impl<'a> Case<'a> {
         }
         if self.claim == Claim::Slip && !grade.limited.is_empty() {
             objections.push(format!("it is limited for harm in {}", grade.limited.join(", ")));
+        }
+        if self.needs_harm && grade.limited.is_empty() {
+            objections.push("its harm is not found".to_owned());
         }
         objections.extend(self.missing(grade).map(|Expectation { code, function, .. }| {
             format!("no run has reported {}", Report { code: *code, function: function.clone() })

@@ -87,11 +87,26 @@ impl Grader {
     /// Grades the program with the named `habits` switched on, by running `lab run` on the lab parts or tests in
     /// `parts`. If `seeds` is `None`, it uses the usual seeds of grading.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
+        // The cases are many, and few of them depend on a rare harm.
+        self.run(habits, parts, seeds, Weights::default().harm_search_steps / 10)
+    }
+
+    /// Grades the program with the course's seeds, and with the whole budget for the search for harm.
+    pub(super) fn grade_fully(&self, habits: &[&str], parts: &[&str]) -> Result<Grade, String> {
+        self.run(habits, parts, None, Weights::default().harm_search_steps)
+    }
+
+    fn run(
+        &self,
+        habits: &[&str],
+        parts: &[&str],
+        seeds: Option<Range<u64>>,
+        search_steps: u64,
+    ) -> Result<Grade, String> {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
         command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
-        // The cases are many, and none of them depends on a rare harm.
-        command.arg(format!("--search-steps={}", Weights::default().harm_search_steps / 10));
+        command.arg(format!("--search-steps={search_steps}"));
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
         let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
 

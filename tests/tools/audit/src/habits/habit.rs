@@ -15,7 +15,8 @@
 //!
 //! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
 //! marks a code that need not appear. The findings of a habit are warnings. But `maybe` may also name a failure that
-//! the habit truly causes in rare runs of the swarm tests; no other test may report it.
+//! the habit truly causes in rare runs of the swarm tests; no other test may report it. The list of a mistake may
+//! contain `harm`, which requires that a graded run limits its part.
 //!
 //! `Together` says whether the habit is graded with all others too: `yes`, or `no, since` and a reason.
 //! In the edits, `HABIT` is true if this habit is switched on.
@@ -54,6 +55,8 @@ pub struct Habit {
     /// The warnings or failures that the tests are expected to report when this habit or mistake is switched on. Each
     /// is either required or merely allowed.
     pub findings: Vec<Expectation>,
+    /// Whether grading has to find the harm of this mistake.
+    pub needs_harm: bool,
     /// Whether this habit or mistake is also tested in combination with the program's other habits.
     pub is_compatible: bool,
     /// Whether this is a harmless quirk, a bug or a slip in the view.
@@ -95,7 +98,8 @@ impl Habit {
         if parts.is_empty() || parts.iter().any(|part| !program.parts.contains(&part.as_str())) {
             return Err(format!("`Parts:` has to name some of {}", program.parts.join(" ")));
         }
-        let findings = findings.split(", ").filter(|finding| *finding != "none");
+        let needs_harm = findings.split(", ").any(|finding| finding == "harm");
+        let findings = findings.split(", ").filter(|finding| !["none", "harm"].contains(finding));
         let findings = findings.map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
         let class = if is_mistake { Class::Safety } else { Class::Warning };
         let is_rare_failure = |finding: &Expectation| !finding.is_required && finding.code.class() == Class::Failure;
@@ -110,7 +114,7 @@ impl Habit {
         if !is_compatible && !together.starts_with("no, since ") {
             return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
         }
-        Ok(Self { name: name.to_owned(), program, parts, findings, is_compatible, effect, edits })
+        Ok(Self { name: name.to_owned(), program, parts, findings, needs_harm, is_compatible, effect, edits })
     }
 }
 
