@@ -233,7 +233,7 @@ impl Order {
         let text = || format!("S{}'s thread `{}` stalls after {}", self.server, unlock.thread, unlock.section);
         let is_drawn = match self.threads {
             Threads::Drawn => draws.chance(FIRST_VISIT_CHANCE / (visits * visits) as f64),
-            // All servers draw the same sections, so that a correct copy of the state does not hide the damage.
+            // The draw ignores the server, so that a correct copy of the state rarely hides the damage.
             Threads::AtDrawnSections => {
                 Stream::new(seed, first_word(unlock.thread), self.owner, position).chance(SECTION_CHANCE)
             }

@@ -40,13 +40,14 @@ impl Generator {
         self.wait_for_leader();
         self.act(Action::StallThreads(ThreadStall::new(Threads::AtDrawnSections, Target::All, None, STALL_TIME)));
         // The stalls slow the cluster down, and a service needs many writes before it takes a snapshot.
-        let command = if self.has_service {
-            Action::Write(Some(Target::Leader))
-        } else {
-            Action::Give { to: Target::Leader, count: 1, bytes: None }
-        };
-        for _ in 0..if self.part.includes(Part::Logs) { self.rng.count(10, 18) } else { 0 } {
-            self.act(command.clone());
+        let commands = if self.part.includes(Part::Logs) { self.rng.count(10, 18) } else { 0 };
+        for number in 1..=commands {
+            self.act(match self.has_service {
+                // This write waits for its result, because each overlapping write can double the linearizability check.
+                true if number % 6 == 0 => Action::Write(None),
+                true => Action::Write(Some(Target::Leader)),
+                false => Action::Give { to: Target::Leader, count: 1, bytes: None },
+            });
             self.pause(40, 110);
         }
         if self.part.includes(Part::Persistence) {
