@@ -49,6 +49,9 @@ pub struct ClusterModel {
     /// For each log index from 1 on, which server first committed it, and when. The event being checked is not included
     /// yet.
     pub(super) commits: Vec<Commit>,
+    /// The highest commit index that a leader has sent before publishing its entry. A sole voter can append and commit in
+    /// one critical section. The commit is checked at that leader's next view.
+    pub(super) deferred_commit: Index,
     /// For each term, the first server that has sent a message as its leader.
     leaders: BTreeMap<Term, ServerId>,
     pub(super) members: Members,
@@ -285,7 +288,8 @@ impl ClusterModel {
     /// the first state after a start does not count, as it was committed earlier.
     pub fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
         let before = diff.before.map_or(view.base.index, |before| before.commit_index);
-        view.commit_index > before.max(self.highest_commit())
+        let is_told = view.role != RoleName::Leader && view.commit_index <= self.deferred_commit;
+        view.commit_index > before.max(self.highest_commit()) && !is_told
     }
 
     /// Records the entries that server `by` is the first to commit, once its commit index has passed all checks.
@@ -307,7 +311,8 @@ impl ClusterModel {
     pub fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
         let RaftMessage::AppendEntries(args) = event.payload else { return None };
         let last_view = self.server(event.from).last_view.filter(|last_view| last_view.leads(args.term))?;
-        let is_news = event.leaves && args.leader_commit > self.highest_commit().max(last_view.commit_index);
+        let known = self.highest_commit().max(last_view.commit_index).max(self.deferred_commit);
+        let is_news = event.leaves && args.leader_commit > known;
         is_news.then_some(args.leader_commit)
     }
 

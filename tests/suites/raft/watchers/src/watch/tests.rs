@@ -405,6 +405,7 @@ fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
                 is_released.recv().unwrap()
             });
             is_taken.recv().unwrap();
+            play.pass(1);
             let left = play.watchers.judge_message(&event);
             release.send(()).unwrap();
             let () = holder.join().unwrap();

@@ -131,6 +131,12 @@ impl Watchers {
         self.count_full_batch(event);
         self.model.hear(event);
         self.liveness.hear(&self.model, event);
+        if is_stale
+            && let Some(commit_index) = self.model.announces(event)
+            && commit_index > self.model.server(event.from).log.last().index
+        {
+            self.model.deferred_commit = commit_index;
+        }
         ask!(self, |watcher, model| match is_stale && watcher.reads_view() {
             true => Ok(()),
             false => watcher.hear(model, event).map_err(|finding| locate(earlier, finding)),

@@ -94,3 +94,16 @@ fn a_reply_may_leave_before_the_first_view_after_a_restart() {
     });
     assert_eq!(found, (vec![], None));
 }
+
+#[test]
+fn a_commit_of_an_unpublished_entry_is_checked_at_the_end_of_its_section() {
+    let (_, end) = play(|play| {
+        play.elect(vote(1)).unwrap();
+        let mut request = append(1, S0, id(0, 0), &[1]);
+        request.leader_commit = 1;
+        in_section(nodes()[0], || play.travel(7, S0, S1, RaftMessage::AppendEntries(&request))).unwrap();
+        play.show(view(S1, 1, &[1]).votes_for(S0).commits(1)).unwrap();
+        play.show(leader(&[1]).believes(&[(S1, 0), (S2, 0)]).commits(1))
+    });
+    assert_eq!(end, Some(Code::CommitWithoutMajority));
+}
