@@ -128,7 +128,7 @@ mod tests {
     use super::*;
     use crate::check::Harm;
 
-    /// A new check that is missing from the table would count a later panic as harm, on the word of a view.
+    /// A new check that is missing from the table would not tell the student that it relies on a view.
     #[test]
     fn only_the_known_violations_of_raft_need_no_view() {
         let needs_no_view = |finding: &Finding| Harm::is_needed_for(finding) && !finding.rests_on_view;
@@ -140,7 +140,9 @@ mod tests {
                 "applied-without-majority",
                 "entries-sent-differ",
                 "accepts-in-past-term",
-                "snapshot-behind-service",
+                "restart-votes-again",
+                "restart-votes-for-shorter-log",
+                "commit-unjustified",
             ]
         );
     }

@@ -44,16 +44,16 @@ impl Harm {
     ///
     /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang on any server is
     /// harm if the violation has certainly damaged the cluster's state. An unsaved term or a second vote has not: the
-    /// damage needs a crash or a second leader. A limit of the machine is never harm.
+    /// damage needs a crash or a second leader. Exceeding a resource limit is never harm.
     pub fn after(violation: &Finding, end: &Finding) -> Option<Self> {
         use Code::*;
         let stops = matches!(end.code, Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit);
         let is_of_tests = end.code == Panic && end.place.as_deref().is_some_and(layout::is_of_checks);
         let has_false_leader =
             matches!(violation.code, TooFewVotes | StaleVotesCounted | WrongMajority | LeaderWithoutQuorum);
-        let has_false_entries =
-            matches!(violation.code, EntriesSentDiffer | AcceptsInPastTerm | AppliedWithoutMajority);
-        let is_damaged = (has_false_leader || has_false_entries) && !violation.rests_on_view;
+        let has_false_entries = matches!(violation.code, EntriesSentDiffer | AcceptsInPastTerm | GapAccepted);
+        let has_false_commit = matches!(violation.code, AppliedWithoutMajority | CommitUnjustified);
+        let is_damaged = (has_false_leader || has_false_entries || has_false_commit) && !violation.rests_on_view;
         Self::of(end).or((stops && !is_of_tests && is_damaged).then_some(Self::StoppedServer))
     }
 

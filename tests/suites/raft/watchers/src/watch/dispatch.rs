@@ -389,6 +389,9 @@ impl Watchers {
     pub(super) fn note_other_call(&mut self, server: ServerId) {
         let moment = labsim::elapsed();
         for_each_watcher!(self, |watcher| watcher.other_call(&self.model, server, moment));
+        if let Some(witness) = &mut self.witness {
+            witness.other_call(server, moment);
+        }
     }
 
     /// Explains why the servers in `among` have made no progress from the time `since` on. `received` is the last index

@@ -1,7 +1,8 @@
 //! Judges a run that goes on past a violation from its messages alone.
 //!
 //! The other watchers mix views with messages, and most of them stop after a violation. The watchers here have a model
-//! of their own that never gets a view. So no slip in a view can cause their findings, or hide any but a second vote.
+//! of their own that never gets a view. So no slip in a view can cause their findings, or hide any that is not
+//! about a vote.
 
 use std::time::Duration;
 
@@ -9,7 +10,8 @@ use raft_interface::ServerId;
 
 use super::configuration_tracker::Members;
 use super::watcher::Watcher;
-use super::{ClusterModel, ElectionSafety, LogMatching, MessageEvent, OneVotePerTerm, Quorum};
+use super::without_views::Deliveries;
+use super::{ClusterModel, ElectionSafety, LogMatching, MessageEvent, OneVotePerTerm, Quorum, Terms};
 use testbed::check::{Class, Finding};
 
 /// The watchers that need only messages, with a model that knows only messages.
@@ -17,6 +19,8 @@ use testbed::check::{Class, Finding};
 pub(super) struct OutsideWitness {
     model: ClusterModel,
     votes: OneVotePerTerm,
+    terms: Terms,
+    deliveries: Deliveries,
     majorities: Quorum,
     entries: LogMatching,
     leaders: ElectionSafety,
@@ -30,6 +34,8 @@ impl OutsideWitness {
         Self {
             model,
             votes: OneVotePerTerm::default(),
+            terms: Terms::default(),
+            deliveries: Deliveries::default(),
             majorities: Quorum::default(),
             entries: LogMatching::default(),
             leaders: ElectionSafety::default(),
@@ -38,18 +44,24 @@ impl OutsideWitness {
 
     pub(super) fn begin_life(&mut self, server: ServerId, moment: Duration) {
         self.votes.begin_life(&self.model, server, moment);
+        self.terms.begin_life(&self.model, server, moment);
         self.model.begin_life(server);
+    }
+
+    pub(super) fn other_call(&mut self, server: ServerId, moment: Duration) {
+        self.deliveries.other_call(&self.model, server, moment);
     }
 
     /// Returns the safety violations that a message shows. Harm comes last, since it ends the run.
     ///
     /// `may_be_no_vote` is true if the views suggest that the message belongs to a pre-vote. That can only excuse a server:
-    /// the message still counts towards a majority, but is no second vote.
+    /// the message still counts towards a majority, but promises neither a vote nor a term.
     pub(super) fn hear(&mut self, event: &MessageEvent<'_>, may_be_no_vote: bool) -> Vec<Finding> {
         self.model.hear(event);
-        let watchers: [&mut dyn Watcher; 4] =
-            [&mut self.votes, &mut self.majorities, &mut self.entries, &mut self.leaders];
-        let asked = watchers.into_iter().skip(usize::from(may_be_no_vote));
+        let of_promises: [&mut dyn Watcher; 2] = [&mut self.votes, &mut self.terms];
+        let others: [&mut dyn Watcher; 4] =
+            [&mut self.deliveries, &mut self.majorities, &mut self.entries, &mut self.leaders];
+        let asked = of_promises.into_iter().filter(|_| !may_be_no_vote).chain(others);
         let findings = asked.filter_map(|watcher| watcher.hear(&self.model, event).err());
         let violations = findings.filter(|finding| finding.class() == Class::Safety);
         let violations = violations.map(|finding| finding.seen_from_outside(true)).collect();

@@ -50,3 +50,25 @@ fn a_commit_needs_an_entry_of_the_leaders_term_on_a_majority() {
         assert_eq!(end, expected, "{entries:?}");
     }
 }
+
+#[test]
+fn only_a_leaders_unknown_rpc_can_deliver_entries() {
+    for (caller, expected) in [(S0, None), (S1, Some(Code::GapAccepted))] {
+        let end = end_of(move |play| {
+            play.watchers.note_other_call(caller);
+            play.watchers.note_other_call(S2);
+            accept(play, S2, 1, id(1, 2), &[])
+        });
+        assert_eq!(end, expected);
+    }
+}
+
+#[test]
+fn a_panic_after_an_accepted_gap_is_harm_with_a_view_too() {
+    let (violations, _) = findings(Strictness::UntilHarm, |play| {
+        play.replicate()?;
+        accept(play, S2, 1, id(1, 2), &[])
+    });
+    let harm = |violation| testbed::check::Harm::after(violation, &Finding::new(Code::Panic));
+    assert!(violations.iter().find_map(harm).is_some(), "{violations:?}");
+}

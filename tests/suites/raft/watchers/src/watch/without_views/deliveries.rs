@@ -1,6 +1,6 @@
 //! Checks that nobody relies on a server having an entry that never reached it (AppendEntries.2 and Leaders.4).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, ServerId, Term};
@@ -19,15 +19,17 @@ pub(in crate::watch) struct Deliveries {
     snapshots: ServerMap<Index>,
     /// The highest index that any leader may have committed.
     committable: Index,
-    /// True once an AppendEntries was readable. A Raft may use its own message types.
-    has_seen_appends: bool,
+    /// The servers that have sent a readable AppendEntries. A Raft may use its own message types.
+    leaders: BTreeSet<ServerId>,
+    /// True once one of them has taken part in an RPC that is not in the paper, which may carry entries or a snapshot.
+    has_other_transfers: bool,
 }
 
 impl Watcher for Deliveries {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves => {
-                self.has_seen_appends = true;
+                self.leaders.insert(event.from);
                 return self.check_commit(model, event.from, args.leader_commit, event.at);
             }
             RaftMessage::AppendEntries(args) => {
@@ -47,9 +49,8 @@ impl Watcher for Deliveries {
         Ok(())
     }
 
-    /// An RPC that is not in the paper may carry a snapshot.
     fn other_call(&mut self, _model: &ClusterModel, server: ServerId, _moment: Duration) {
-        self.snapshots.insert(server, Index::MAX);
+        self.has_other_transfers |= self.leaders.contains(&server);
     }
 
     fn applies(&mut self, model: &ClusterModel, server: ServerId, id: EntryId, at: Duration) -> Result<(), Finding> {
@@ -77,7 +78,7 @@ impl Deliveries {
 
     fn check_commit(&self, model: &ClusterModel, server: ServerId, index: Index, at: Duration) -> Result<(), Finding> {
         // Without views, it is unknown which configuration a leader uses.
-        if index <= self.committable || !self.has_seen_appends || model.has_changes() {
+        if index <= self.committable || self.leaders.is_empty() || self.has_other_transfers || model.has_changes() {
             return Ok(());
         }
         Err(Finding::of(Code::CommitUnjustified, server, at).index(index).evidence([at]))
@@ -86,7 +87,7 @@ impl Deliveries {
     fn check_prev(&self, model: &ClusterModel, reply: &MessageEvent<'_>) -> Result<(), Finding> {
         let Some(RequestSummary::Append { term, prev, .. }) = model.asked(reply.call) else { return Ok(()) };
         let in_snapshot = self.snapshots.get(reply.from).copied().unwrap_or(0);
-        if prev.index <= in_snapshot.max(self.highest(model, reply.from, prev.term)) {
+        if self.has_other_transfers || prev.index <= in_snapshot.max(self.highest(model, reply.from, prev.term)) {
             return Ok(());
         }
         let finding = Finding::of(Code::GapAccepted, reply.from, reply.at).peer(reply.to).term(term).due_entry(prev);

@@ -22,8 +22,6 @@ pub(in crate::watch) struct Promises {
     leader_terms: ServerMap<Term>,
     occurrences: BTreeMap<Occasion, u64>,
     requester: Option<Arc<dyn VoteRequester>>,
-    /// True once a restarted copy has failed. `recovery_check.rs` reports such failures.
-    cannot_probe: bool,
 }
 
 /// A kind of event after which a disk is probed. Each kind is sampled separately, so that rare kinds are not missed.
@@ -122,7 +120,7 @@ impl Promises {
     }
 
     fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> Result<(), Finding> {
-        if model.is_volatile || model.has_changes() || self.cannot_probe || !labsim::is_simulated() {
+        if model.is_volatile || model.has_changes() || !labsim::is_simulated() {
             return Ok(());
         }
         let own = self.obligations.or_default(server);
@@ -130,8 +128,7 @@ impl Promises {
         let count = self.occurrences.entry(occasion).or_default();
         *count += 1;
         let Some(requester) = self.requester.clone().filter(|_| occasion.is_sampled(*count)) else { return Ok(()) };
-        let verdict = probe(model, server, self.settings, requester, *own);
-        self.cannot_probe = verdict.is_none();
-        verdict.unwrap_or(Ok(()))
+        // A copy that fails has not granted a vote.
+        probe(model, server, self.settings, requester, *own).unwrap_or(Ok(()))
     }
 }
