@@ -7,7 +7,7 @@ use raft_interface::ServerId;
 use super::failed_run::Event;
 use super::sentences::heard;
 use super::{FailedRun, Field, Step, Story, step};
-use crate::events::RaftEvent::{Boot, Deadline, Timer};
+use crate::events::RaftEvent::{Boot, Deadline, Send, Timer};
 use crate::events::event_descriptions::seconds;
 use crate::events::{Body, Message};
 use grading::check::Code;
@@ -136,4 +136,15 @@ fn setting(failed: &FailedRun<'_>, server: ServerId, event: Event<'_>) -> Step {
         format!("its election timer will ring at {} s", seconds(due))
     });
     step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
+}
+
+/// Explains a timeout that never changes, by the first vote request of each of the server's last elections.
+pub(super) fn repeated_elections(failed: &FailedRun<'_>) -> Option<Story> {
+    let events = failed.events_of(failed.server()?);
+    let mut requests = Vec::from_iter(events.filter_map(|event| match event.what {
+        Send(Message { body: Body::VoteRequest { .. }, term, .. }) => Some((term, event)),
+        _ => None,
+    }));
+    requests.dedup_by_key(|(term, _)| *term);
+    Some(failed.story(requests.iter().rev().take(SETTINGS_SHOWN + 1).map(|(_, event)| failed.described(event))))
 }

@@ -58,7 +58,9 @@ fn explainers(code: Code) -> &'static [Explainer] {
         }
         StaleMatchIndex => &[stale_replies::stale, index_failures::match_index],
         AppliedPastCommit | AppliedWithOtherTerm => &[apply_failures::not_as_committed],
-        ApplyOutOfOrder | SnapshotBehindService | CommandsAppliedDiffer => &[apply_failures::received],
+        ApplyOutOfOrder | SnapshotBehindService | SnapshotRepeated | CommandsAppliedDiffer => {
+            &[apply_failures::received]
+        }
         HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => {
             &[ignored_terms::ignored, role_failures::changed]
         }
@@ -93,9 +95,11 @@ fn explainers(code: Code) -> &'static [Explainer] {
         }
         CommitByNextIndex | CommitWithoutMajority => &[membership_failures::counted, wrong_commits::committed],
         CommitByStaleReplies => &[stale_replies::stale, wrong_commits::committed],
+        CommitUnjustified => &[wrong_commits::last_deliveries],
         AppliedWithoutMajority => &[log_failures::offered],
         DiskInconsistent | RestartFails => &[persistence_failures::synced_wrongly],
         TermForgotten | VoteForgotten | EntryForgotten => &[persistence_failures::forgotten],
+        RestartVotesAgain | RestartVotesForShorterLog => &[persistence_failures::broken_promise],
         RestartWithOtherLog => &[persistence_failures::mixed_log],
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
             &[persistence_failures::unsaved]
@@ -107,6 +111,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],
         ApplyLate => &[thread_failures::not_applied],
         ThreadLeftAfterKill => &[thread_failures::left_after_kill],
+        TimeoutNotRedrawn => &[election_timer_failures::repeated_elections],
         NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => {
             &[timed_out_waits::elections, membership_failures::acted]
         }

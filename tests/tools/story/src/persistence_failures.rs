@@ -9,7 +9,9 @@ use raft_interface::{EntryId, ServerId};
 use super::failed_run::{Event, about_entry, entry_fact, fact};
 use super::sentences::{entry, log};
 use super::{FailedRun, Field, Step, Story, step};
-use crate::events::RaftEvent::{Append, Boot, Commit, Crash, Snapshot, Sync, Term, Truncate, Vote, Write};
+use crate::events::RaftEvent::{
+    Append, Boot, Commit, Crash, Deliver, Send, Snapshot, Sync, Term, Truncate, Vote, Write,
+};
 use crate::events::ServerState;
 use crate::events::event_descriptions::span;
 use grading::check::Code;
@@ -117,6 +119,16 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
         steps: until_restart(failed, steps, crash, boot)?,
         ..Story::default()
     })
+}
+
+/// Explains a disk that lacks what its server has promised. It shows the promise, and the last write and sync.
+pub(super) fn broken_promise(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let since = failed.finding.since?;
+    let promise = failed.last(server, |event| event.at == since && matches!(event.what, Send(_) | Deliver(_)))?;
+    let write = failed.last(server, is!(Write { .. })).and_then(on_disk);
+    let sync = failed.last(server, is!(Sync { .. })).and_then(on_disk);
+    Some(failed.story([failed.occasion(promise), failed.described(promise), write, sync]))
 }
 
 /// Returns steps for a server's last syncs between `change` and its `crash`, or else for its last sync before `change`.

@@ -1,7 +1,9 @@
 //! Explains failures in which a leader commits an entry that it may not commit yet.
 
+use std::collections::BTreeSet;
+
 use super::failed_run::{about_entry, entry_fact, fact};
-use super::{FailedRun, Field, Story, step};
+use super::{FailedRun, Field, STEPS_MAX, Story, step};
 use crate::events::RaftEvent::Commit;
 use grading::model::quorum::by_majority;
 
@@ -50,4 +52,13 @@ pub(super) fn committed(failed: &FailedRun<'_>) -> Option<Story> {
     let index = failed.finding.index.unwrap_or(failed.now(leader)?.commit);
     let steps = [failed.role(leader, commit), failed.stored(leader, index, commit), failed.occasion(commit)];
     Some(about_entry(failed.story(steps), Some(index)))
+}
+
+/// Explains a commit that no messages justify, by the last entries that have reached each server.
+pub(super) fn last_deliveries(failed: &FailedRun<'_>) -> Option<Story> {
+    let mut receivers = BTreeSet::new();
+    let deliveries = failed.before.iter().rev().filter(|event| {
+        event.arrived().is_some_and(|request| !request.indexes().is_empty() && receivers.insert(request.to))
+    });
+    Some(failed.story(deliveries.take(STEPS_MAX - 1).map(|event| failed.described(event))))
 }
