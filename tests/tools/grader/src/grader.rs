@@ -348,8 +348,12 @@ impl Grader {
         if sweep.parts.iter().any(|part| part.is_provisional) {
             let note = "a search for harm was cut short, so the points are provisional";
             problems.push((Status::Graded, note.to_owned()));
-            advice
-                .push("Grade again with a higher --time-limit, or run the command in the student's report.".to_owned());
+            advice.push("Grade again with a higher --time-limit.".to_owned());
+            advice.push(
+                "If the grade stays open, the command in the student's report names the limit that a run exceeds. \
+                 Raise that limit, or enter the points manually."
+                    .to_owned(),
+            );
         }
         problems.sort_by_key(|(status, _)| (*status != Status::MachineFault, *status));
         let parts =

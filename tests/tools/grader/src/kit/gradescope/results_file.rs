@@ -61,8 +61,9 @@ impl Outcome {
     fn tests(&self, label: &str, visibility: &str, has_points: bool) -> Vec<Value> {
         let test = |name: String, (tenths, of): (u64, u64), has_passed: bool, output: &str| {
             let (label, fault) = if self.is_faulty() { ("autograder fault", FAULT) } else { (label, "") };
-            let open = self.grade.as_ref().filter(|grade| grade.status.is_open() && !self.is_faulty());
-            let open = open.map_or(String::new(), |grade| format!(": {}", grade.status.words()));
+            let open = self.grade.as_ref().filter(|grade| grade.is_open() && !self.is_faulty());
+            let open = open.map(|grade| if grade.status.is_open() { grade.status.words() } else { "provisional" });
+            let open = open.map_or(String::new(), |reason| format!(": {reason}"));
             json!({
                 "name": format!("{name} ({label}){open}"),
                 "score": tenths as f64 / 10.0,

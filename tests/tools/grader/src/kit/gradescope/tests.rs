@@ -201,3 +201,11 @@ fn the_name_of_a_test_says_that_the_sandbox_has_stopped_the_hand_in() {
         "{text}"
     );
 }
+
+#[test]
+fn provisional_points_are_marked_in_the_name_of_the_test() {
+    let mut secret = outcome(SECRET_SEED, [170; 3], "");
+    secret.grade.as_mut().unwrap().parts[0].is_provisional = true;
+    let (_, later) = split(&outcome(0, [200; 3], ""), &secret);
+    assert!(later[0]["name"].as_str().unwrap().ends_with(": provisional"), "{later:?}");
+}
