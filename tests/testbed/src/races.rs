@@ -31,7 +31,8 @@ impl Testbed {
     /// From now on, stalls random threads of the program for up to `longest` after they release their last lock.
     ///
     /// The probability falls with the visits of each source line, so that a loop does not get most of the stalls.
-    /// Shrinking may remove each stall. For a Raft group, use the stalls of a scenario file, which its timing checks know.
+    /// Shrinking may remove each stall. For a Raft group, use the stalls of a scenario file instead, because the
+    /// timing checks allow for those.
     pub fn stall_after_unlocks(&self, longest: Duration) {
         let testbed = self.weak();
         let mut draws = self.stream();

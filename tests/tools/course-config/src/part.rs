@@ -60,7 +60,7 @@ impl Part {
     }
 }
 
-/// Moves each part behind the parts that it needs, and otherwise keeps the order. Parts that need each other come last.
+/// Moves each part after the parts that it needs, and otherwise keeps the order. Parts that need each other come last.
 pub(crate) fn in_order_of_needs(mut waiting: Vec<Part>) -> Vec<Part> {
     let mut ordered = Vec::new();
     while !waiting.is_empty() {

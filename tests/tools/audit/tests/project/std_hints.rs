@@ -56,6 +56,7 @@ compiled! {
     let [shortest, longest] = [1, 2].map(std::time::Duration::from_secs);
     labsim::rand::between(shortest..longest);
     labsim::rand::below(10);
+    labsim::rand::rng();
 }
 
 /// Returns the path at the start of `text`, with the arguments or the list of names that follows it.

@@ -63,7 +63,7 @@ pub struct HarmSearch {
     pub cpu: Duration,
     /// The longest election timeout that the program declares, as its runs have reported it.
     election_timeout: Duration,
-    /// Why the first run that was cut short has ended. That run might have shown harm.
+    /// The reason why a run was cut short, if any was. That run might have shown harm.
     cut_short: Option<String>,
 }
 

@@ -163,6 +163,9 @@ impl Watchers {
     /// Notes a command that is about to be offered to a server, in case it is a membership change.
     pub fn offers(&mut self, command: &[u8]) {
         self.model.read_command(command);
+        if let Some(witness) = &mut self.witness {
+            witness.offers(command);
+        }
     }
 
     /// Returns true if the members of the cluster have changed in this run.

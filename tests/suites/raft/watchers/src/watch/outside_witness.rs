@@ -48,6 +48,10 @@ impl OutsideWitness {
         self.model.begin_life(server);
     }
 
+    pub(super) fn offers(&mut self, command: &[u8]) {
+        self.model.read_command(command);
+    }
+
     pub(super) fn other_call(&mut self, server: ServerId, moment: Duration) {
         self.deliveries.other_call(&self.model, server, moment);
     }
