@@ -12,8 +12,8 @@ use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::bank::{
-    self, Assertions, Bug, Edit, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield, block_line,
-    block_seeds, first_finding, run_block,
+    self, Accuracy, Assertions, Bug, Edit, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield,
+    block_line, block_seeds, first_finding, run_block,
 };
 
 /// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
@@ -86,6 +86,10 @@ impl Bugs {
         let rows = self.measure_all(registry, &root, &bugs)?;
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
         if !self.json {
+            let all = Vec::from_iter(rows.iter().filter_map(Row::accuracy));
+            let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_unsafe()).filter_map(Row::accuracy));
+            print(&format!("locations of all bugs: {}\n", Accuracy::summary(&all)));
+            print(&format!("locations of safety bugs: {}\n", Accuracy::summary(&of_safety)));
             print(&format!("{} of {} bugs are found\n", rows.len() - missed.len(), rows.len()));
         }
         if !missed.is_empty() {
@@ -262,6 +266,10 @@ impl Bugs {
         let mut blocks = Vec::new();
         for first_seed in (0..self.blocks).filter_map(first_seed) {
             let mut block = run_block(&program, &tests, first_seed, workers)?;
+            if let Some(detection) = &block.detection {
+                let arguments = format!("{} --seed {} --strict", detection.test, detection.seed);
+                block.report = Some(copy.measure_report(&program, &arguments, &bug.edits)?);
+            }
             let detection = block.detection.as_ref().filter(|_| self.shrink);
             block.shrunk = detection.and_then(|detection| {
                 Shrunk::of(&program, Job { test: registry.find(detection.test)?, seed: detection.seed })

@@ -7,7 +7,7 @@ use clap::Args;
 use grading::check::Kind;
 use runner::cli::{print, processors, with_own_code, workspace};
 
-use course::bank::ScratchCopy;
+use course::bank::{Accuracy, ScratchCopy};
 use course::mutants::{FILE, Grader, Mutant, MutantList, Verdict};
 
 /// Grade a random sample of mutants of a correct Raft with the tests of 2A to 2D, each up to its first failure
@@ -43,9 +43,14 @@ impl Mutants {
         let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers);
 
         let (mut verdicts, mut is_as_listed) = (Vec::new(), true);
+        let mut accuracies = Vec::new();
         for mutant in list.mutants.iter().filter(|mutant| self.selects(mutant)) {
-            let (verdict, result) = grader.grade(mutant)?;
+            let (verdict, result, accuracy) = grader.grade(mutant)?;
             print(&format!("{:>3}  {}\n     {result}\n", mutant.number, mutant.title));
+            if let Some(accuracy) = accuracy {
+                print(&format!("     location: {}\n", accuracy.name()));
+                accuracies.push(accuracy);
+            }
             if self.record {
                 list.record(mutant.number, &result)?;
             }
@@ -55,6 +60,7 @@ impl Mutants {
             }
             verdicts.push(verdict);
         }
+        print(&format!("locations: {}\n", Accuracy::summary(&accuracies)));
         for verdict in Verdict::ALL {
             let count = verdicts.iter().filter(|other| **other == verdict).count();
             print(&format!("{}: {count} of {}\n", verdict.words(), verdicts.len()));

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::lost_points::Harm;
+use super::report_accuracy::MeasuredReport;
 use super::shrink_measurement::Shrunk;
 use ::tests::check::Finding;
 use ::tests::run::{Job, Jobs, Limits, Run, RunResult, Setting, supervise_runs};
@@ -28,6 +29,8 @@ pub struct Block {
     pub shrunk: Option<Shrunk>,
     /// The points that a program with the planted bug gets when graded with these seeds, if `--harm` was given.
     pub harm: Option<Harm>,
+    /// The report of the failed run.
+    pub report: Option<MeasuredReport>,
 }
 
 /// The first failed run in a block of seeds, which is the run that detected the planted bug.
@@ -53,7 +56,7 @@ pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
 /// processes of the `lab` binary `program`.
 pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, workers: usize) -> Result<Block, String> {
     let jobs = in_order(tests, first_seed).collect::<Jobs>();
-    let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None };
+    let mut block = Block { first_seed, detection: None, cpu: Duration::ZERO, shrunk: None, harm: None, report: None };
     let mut failed = None;
     let each = |run: Run| {
         block.cpu += run.result.cpu;

@@ -12,9 +12,11 @@
 mod bug;
 mod detection_trial;
 mod edit;
+mod faulty_functions;
 mod harm_measurement;
 pub(crate) mod header_parser;
 mod lost_points;
+mod report_accuracy;
 mod result_table;
 mod scratch_copy;
 mod shrink_measurement;
@@ -25,6 +27,7 @@ pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, ru
 pub use self::edit::Edit;
 pub use self::harm_measurement::ShownHarm;
 pub use self::lost_points::Harm;
+pub use self::report_accuracy::{Accuracy, MeasuredReport};
 pub use self::result_table::{HEADING, Row, block_line};
 pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits};
 pub use self::shrink_measurement::Shrunk;

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::bug::Bug;
 use super::detection_trial::Block;
 use super::lost_points::Harm;
+use super::report_accuracy::{Accuracy, MeasuredReport};
 use super::shrink_measurement::Shrunk;
 use ::tests::check::{Class, RuleId};
 
@@ -17,7 +18,7 @@ const ENOUGH_PERCENT: usize = 95;
 
 /// The column headings of the table that `lab bugs` prints.
 pub const HEADING: &str =
-    "bug                            part    found  seeds: median, worst   CPU to find    named  mostly as";
+    "bug                            part    found  seeds: median, worst   CPU to find    named  location   mostly as";
 
 /// A row of the `lab bugs` table: a planted bug, and its result for each block of seeds.
 #[derive(Clone, Debug)]
@@ -45,6 +46,17 @@ impl Row<'_> {
         self.blocks.iter().filter(|block| is_named(self.bug, block)).count()
     }
 
+    /// Returns where the first report points to the bug.
+    pub fn accuracy(&self) -> Option<Accuracy> {
+        self.blocks.iter().find_map(|block| Some(block.report.as_ref()?.accuracy))
+    }
+
+    /// Returns true if the first finding is a safety violation.
+    pub fn is_unsafe(&self) -> bool {
+        let first = self.blocks.iter().find_map(|block| block.detection.as_ref());
+        first.is_some_and(|detection| detection.finding.class() == Class::Safety)
+    }
+
     /// Formats this row as a line of the `lab bugs` table.
     pub fn render(&self) -> String {
         let count = self.blocks.len();
@@ -59,7 +71,7 @@ impl Row<'_> {
         let mut cpu: Vec<Duration> = self.blocks.iter().map(|block| block.cpu).collect();
         cpu.sort_unstable();
         format!(
-            "{:<30} {:>4} {:>8} {:>9}, {:>5} {:>18} {:>8}  {}",
+            "{:<30} {:>4} {:>8} {:>9}, {:>5} {:>18} {:>8}  {:<9}  {}",
             self.bug.name,
             self.bug.part,
             format!("{}/{count}", self.found()),
@@ -67,6 +79,7 @@ impl Row<'_> {
             seeds_at(count - 1),
             format!("{:.3}s", cpu[count / 2].as_secs_f64()),
             format!("{}/{count}", self.named()),
+            self.accuracy().map_or("-", Accuracy::name),
             self.mostly()
         )
         .trim_end()
@@ -108,6 +121,8 @@ struct BlockLine<'a> {
     code: Option<&'static str>,
     class: Option<Class>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    report: Option<&'a MeasuredReport>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     harm: Option<&'a Harm>,
     #[serde(skip_serializing_if = "Option::is_none")]
     shrunk: Option<&'a Shrunk>,
@@ -132,6 +147,7 @@ pub fn block_line(bug: &Bug, block: &Block) -> String {
         message: detection.map(|detection| detection.finding.message()),
         code: detection.map(|detection| detection.finding.definition().name()),
         class: detection.map(|detection| detection.finding.class()),
+        report: block.report.as_ref(),
         harm: block.harm.as_ref(),
         shrunk: block.shrunk.as_ref(),
     };
@@ -157,7 +173,7 @@ mod tests {
             seed: 99 + seeds,
             finding: (&Violation::new(Kind::Safety, rule, "facts")).into(),
         });
-        Block { shrunk: None, harm: None, first_seed: 100, detection, cpu: Duration::from_millis(5) }
+        Block { shrunk: None, harm: None, report: None, first_seed: 100, detection, cpu: Duration::from_millis(5) }
     }
 
     #[test]
@@ -168,7 +184,7 @@ mod tests {
         blocks.push(block(None));
         let row = Row { bug: &bug, blocks };
         assert!(row.is_found());
-        let expected = "07-stale-reply                   2b    96/97         1,     -             0.005s    94/97  \
+        let expected = "07-stale-reply                   2b    96/97         1,     -             0.005s    94/97  -          \
                         StaleReply in rejoin_2b";
         assert_eq!(row.render(), expected);
         let place = |what: &str| HEADING.find(what).unwrap() + what.len();

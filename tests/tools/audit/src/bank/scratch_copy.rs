@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::ASSERTIONS;
 use super::bug::Bug;
 use super::edit::Edit;
+use super::report_accuracy::MeasuredReport;
 use starter::{Files, collect, write_over};
 
 /// The name of the binary that is built in the scratch copy.
@@ -122,6 +123,11 @@ impl ScratchCopy {
             return Err(lines[..lines.len().min(ERROR_LINES_SHOWN)].join("\n"));
         }
         program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo has built no program".to_owned())
+    }
+
+    /// Measures the report of `lab run ARGUMENTS`, where `lab` is the last build and contains `edits`.
+    pub fn measure_report(&self, lab: &Path, arguments: &str, edits: &[Edit]) -> Result<MeasuredReport, String> {
+        MeasuredReport::of(lab, arguments, &self.workspace, &self.root(), edits)
     }
 
     /// Returns the root folder of the scratch copy, `target/bank/tree`.

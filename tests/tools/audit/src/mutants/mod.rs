@@ -11,3 +11,4 @@ mod trial;
 
 pub use self::list::{FILE, Mutant, MutantList, Verdict};
 pub use self::trial::Grader;
+pub(crate) use self::trial::RAFT;

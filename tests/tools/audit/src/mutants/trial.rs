@@ -10,11 +10,11 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
-use crate::bank::{ScratchCopy, make_edits};
+use crate::bank::{Accuracy, ScratchCopy, make_edits};
 use crate::habits::Program;
 
 /// The Raft that is mutated.
-const RAFT: Program = Program {
+pub(crate) const RAFT: Program = Program {
     name: "raft",
     folder: "tests/suites/raft/solutions/handout",
     replaces: "raft/src",
@@ -56,22 +56,24 @@ impl Grader {
     }
 
     /// Returns the verdict on `mutant`, and its result in words. The result names the first failure, or else the first
-    /// warning, with its run. For a survivor it has the number of runs.
-    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String), String> {
+    /// warning, with its run. For a survivor it has the number of runs. A failure also has the accuracy of its report.
+    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
         match self.copy.build_changed(|files| stand_in(mutant, files)) {
-            Ok(lab) => self.run(lab),
+            Ok(lab) => self.run(&lab, mutant),
             Err(error) if error.contains(&format!("--> {}/", RAFT.replaces)) => {
-                Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned()))
+                Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None))
             }
             Err(error) => Err(error),
         }
     }
 
-    fn run(&self, lab: PathBuf) -> Result<(Verdict, String), String> {
+    fn run(&self, lab: &Path, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
         let limits = Limits { wall: WALL_LIMIT, ..Limits::default() };
-        let mut pool = Pool::new(&Setting { program: Some(lab), limits, ..Setting::of(self.workers) });
+        let mut pool = Pool::new(&Setting { program: Some(lab.to_owned()), limits, ..Setting::of(self.workers) });
         let mut result = Ok((Verdict::Survives, format!("{} {} runs", Verdict::Survives.words(), self.jobs.len())));
+        let mut failed = None;
         let each = |Report { run, .. }: Report| {
+            failed = run.finding().map(|_| run.job);
             let found = |verdict: Verdict, code| Ok((verdict, format!("{}: {code} in {}", verdict.words(), run.job)));
             match (&run.outcome, run.warnings.first()) {
                 (Outcome::Failed(failure), _) => result = found(Verdict::Fails, failure.finding.code),
@@ -85,7 +87,9 @@ impl Grader {
             if goes_on { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
         pool.sweep(&self.jobs, &mut FailFast::default(), |_, _| {}, each)?;
-        result
+        let (verdict, words) = result?;
+        let report = failed.map(|job| self.copy.measure_report(lab, &job.to_string(), &mutant.edits)).transpose()?;
+        Ok((verdict, words, report.map(|report| report.accuracy)))
     }
 }
 

@@ -1,0 +1,131 @@
+//! Lists the functions that a report may point to for a planted bug.
+//!
+//! They are the edited functions, and the nearest callers that take a lock. The list depends only on the edit, never on a
+//! report. Functions are found by their indentation and calls by their names, so the sources must be formatted.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use serde::Serialize;
+
+/// A function or a constant in a source file.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Function {
+    pub(super) file: String,
+    pub(super) lines: RangeInclusive<usize>,
+    /// The name as its callers write it: `.method`, `Type::function` or `function`.
+    name: String,
+    #[serde(skip)]
+    code: String,
+    #[serde(skip)]
+    tracks_caller: bool,
+}
+
+impl Function {
+    /// Returns the functions and constants of a file, without its tests.
+    pub(super) fn all_in(file: &str, source: &str) -> Vec<Self> {
+        let lines = Vec::from_iter(source.lines().take_while(|line| !line.starts_with("mod tests {")));
+        let mut functions = Vec::new();
+        let mut owner = "";
+        for (first, line) in lines.iter().enumerate() {
+            if line.starts_with("impl") {
+                owner = identifier(line.trim_end_matches([' ', '{']).rsplit(' ').next().unwrap_or_default());
+            }
+            let Some(name) = declared_name(line) else { continue };
+            let is_end = |end: &&str| indentation(end) == indentation(line) && end.ends_with(['}', ';']);
+            let last = first + lines[first..].iter().position(is_end).unwrap_or(0);
+            let code = lines[first..=last].iter().filter_map(|line| line.split("//").next());
+            let code = Vec::from_iter(code).join("\n").replace("Self::", &format!("{owner}::"));
+            let name = match code.split('{').next() {
+                Some(signature) if signature.contains("self") => format!(".{name}"),
+                _ if indentation(line) > 0 => format!("{owner}::{name}"),
+                _ => name.to_owned(),
+            };
+            let tracks_caller = lines[..first].last().is_some_and(|line| line.contains("#[track_caller]"));
+            functions.push(Self { file: file.to_owned(), lines: first + 1..=last + 1, name, code, tracks_caller });
+        }
+        functions
+    }
+
+    /// Returns true if both have the same signature, in files of the same name.
+    pub(super) fn is_copy_of(&self, other: &Self) -> bool {
+        self.file.rsplit('/').next() == other.file.rsplit('/').next()
+            && self.name == other.name
+            && self.code.lines().next() == other.code.lines().next()
+    }
+
+    fn calls(&self, other: &Self) -> bool {
+        let name = &other.name;
+        if name.ends_with(char::is_uppercase) {
+            return self.code.contains(name);
+        }
+        // A method may also be passed by its path, as in `with_state(State::tick)`.
+        self.code.contains(&format!("{name}(")) || self.code.contains(&format!("{})", name.replace('.', "::")))
+    }
+
+    /// Returns true if a report locates a critical section in this function. A helper that locks tracks its caller.
+    fn begins_section(&self, all: &[Self]) -> bool {
+        let mut helpers = all.iter().filter(|helper| helper.tracks_caller);
+        !self.tracks_caller && (self.code.contains(".lock()") || helpers.any(|helper| self.calls(helper)))
+    }
+}
+
+/// Returns the functions of `edited` that differ from `original`, and the critical sections that call them.
+pub(super) fn faulty_functions(original: &[Function], edited: &[Function]) -> Vec<Function> {
+    let is_changed = |at: &usize| original.iter().all(|known| known.code != edited[*at].code);
+    let mut pending = Vec::from_iter((0..edited.len()).filter(is_changed));
+    let mut faulty = BTreeSet::from_iter(pending.iter().copied());
+    let mut visited = faulty.clone();
+    while let Some(at) = pending.pop() {
+        if edited[at].begins_section(edited) {
+            faulty.insert(at);
+        } else {
+            let callers = (0..edited.len()).filter(|caller| edited[*caller].calls(&edited[at]));
+            pending.extend(callers.filter(|caller| visited.insert(*caller)));
+        }
+    }
+    faulty.into_iter().map(|at| edited[at].clone()).collect()
+}
+
+fn declared_name(line: &str) -> Option<&str> {
+    let code = line.split("//").next()?;
+    let (_, rest) = code.split_once("fn ").or_else(|| code.split_once("const "))?;
+    Some(identifier(rest))
+}
+
+fn identifier(text: &str) -> &str {
+    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default()
+}
+
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SOURCE: &str = "\
+impl Raft {
+    fn new() { 1 }
+    fn merge(&self) {
+        2
+    }
+    fn append(&self) { self.merge() }
+    #[track_caller]
+    fn with_state(&self) { self.state.lock() }
+    fn handler(&self) { self.with_state(Raft::append) }
+    fn serve(&self) { self.state.lock(); self.handler(); Vec::new() }
+}";
+
+    #[test]
+    fn an_edit_reaches_the_nearest_critical_sections() {
+        let faulty = |old| {
+            let edited = Function::all_in("a.rs", &SOURCE.replace(old, "0"));
+            let faulty = faulty_functions(&Function::all_in("a.rs", SOURCE), &edited);
+            Vec::from_iter(faulty.into_iter().map(|function| function.lines))
+        };
+        assert_eq!(faulty("1"), [2..=2]);
+        assert_eq!(faulty("2"), [3..=5, 9..=9]);
+    }
+}

@@ -1,0 +1,124 @@
+//! Measures whether the report that a student reads points to a planted bug.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::process::Command;
+
+use serde::Serialize;
+use starter::{Files, collect};
+
+use super::faulty_functions::{Function, faulty_functions};
+use super::{Edit, make_edits};
+
+/// Where a report points to the faulty code.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Accuracy {
+    /// The report's main location is in that code.
+    Main,
+    /// Another location in the report is.
+    Elsewhere,
+    /// No location in the report is.
+    Nowhere,
+}
+
+impl Accuracy {
+    /// Returns the word that tables show.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Main => "main",
+            Self::Elsewhere => "elsewhere",
+            Self::Nowhere => "nowhere",
+        }
+    }
+
+    /// Counts the reports of each accuracy, as in `3 main, 1 elsewhere, 0 nowhere`.
+    pub fn summary(all: &[Self]) -> String {
+        let count = |kind: Self| format!("{} {}", all.iter().filter(|other| **other == kind).count(), kind.name());
+        [Self::Main, Self::Elsewhere, Self::Nowhere].map(count).join(", ")
+    }
+
+    fn of(report: &str, faulty: &[Function]) -> Self {
+        let main = report.lines().find(|line| line.trim_start().starts_with("--> "));
+        match main {
+            Some(line) if points_to(line, faulty) => Self::Main,
+            _ if points_to(report, faulty) => Self::Elsewhere,
+            _ => Self::Nowhere,
+        }
+    }
+}
+
+/// A report, and the code that it should point to.
+#[derive(Clone, Debug, Serialize)]
+pub struct MeasuredReport {
+    /// Where the report points to the faulty code.
+    pub accuracy: Accuracy,
+    faulty: Vec<Function>,
+    text: String,
+}
+
+impl MeasuredReport {
+    /// Measures the report of `lab run ARGUMENTS`. That program was built in `copy`, with `edits` applied to `workspace`.
+    pub(super) fn of(
+        lab: &Path,
+        arguments: &str,
+        workspace: &Path,
+        copy: &Path,
+        edits: &[Edit],
+    ) -> Result<Self, String> {
+        let output = Command::new(lab).current_dir(copy).arg("run").args(arguments.split(' ')).output();
+        let output = output.map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+
+        let folders = BTreeSet::from_iter(edits.iter().filter_map(|edit| Some(edit.file.rsplit_once('/')?.0)));
+        let mut files = collect(workspace, folders.iter().copied())?;
+        let original = functions_in(&files);
+        make_edits(&mut files, edits)?;
+        let edited = faulty_functions(&original, &functions_in(&files));
+
+        // The copy may lack the solution's assertions, or have another Raft in its place. Both move the lines.
+        let built = functions_in(&collect(copy, folders.iter().map(|folder| built_folder(folder)))?);
+        let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
+        Ok(Self { accuracy: Accuracy::of(&text, &faulty), faulty, text })
+    }
+}
+
+fn built_folder(folder: &str) -> &str {
+    let raft = crate::mutants::RAFT;
+    if folder == raft.folder { raft.replaces } else { folder }
+}
+
+fn functions_in(files: &Files) -> Vec<Function> {
+    let functions = files.iter().flat_map(|(path, bytes)| {
+        Function::all_in(&path.to_string_lossy().replace('\\', "/"), &String::from_utf8_lossy(bytes))
+    });
+    functions.collect()
+}
+
+/// Returns true if `text` contains a `FILE:LINE` in one of the `faulty` functions.
+fn points_to(text: &str, faulty: &[Function]) -> bool {
+    text.split(|letter: char| letter.is_whitespace() || "(`".contains(letter)).any(|word| {
+        let Some((file, rest)) = word.split_once(':').filter(|(file, _)| file.ends_with(".rs")) else { return false };
+        let line = rest.split(|letter: char| !letter.is_ascii_digit()).next().and_then(|line| line.parse().ok());
+        faulty.iter().any(|own| Path::new(&own.file).ends_with(file) && own.lines.contains(&line.unwrap_or(0)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_arrow_is_the_main_location() {
+        let faulty = Function::all_in("kvraft/src/a.rs", "fn a() {\n}\n");
+        for (report, expected) in [
+            (" --> kvraft/src/a.rs:2:5", Accuracy::Main),
+            (" --> kvraft/src/a.rs:21:1\n --> kvraft/src/a.rs:2", Accuracy::Elsewhere),
+            ("S0 saves (a.rs:1).", Accuracy::Elsewhere),
+            (" --> raft/src/a.rs:2:5", Accuracy::Nowhere),
+        ] {
+            assert_eq!(Accuracy::of(report, &faulty), expected, "{report}");
+        }
+    }
+}
