@@ -24,6 +24,9 @@ const LAST_PART: u32 = 4;
 /// About how many stack samples are taken of a run that nears its CPU time limit.
 const SAMPLES: u32 = 20;
 
+/// The number of samples that are requested even after the limit. The watchdog may have been busy with another run.
+const SAMPLES_MIN: u32 = 3;
+
 /// How long a run may take to fail after the watchdog has ordered it to, before it is abandoned.
 const OBEY_WITHIN: Duration = Duration::from_secs(1);
 
@@ -38,6 +41,7 @@ pub(super) struct Spending {
     /// How much CPU time the run must have used (see `used`) before the watchdog next samples its stack, to find out
     /// where it is slow.
     next_ask: Duration,
+    requested_samples: u32,
     samples: Vec<Catch>,
     /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.
     disobedient_for: Option<Duration>,
@@ -74,7 +78,8 @@ impl Pulse {
         if used < spending.next_ask || is_traced() {
             return None;
         }
-        if used < spending.limit {
+        if used < spending.limit || spending.requested_samples < SAMPLES_MIN {
+            spending.requested_samples += 1;
             spending.next_ask = spending.limit.min(used + spending.limit / (LAST_PART * SAMPLES));
             drop(spending);
             self.ask();
