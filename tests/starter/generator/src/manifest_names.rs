@@ -8,29 +8,42 @@ use std::path::Path;
 use course_config::layout::CHECKS;
 use course_config::{Course, Part};
 
-use crate::collect;
+use crate::{Files, collect};
 
 /// The folder that defines the generated tests of all labs on Raft.
 const GENERATED_TESTS: &str = "tests/suites/raft/harness/src/suites";
 
 /// Returns an error that names the file and the key, if `course` names something that the workspace at `root` lacks.
 pub(crate) fn check(root: &Path, course: &Course) -> Result<(), String> {
+    let generators = collect(root, Some(GENERATED_TESTS).filter(|folder| root.join(folder).is_dir()))?;
+    let generated = HashSet::from_iter(names_in(&generators));
     for lab in &course.labs {
         let checks = format!("{}/{CHECKS}/src", lab.folder);
         if !root.join(&checks).is_dir() {
             continue;
         }
-        let files = collect(root, [&*checks, GENERATED_TESTS])?;
-        let texts = files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
-        let lines = texts.flat_map(str::lines).filter(|line| line.contains('_'));
-        let words = lines.flat_map(|line| line.split(|char: char| char != '_' && !char.is_ascii_alphanumeric()));
-        let names = HashSet::from_iter(words.filter(|word| word.len() > 1));
+        let files = collect(root, [&*checks])?;
+        let mut names = generated.clone();
+        names.extend(names_in(&files));
         for part in course.parts.iter().filter(|part| lab.part(&part.name).is_some()) {
             check_crate(root, course, part)?;
             check_tests(course, part, &names).map_err(|error| format!("{error}, or define it in {checks}"))?;
         }
     }
     Ok(())
+}
+
+/// Returns the words of `files` that contain an underscore.
+fn names_in(files: &Files) -> impl Iterator<Item = &str> {
+    let is_in_name = |char: char| char == '_' || char.is_ascii_alphanumeric();
+    let texts = files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
+    texts.flat_map(move |text| {
+        text.match_indices('_').map(move |(at, _)| {
+            let before = text[..at].trim_end_matches(is_in_name);
+            let after = text[at..].trim_start_matches(is_in_name);
+            &text[before.len()..text.len() - after.len()]
+        })
+    })
 }
 
 fn check_crate(root: &Path, course: &Course, Part { name, package, .. }: &Part) -> Result<(), String> {

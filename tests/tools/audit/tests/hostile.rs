@@ -178,6 +178,7 @@ fn assert_hangs_are_named(tests: &str, exit_code: i32) {
 /// A slow program is stopped by the CPU limit. The wall-time limit is set high, since a busy machine yields CPU time
 /// slowly.
 #[test]
+#[ignore = "waits for the CPU limit, which hostile_under_cargo also tests"]
 fn a_slow_program_is_stopped_after_its_cpu_time() {
     let arguments = format!("{} innocent_last --seeds 1 --jobs 2 --limit-wall-ms 600000", names(Needs::CpuLimit));
     let output = run(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), &arguments).exits(17);

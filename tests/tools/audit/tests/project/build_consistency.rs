@@ -70,7 +70,7 @@ fn a_program_knows_its_own_sources() {
 #[test]
 fn every_unit_test_is_built_somewhere() {
     let mut elsewhere = BTreeSet::new();
-    for folder in ["tests/tools/audit/unit-tests", "labsim/tests"].map(|folder| root().join(folder)) {
+    for folder in ["tests/tools/audit/unit-tests", "labsim/tests", "labrpc/tests"].map(|folder| root().join(folder)) {
         let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         let paths = manifest.split('"').filter(|path| path.ends_with("/src/lib.rs"));
         elsewhere.extend(paths.map(|path| folder.join(path).canonicalize().unwrap()));

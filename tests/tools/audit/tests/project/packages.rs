@@ -102,8 +102,8 @@ fn secrets(folders: &[&str]) -> BTreeMap<String, PathBuf> {
 }
 
 /// Searches an archive for the `secrets`, however they are indented or wrapped, and also in comments. Returns a line for
-/// each file and each file of the solution that it quotes.
-fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>) -> BTreeSet<String> {
+/// each file and each file of the solution that it quotes. `clean` collects the texts without a leak, which are skipped.
+fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>, clean: &mut BTreeSet<Vec<u8>>) -> BTreeSet<String> {
     /// Passages are looked up by their first bytes.
     const START: usize = 16;
     let mut by_start = std::collections::HashMap::<&[u8], Vec<_>>::new();
@@ -115,8 +115,10 @@ fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>) -> BTreeSet<Stri
     let (mut files, mut leaks) = (Files::new(), BTreeSet::new());
     unpack(PathBuf::new(), archive, &mut files);
     assert!(files.len() > 400, "the search saw only {} files", files.len());
+    files.retain(|_, bytes| !clean.contains(bytes));
     for (path, bytes) in &files {
         let Ok(text) = str::from_utf8(bytes) else { continue };
+        let leaks_before = leaks.len();
         let comments = text.lines().filter_map(|line| line.trim().strip_prefix("//"));
         let comments = comments.map(|comment| comment.trim_start_matches(['/', '!']));
         let text = without_whitespace(&String::from_iter(code_lines(text).into_iter().chain(comments))).into_bytes();
@@ -125,6 +127,9 @@ fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>) -> BTreeSet<Stri
             for (passage, origin) in candidates.filter(|(passage, _)| text[at..].starts_with(passage.as_bytes())) {
                 leaks.insert(format!("{} has, of {}: {passage}", path.display(), origin.display()));
             }
+        }
+        if leaks.len() == leaks_before {
+            clean.insert(bytes.clone());
         }
     }
     leaks
@@ -137,13 +142,14 @@ fn a_course_package_has_no_passage_of_any_solution() {
     let file = folder.path().join("new/raftlab.tar.gz");
     assert!(succeeds(&mut lab_package(&file)).contains("It carries no solution."));
     let grading = Package::for_grading(&sources, &["2a", "2b"]).unwrap();
+    let mut clean = BTreeSet::new();
     for archive in [fs::read(&file).expect("it was written"), grading.archive()] {
-        assert_eq!(leaks(archive, &all), BTreeSet::new());
+        assert_eq!(leaks(archive, &all, &mut clean), BTreeSet::new());
     }
 
     // A course on services gets Raft, and nothing else. This also shows that the search finds a solution.
     assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("It carries the solution of raft,"));
-    let found = leaks(fs::read(&file).expect("it was written"), &all);
+    let found = leaks(fs::read(&file).expect("it was written"), &all, &mut clean);
     let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| {
         ["raft/src/", "labsim/docs/debugger.md"].iter().any(|file| leak.contains(&format!("course.tar.gz/{file}")))
     });

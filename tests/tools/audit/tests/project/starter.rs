@@ -306,13 +306,15 @@ impl Workspace {
     pub(crate) fn git(&self, arguments: &[&str]) -> String {
         let mut git = Command::new("git");
         git.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE").current_dir(&self.0);
-        succeeds(git.args(["-c", "user.name=a", "-c", "user.email=a@b"]).args(arguments))
+        succeeds(git.args(["-c", "user.name=a", "-c", "user.email=a@b", "-c", "core.compression=0"]).args(arguments))
     }
 }
 
 fn lab_starter(workspace: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_course"));
     command.arg("starter").current_dir(workspace);
+    // Compressing the first commit would take a third of the command's time.
+    command.envs([("GIT_CONFIG_COUNT", "1"), ("GIT_CONFIG_KEY_0", "core.compression"), ("GIT_CONFIG_VALUE_0", "0")]);
     command
 }
 
