@@ -54,6 +54,11 @@ impl<'a> FailedRun<'a> {
         self.finding.node.map(ServerId).or(running).filter(|node| self.cluster.is_server(*node))
     }
 
+    /// Returns true if any server has published a view.
+    pub(super) fn has_views(&self) -> bool {
+        self.before.iter().any(is!(Boot(_) | Role { .. }))
+    }
+
     /// The other server that the finding is about.
     pub(super) fn peer(&self) -> Option<ServerId> {
         self.finding.peer.map(ServerId)

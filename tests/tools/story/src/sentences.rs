@@ -8,6 +8,9 @@ use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::ro
 
 /// Describes an event as a sentence, or returns `None` for the kinds of events that explanations leave out.
 pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
+    if let Some((message, term)) = event.sent().zip(event.won_term()) {
+        return Some(format!("{}; this is its first request as the leader of term {term}", contents(record, message)));
+    }
     if let Some(message) = event.sent().or(event.arrived()) {
         return Some(contents(record, message));
     }

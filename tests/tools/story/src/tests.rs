@@ -33,6 +33,12 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
     written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
 }
 
+/// Lets a server start an election, in one critical section.
+fn campaigns(written: &mut Written, server: u32, term: u64) {
+    written.add(server, "role", 0, &[("role", "candidate".into()), ("term", term.into())]);
+    written.add(server, "vote", 0, &numbers([("candidate", server.into()), ("term", term)]));
+}
+
 /// Ends the hand-written events with a violation on `node`, and returns the explanation of `finding`.
 fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
     written.add(node, "violation", cause, &[]);
@@ -261,7 +267,7 @@ fn a_message_that_has_arrived_is_one_step() {
 fn a_run_that_passed_has_chapters() {
     let mut written = begun();
     for server in [0_u32, 1] {
-        written.add(server, "vote", 0, &[("candidate", server.into()), ("term", 1_u64.into())]);
+        campaigns(&mut written, server, 1);
     }
     written.add(0, "vote", 0, &[("candidate", 0_u64.into()), ("term", 2_u64.into())]);
     becomes(&mut written, 0, "leader", 2);
@@ -270,7 +276,7 @@ fn a_run_that_passed_has_chapters() {
         written.add(2, "cut", 0, &[("from", 2_u64.into()), ("to", server.into())]);
     }
     for server in [0_u32, 2] {
-        written.add(server, "vote", 0, &[("candidate", server.into()), ("term", 3_u64.into())]);
+        campaigns(&mut written, server, 3);
     }
     written.add(1, "truncate", 0, &[("from", 4_u64.into()), ("to", 5_u64.into())]);
     written.add(2, "crash", 0, &[]);

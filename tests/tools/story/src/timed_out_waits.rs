@@ -10,7 +10,7 @@ use raft_interface::{ServerId, Term};
 use super::failed_run::Event;
 use super::{
     FailedRun, Field, Relation, STEPS_MAX, Step, Story, client_calls, custom_state_failures, log_failures, micros,
-    persistence_failures, snapshot_failures, step, thread_failures,
+    persistence_failures, snapshot_failures, step, thread_failures, wrong_commits,
 };
 use crate::events::RaftEvent::{Call, Commit, Crash, Invoke, Link, Write};
 use crate::events::event_descriptions::{listed, machine, seconds};
@@ -83,6 +83,9 @@ pub(super) fn blocked_thread(failed: &FailedRun<'_>) -> Option<Story> {
 /// and the fault before it. If there was a stable leader, it shows what became of that leader's last entry instead.
 pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
+    if finding.code == Code::NoProgress && !failed.has_views() {
+        return wrong_commits::last_deliveries(failed);
+    }
     if finding.code == Code::NoProgress && finding.term.is_some() {
         return log_failures::offered(failed)
             .or_else(|| Some(failed.story([failed.role(failed.server()?, failed.end)])));

@@ -110,11 +110,18 @@ pub(super) fn two_leaders(failed: &FailedRun<'_>) -> Option<Story> {
             ]
         }
         None => {
-            for_other.iter().map(|(voter, vote)| step(vote, format!("{voter}'s vote for {other} arrives"))).collect()
+            let arrivals = for_one.iter().map(|vote| (one, vote)).chain(for_other.iter().map(|vote| (other, vote)));
+            arrivals.map(|(leader, (voter, vote))| step(vote, format!("{voter}'s vote for {leader} arrives"))).collect()
         }
     };
     steps.extend(failed.described(first));
-    let last = step(second, format!("{other} becomes the leader of term {term} too"));
+    let does = if second.sent().is_some() { "acts as" } else { "becomes" };
+    let without = if for_other.is_empty() && failed.trace.record.dropped == 0 {
+        ", although it has received no vote in that term"
+    } else {
+        ""
+    };
+    let last = step(second, format!("{other} {does} the leader of term {term} too{without}"));
     let leads = |event, server| fact(event, Field::Role, format!("{server} leads term {term}"));
     Some(Story {
         headline: format!("{one} and {other} both lead term {term}"),
@@ -214,6 +221,13 @@ mod tests {
             ]
         );
         let alone = story("Figure3.ElectionSafety", &[(0, &[2]), (1, &[])], &[0, 1]);
-        assert_eq!(described(&alone).0, ["S0 becomes the leader of term 2", "S1 becomes the leader of term 2 too"]);
+        assert_eq!(
+            described(&alone).0,
+            [
+                "S2's vote for S0 arrives",
+                "S0 becomes the leader of term 2",
+                "S1 becomes the leader of term 2 too, although it has received no vote in that term"
+            ]
+        );
     }
 }

@@ -54,11 +54,12 @@ pub(super) fn committed(failed: &FailedRun<'_>) -> Option<Story> {
     Some(about_entry(failed.story(steps), Some(index)))
 }
 
-/// Explains a commit that no messages justify, by the last entries that have reached each server.
+/// Explains a wrong or missing commit from messages: the last leader, and the last entries that reached each server.
 pub(super) fn last_deliveries(failed: &FailedRun<'_>) -> Option<Story> {
     let mut receivers = BTreeSet::new();
     let deliveries = failed.before.iter().rev().filter(|event| {
         event.arrived().is_some_and(|request| !request.indexes().is_empty() && receivers.insert(request.to))
     });
-    Some(failed.story(deliveries.take(STEPS_MAX - 1).map(|event| failed.described(event))))
+    let leader = failed.before.iter().rfind(|event| event.won_term().is_some());
+    Some(failed.story(deliveries.take(STEPS_MAX - 2).chain(leader).map(|event| failed.described(event))))
 }

@@ -33,6 +33,8 @@ pub(crate) struct TypedEvent<'a> {
     /// Clients are numbered after the servers.
     pub(crate) node: Option<ServerId>,
     pub(crate) what: RaftEvent<'a>,
+    /// The role and term that this event is the first to reveal, unless it is a role event. See `elections.rs`.
+    pub(super) reveals: Option<(RoleName, Term)>,
 }
 
 /// The kind of a recorded event, with its decoded fields. The tables in [`grading::events`] and [`labsim::record`]
@@ -196,7 +198,9 @@ pub(crate) enum Body<'a> {
 
 impl<'a> Trace<'a> {
     pub(crate) fn new(record: &'a Record) -> Self {
-        Self { record, events: record.events.iter().map(TypedEvent::decode).collect() }
+        let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
+        super::elections::mark(&mut events);
+        Self { record, events }
     }
 
     /// The event with this number, unless it was dropped.
@@ -213,7 +217,14 @@ impl<'a> Trace<'a> {
 
 impl<'a> TypedEvent<'a> {
     pub(crate) fn decode(raw: &'a Event) -> Self {
-        Self { raw, number: raw.number, at: raw.at, node: node_of(raw).map(server_id), what: RaftEvent::decode(raw) }
+        Self {
+            raw,
+            number: raw.number,
+            at: raw.at,
+            node: node_of(raw).map(server_id),
+            what: RaftEvent::decode(raw),
+            reveals: None,
+        }
     }
 
     /// Returns the message that is sent in this event, or `None` for any other kind of event.
@@ -228,14 +239,17 @@ impl<'a> TypedEvent<'a> {
 
     /// Returns the term that the server wins, if it becomes the leader in this event.
     pub(crate) fn won_term(&self) -> Option<Term> {
-        if let RaftEvent::Role { role: RoleName::Leader, term, .. } = self.what { Some(term) } else { None }
+        match (&self.what, self.reveals) {
+            (&RaftEvent::Role { role: RoleName::Leader, term, .. }, _) | (_, Some((RoleName::Leader, term))) => {
+                Some(term)
+            }
+            _ => None,
+        }
     }
 
-    /// Returns the term of the election that the server starts in this event, by voting for itself. The vote is used
-    /// because the role does not change when a candidate retries.
+    /// Returns the term of the election that the server starts in this event.
     pub(crate) fn candidacy(&self) -> Option<Term> {
-        let RaftEvent::Vote { candidate: Some(candidate), term } = self.what else { return None };
-        (Some(candidate) == self.node).then_some(term)
+        self.reveals.filter(|(role, _)| *role == RoleName::Candidate).map(|(_, term)| term)
     }
 
     /// The entry that this event appends at an index.

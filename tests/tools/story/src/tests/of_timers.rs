@@ -30,7 +30,7 @@ fn an_early_election_has_the_request_that_did_not_restart_the_timer() {
         for shows_timer in [true, false] {
             let mut written = follower(shows_timer);
             asked(&mut written, method, true);
-            written.add(0, "vote", 0, &numbers([("candidate", 0), ("term", 4)]));
+            campaigns(&mut written, 0, 4);
             let story = end(written, 0, 0, &finding(Code::ElectionTooEarly, 0).term(4));
             let stays = if shows_timer { "; its election timer stays as it is" } else { "" };
             let arrives = format!("S0 receives an {method} from S1, the leader of term 3{stays}");

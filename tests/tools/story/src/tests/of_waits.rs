@@ -23,9 +23,7 @@ fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     let mut written = begun();
     let since = cuts(&mut written, 0, &[1, 2]);
     for term in 2..=5 {
-        (0..3).for_each(|server| {
-            _ = written.add(server, "vote", 0, &numbers([("candidate", server.into()), ("term", term)]))
-        });
+        (0..3).for_each(|server| campaigns(&mut written, server, term));
     }
     let story =
         end(written, 0, 0, &with(waited(Code::NoLeader, since).peer(S2).actual(3), |finding| finding.node = Some(1)));
@@ -54,9 +52,7 @@ fn a_majority_is_that_of_the_configuration() {
         }
         [3, 4].into_iter().for_each(|server| _ = written.add(server, "crash", 0, &[]));
         let since = cuts(&mut written, 2, &[0, 1]);
-        [0, 1].into_iter().for_each(|server| {
-            _ = written.add(server, "vote", 0, &numbers([("candidate", server.into()), ("term", 1)]))
-        });
+        [0, 1].into_iter().for_each(|server| campaigns(&mut written, server, 1));
         let record = written.record();
         let shaded = labelled(&record, 5).events.iter().rev().find_map(|event| event.field("isolated").cloned());
         let chapters = Story::of_finding(&record, 5, None);
@@ -113,4 +109,35 @@ fn a_request_that_is_not_sent_again_has_its_loss() {
     heartbeat(&mut written, "send", (0, 0));
     let story = end(written, 0, 0, &behind().index(1));
     assert_eq!(lead_up(&story), ["S0 sends S1 entries 1 to 2", "That request is lost", "S0 sends S1 a heartbeat"]);
+}
+
+#[test]
+fn a_follower_that_keeps_its_own_vote_is_not_a_candidate() {
+    let mut written = begun();
+    campaigns(&mut written, 2, 1);
+    becomes(&mut written, 2, "follower", 2);
+    written.add(2, "vote", 0, &numbers([("candidate", 2), ("term", 2)]));
+    let story = end(written, 0, 0, &waited(Code::NoLeader, Default::default()));
+    assert_eq!(lead_up(&story), ["S2 becomes a candidate in term 1; nobody is elected"]);
+}
+
+#[test]
+fn without_views_the_story_is_told_from_messages() {
+    let story = |finding: Finding| {
+        let mut written = Written::default();
+        let fields = [("term", 2_u64.into()), ("granted", true.into())];
+        written.message("deliver", (2, 0), ("RequestVote", "reply", 1), 0, &fields);
+        written.message("send", (0, 2), ("AppendEntries", "request", 2), 0, &fields);
+        written.message("send", (1, 2), ("AppendEntries", "request", 3), 0, &fields);
+        end(written, 1, 0, &finding)
+    };
+    assert_eq!(
+        texts(&story(finding(Code::TwoLeaders, 1))),
+        [
+            "S2's vote for S0 arrives",
+            "S0 sends S2 a heartbeat; this is its first request as the leader of term 2",
+            "S1 acts as the leader of term 2 too, although it has received no vote in that term",
+        ]
+    );
+    assert!(texts(&story(waited(Code::NoProgress, Default::default())))[0].starts_with("S1 sends S2 a heartbeat"));
 }
