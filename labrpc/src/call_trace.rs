@@ -9,7 +9,8 @@
 //!
 //! `leg` is `request` or `reply`. `delivery` is the number of the request's `deliver` event. `why` is `lost` for a
 //! random loss, `cut` for a cut link, `crashed` if the sender or the receiver is gone, and `late` for a reply that no
-//! thread waits for. The reply to a call of an unknown method has the field `refused`.
+//! thread waits for. The reply to a call of an unknown method has the field `refused`. Its delivery has the call
+//! site as `place`, and the server's `known_methods`.
 //!
 //! Every call and every duplicate ends in exactly one event, the delivery of its reply or a `loss`, unless the run ends
 //! first. To ensure this, each message travels with a [`CallTrace`]. A trace that is dropped early, for example with

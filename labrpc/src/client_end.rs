@@ -181,7 +181,8 @@ impl ClientEnd {
                 let route = route.clone();
                 let mut name = String::with_capacity(32); // So that it need not grow part by part.
                 write!(name, "{thread}").expect("a thread's name can be written");
-                thread::spawn(name, move || route.call_then(method, &args, then));
+                let site = std::panic::Location::caller();
+                thread::spawn(name, move || route.call_then(method, &args, site, then));
             }
             Transport::Remote(caller) => caller.call(
                 method,

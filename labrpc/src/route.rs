@@ -1,11 +1,12 @@
 //! Turns a typed call into bytes for `call.rs`, and its outcome into the result that the caller sees.
 
+use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use labsim::node::Node;
-use labsim::{links, sync};
+use labsim::{links, record, sync};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -42,7 +43,7 @@ impl Route {
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
-        match self.try_call(method, args, deadline) {
+        match self.try_call(method, args, deadline, Location::caller()) {
             Ok(result) => result,
             Err(wait) => {
                 deadline.travel(wait);
@@ -53,12 +54,17 @@ impl Route {
 
     /// Makes a simulated RPC on the current thread, and passes its result to the callback `then`. If the caller's node
     /// crashes, it may return without calling `then`, so the thread should do nothing after it.
-    pub(crate) fn call_then<A, R>(&self, method: &'static str, args: &A, then: impl FnOnce(&A, Result<R, CallError>))
-    where
+    pub(crate) fn call_then<A, R>(
+        &self,
+        method: &'static str,
+        args: &A,
+        site: &'static Location<'static>,
+        then: impl FnOnce(&A, Result<R, CallError>),
+    ) where
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
-        let result = match self.try_call(method, args, Deadline::NEVER) {
+        let result = match self.try_call(method, args, Deadline::NEVER, site) {
             Ok(result) => result,
             // A leader that is cut off has hundreds of threads that wait here, and a crash ends them all.
             Err(wait) if links::travel_unless_killed(wait) => Err(CallError::Lost),
@@ -76,6 +82,7 @@ impl Route {
         method: &'static str,
         args: &A,
         deadline: Deadline,
+        site: &'static Location<'static>,
     ) -> Result<Result<R, CallError>, Duration>
     where
         A: Serialize + Message,
@@ -86,7 +93,7 @@ impl Route {
             return Ok(Err(CallError::Lost)); // The network itself is gone.
         };
         if let Some(to) = network.redirection(self.from).filter(|to| *to != self.to) {
-            return Self::new(&network, self.from, to).try_call(method, args, deadline);
+            return Self::new(&network, self.from, to).try_call(method, args, deadline, site);
         }
 
         let nth = self.calls.fetch_add(1, Ordering::Relaxed);
@@ -100,8 +107,19 @@ impl Route {
                 network.show(id, packet.trace.event(), CallPhase::ReplyArrives, &reply);
                 Ok(Ok(reply))
             }
-            Err(NoReply::Refused) => Ok(Err(CallError::Refused)),
+            Err(NoReply::Refused) => {
+                record_unknown_method(&network, id, site);
+                Ok(Err(CallError::Refused))
+            }
             Err(NoReply::LostAfter(wait)) => Err(wait),
         }
     }
+}
+
+/// Adds the call site and the server's methods to the event in which a refusal has just arrived.
+#[cold]
+fn record_unknown_method(network: &NetworkState, call: CallId, site: &'static Location<'static>) {
+    let Some(server) = network.server(call.server) else { return };
+    let methods = || Vec::from_iter(server.service.names()).join(", ");
+    record::amend(record::last(), || vec![("place", record::place(site)), ("known_methods", methods().into())]);
 }

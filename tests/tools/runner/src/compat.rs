@@ -297,6 +297,7 @@ impl From<Run> for Report {
             repairs,
             symptom: result.symptom.and_then(|(id, at)| Some((RuleId::find(id)?, at))),
             isolated_ending: result.alone,
+            origin: None,
             scenario: None,
         }
     }

@@ -15,6 +15,8 @@
 //! | `voting_failures.rs` | a second vote, a leader with too few votes, two leaders of one term |
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
+//! | `blocked_calls.rs` | calls of unknown methods, and handlers that never answer |
+//! | `origin.rs` | the source line at which a failure began |
 //! | `client_calls.rs` | how the servers handled a client's call |
 //! | `disputed_writes.rs` | the write whose value a wrong answer has |
 //! | `stuck_clerks.rs` | a clerk that does not ask the leader |
@@ -53,6 +55,7 @@ macro_rules! is {
 }
 
 mod apply_failures;
+mod blocked_calls;
 mod cited_calls;
 mod client_calls;
 mod compat;
@@ -73,6 +76,7 @@ mod membership_failures;
 mod narrated_events;
 mod needed_faults;
 mod no_ops;
+mod origin;
 mod persistence_failures;
 mod restored_states;
 mod role_failures;
@@ -102,6 +106,7 @@ use serde::{Deserialize, Serialize};
 pub use self::diagram_labels::labelled;
 use self::failed_run::FailedRun;
 pub use self::fault_summary::{between_faults, repairs};
+pub use self::origin::Origin;
 pub use self::run_divergence::{diff, first_effect};
 pub use self::service_findings::is_above_raft;
 use crate::events::event_descriptions::source_line;
@@ -133,8 +138,8 @@ pub struct Story {
     /// If the failure is that something took too long, such as electing a leader: when the waiting began, in
     /// microseconds from the start of the run.
     pub since_us: Option<u64>,
-    /// Extra lines that a report prints with a panic's message. They describe the snapshot, the log and any
-    /// inconsistent indexes of the server that panicked.
+    /// Extra lines that a report prints with the finding, such as the calls that are blocked, or the log of a server that
+    /// panicked.
     pub beside: Vec<String>,
     /// The state of the servers at the failure: a heading, and a line for each.
     pub servers: Vec<String>,
@@ -264,6 +269,7 @@ impl Story {
         let mut story =
             narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));
         needed_faults::add(&mut story.steps, record, servers, finding);
+        story.beside.extend(blocked_calls::describe(&Trace::new(record), finding));
         story
     }
 

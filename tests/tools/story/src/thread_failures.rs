@@ -19,14 +19,14 @@ const WAITING_SHOWN: usize = 3;
 
 /// A thread, as [`labsim::record`] describes it.
 #[derive(Clone, Deserialize)]
-struct Thread {
-    name: String,
-    node: Option<ServerId>,
+pub(super) struct Thread {
+    pub(super) name: String,
+    pub(super) node: Option<ServerId>,
     at_us: f64,
     holds: Vec<Held>,
     waits_for: Option<Wait>,
     lock: Option<u64>,
-    place: Option<String>,
+    pub(super) place: Option<String>,
 }
 
 /// What a thread waits for.
@@ -103,6 +103,13 @@ pub(super) fn waiting(failed: &FailedRun<'_>) -> Option<Story> {
     }
     let mut waiters: Vec<&Thread> = all.iter().filter(|thread| !is_stuck || thread.is_blamed(failed)).collect();
     waiters.sort_by_key(|thread| thread.node.is_none());
+    // The thread that should release a stuck thread has usually stopped at about the same time, on the same server.
+    if let Some(&stuck) = waiters.first().filter(|_| is_stuck) {
+        let others = all.iter().filter(|thread| thread.node == stuck.node && !thread.is_blamed(failed));
+        let mut others = Vec::from_iter(others);
+        others.sort_by_key(|thread| (thread.waits_for == Some(Wait::Condvar), thread.at().abs_diff(stuck.at())));
+        waiters.splice(1..1, others);
+    }
     let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(failed, &all)).take(WAITING_SHOWN).collect();
     let since = steps.iter().map(|step| step.at).max()?;
     Some(Story { since_us: micros(since), ..failed.story(steps.into_iter().map(Some)) })
@@ -197,7 +204,7 @@ fn full_name(failed: &FailedRun<'_>, name: &str, node: Option<ServerId>) -> Stri
 }
 
 impl Thread {
-    fn at(&self) -> Duration {
+    pub(super) fn at(&self) -> Duration {
         from_micros(self.at_us).unwrap_or_default()
     }
 

@@ -44,3 +44,38 @@ fn a_blocked_thread_that_need_not_be_the_cause_is_listed_and_not_blamed() {
     assert!(finding.notes.last().is_some_and(|line| line.starts_with("`worker` of S")), "{:?}", finding.notes);
     assert_eq!((finding.thread, &*story.headline), (None, "No answer"));
 }
+
+/// Calls `method` of a server whose method `Work` runs `handler`, until the test gives up. Returns the report's extra
+/// lines, and its origin.
+fn call_in_vain(method: &'static str, handler: fn(())) -> (Vec<String>, Option<story::Origin>) {
+    let outcome = simulate(Config::seed(1).record(true), move || {
+        let network = labrpc::Network::new();
+        let [server, client] = ["server", "client"].map(Node::new);
+        network.serve(server, labrpc::Service::new().method("Work", handler));
+        let end = network.end(client, server);
+        client.spawn("caller", move || end.call_then("call", method, (), |_, _: Result<(), _>| {}));
+        labsim::thread::sleep(Duration::from_secs(5));
+        labsim::fail("no progress", ());
+    });
+    let finding = Finding::new(tests::check::Code::NoProgress);
+    (Story::of_finding(&outcome.record, 1, Some(&finding)).beside, story::Origin::of(&outcome.record, 1, &finding))
+}
+
+#[test]
+fn a_mistyped_method_is_reported_at_its_call_with_the_known_methods() {
+    let (lines, origin) = call_in_vain("Wrok", drop);
+    assert_eq!(lines, ["client calls `Wrok`, but server has no such method; its methods are: Work"]);
+    assert!(origin.unwrap().place.unwrap().starts_with(file!()));
+    assert_eq!(call_in_vain("Work", drop), (vec![], None));
+}
+
+#[test]
+fn an_unanswered_call_is_reported_with_the_line_of_its_handler() {
+    let blocks: (fn(()), _) = (|()| labsim::thread::park(), line!());
+    let polls: (fn(()), _) = (|()| (0..99).for_each(|_| labsim::thread::sleep(Duration::from_millis(99))), line!());
+    for (handler, line) in [blocks, polls] {
+        let text = call_in_vain("Work", handler).0.concat();
+        assert!(text.starts_with("server has not answered the `Work` call that it received from client"), "{text}");
+        assert!(text.ends_with(&format!("{}:{line}", file!())), "{text}");
+    }
+}

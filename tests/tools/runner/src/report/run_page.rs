@@ -21,6 +21,9 @@ use crate::run::sources::{digest, root};
 use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
 
+/// The number of lines of a critical section that fit beside the picture.
+const SECTION_LINES_MAX: usize = 24;
+
 /// The header of a recorded run, with its findings.
 #[derive(Serialize)]
 struct RunHeader {
@@ -59,8 +62,12 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
 pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
-    for excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
+    if let Some(origin) = report.origin.as_ref().filter(|origin| origin.place.is_some()) {
+        header.finding.place.clone_from(&origin.place);
+    }
+    for mut excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
         if header.excerpts.iter().all(|known| known.place != excerpt.place) {
+            excerpt.below.truncate(SECTION_LINES_MAX);
             header.excerpts.push(excerpt);
         }
     }

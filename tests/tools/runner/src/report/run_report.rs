@@ -31,7 +31,7 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
 pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let elsewhere = vec![Note::of("see", [format!("the same mistake as in {earlier}, above")], 0)];
-    let is_shown = |note: &Note| ["note", "noticed", "run", "see", "page", "again"].contains(&note.name);
+    let is_shown = |note: &Note| ["note", "noticed", "noticed at", "run", "see", "page", "again"].contains(&note.name);
     render(report, finding, false, elsewhere, None, is_shown, style)
 }
 
@@ -94,7 +94,10 @@ fn render(
         .chain(finding.further_lines())
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
+    let traced = report.origin.as_ref().filter(|traced| traced.place != finding.place);
     let mut notes = vec![
+        Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
+        Note::of("noticed at", traced.and(finding.place.as_ref()), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(FACT_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
@@ -134,8 +137,8 @@ fn render(
         is_warning,
         code: finding.definition().name(),
         title: if is_moved { &headline } else { &sentence },
-        place: finding.place.as_deref(),
-        label: run_facts::label(&report.run, finding),
+        place: traced.map_or(&finding.place, |traced| &traced.place).as_deref(),
+        label: traced.map(|traced| &*traced.label).or_else(|| run_facts::label(&report.run, finding)),
         source_lines: SourceLines::Around,
         notes,
     };
@@ -324,5 +327,17 @@ mod tests {
         );
         assert!(!error.contains("= step:") && error.contains("= again:"), "{text}");
         assert!(guided_report(&timed_out(STEP, Code::HeartbeatLate)).starts_with("error"));
+    }
+
+    #[test]
+    fn the_origin_of_a_failure_is_its_main_location() {
+        let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
+        report.run.failure_mut().unwrap().finding.place = Some("noticed.rs:2:1".to_owned());
+        for (place, expected) in [(Some("origin.rs:1:1"), "--> origin.rs:1:1"), (None, "= origin: label")] {
+            report.origin = serde_json::from_value(serde_json::json!({ "place": place, "label": "label" })).unwrap();
+            let text = full_report(&report, Style::default());
+            assert!(text.contains(expected) && text.contains("= noticed at: noticed.rs:2:1"), "{text}");
+            assert!(!text.contains("--> noticed.rs"), "{text}");
+        }
     }
 }

@@ -71,7 +71,9 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let servers = run.stats.servers;
     story::events::complete(&mut record, servers);
     let story = run.finding().map(|finding| Story::of_finding(&record, servers, Some(finding)));
-    (Report { story, ..run.into() }, record)
+    let origin = run.finding().and_then(|finding| story::Origin::of(&record, servers, finding));
+    let origin = origin.filter(|origin| !origin.place.as_deref().is_some_and(course_config::layout::is_given));
+    (Report { story, origin, ..run.into() }, record)
 }
 
 /// Simulates a job, and returns the run with its trace.

@@ -306,6 +306,9 @@ pub struct Report<J = Job> {
     pub original: Option<Original>,
     /// The events that led to the failure, if the run was recorded.
     pub story: Option<Story>,
+    /// Where the failure began, if that is not where it was noticed.
+    #[serde(default)]
+    pub(crate) origin: Option<story::Origin>,
     /// The path of the run's HTML page, relative to the root of the workspace.
     pub page: Option<String>,
     /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
@@ -345,6 +348,7 @@ impl From<Run> for Report {
             repairs: Vec::new(),
             symptom: None,
             isolated_ending: None,
+            origin: None,
             scenario: None,
         }
     }
@@ -354,8 +358,19 @@ impl<J> Report<J> {
     /// Returns this report with `job` in place of its job. A worker uses it to strip the job before it sends the
     /// report, and the pool to put the job back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
-        let Self { run, saved, original, story, page, repairs, symptom, isolated_ending, scenario } = self;
-        Report { run: run.with_job(job), saved, original, story, page, repairs, symptom, isolated_ending, scenario }
+        let Self { run, saved, original, story, origin, page, repairs, symptom, isolated_ending, scenario } = self;
+        Report {
+            run: run.with_job(job),
+            saved,
+            original,
+            story,
+            origin,
+            page,
+            repairs,
+            symptom,
+            isolated_ending,
+            scenario,
+        }
     }
 }
 
