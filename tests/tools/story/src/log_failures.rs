@@ -33,6 +33,9 @@ pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
             let does = if removal.is_some() { "removes" } else { "keeps" };
             (ends, format!("{server} had {had}, and {does} those after it"))
         }),
+        (None, Some(_)) if failed.finding.code == Code::EntriesRemoved => had.map(|had| {
+            (fact(change, Field::Message, format!("no request conflicts with {had}")), format!("{server} removes it"))
+        }),
         (None, Some(_)) => had.map(|had| (role, format!("it removes {had}"))),
         (None, None) => entry_at(now, index).map(|new| (role, format!("it adds {new}"))),
     };

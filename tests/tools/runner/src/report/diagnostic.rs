@@ -4,14 +4,13 @@ use std::io::IsTerminal;
 
 use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippet};
 
+use super::fitted_excerpt::FittedExcerpt;
 use super::source_excerpt::{Excerpt, split_place};
 
 /// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
 /// The number of columns that line numbers and the bar after them take up.
 const GUTTER: usize = 7;
-/// The number of columns that the renderer keeps free to the right of a mark.
-const MARGIN: usize = 6;
 /// The largest number of lines in the title of a diagnostic. A longer title is truncated, except with `--verbose`.
 const TITLE_LINES_MAX: usize = 5;
 /// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
@@ -138,8 +137,8 @@ pub(super) enum SourceLines {
     None,
     /// Shows only the source line that the diagnostic points at.
     Marked,
-    /// Shows the source line that the diagnostic points at, and the lines around it.
-    Around,
+    /// Shows the source line that the diagnostic points at, and the lines around it. A fold counts as a row.
+    Around { rows_below: usize },
 }
 
 /// An error or a warning.
@@ -175,19 +174,14 @@ impl Diagnostic<'_> {
         let title = at_most(wrapped(self.title, title_width(self.code), 0), style.limit(TITLE_LINES_MAX)).join("\n");
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
         match (self.place.and_then(split_place), excerpt) {
-            (Some((path, ..)), Some(Excerpt { first_line, above, marked, below, .. })) => {
-                // The renderer scrolls all lines to a mark far on the right, and would leave the shorter lines blank.
-                let is_scrolled = GUTTER + marked[0].len() + marked[1].len() > COLUMNS - MARGIN;
-                let are_visible = !is_scrolled || above.iter().chain(below).all(|line| line.len() > marked[0].len());
-                let is_around = self.source_lines == SourceLines::Around && are_visible;
-                let (shown_above, below) = if is_around { (&above[..], &below[..]) } else { (&[][..], &[][..]) };
-                let mut source = shown_above.iter().flat_map(|line| [line, "\n"]).collect::<String>() + &marked[0];
-                let span = source.len()..source.len() + marked[1].len();
-                source.extend([&*marked[1], &marked[2]].into_iter().chain(below.iter().flat_map(|line| ["\n", line])));
-                let beside = label.take_if(|label| GUTTER + marked[0].len() + marked[1].len() + label.len() < COLUMNS);
-                let snippet =
-                    Snippet::source(source).path(path).line_start(first_line + above.len() - shown_above.len());
-                elements.push(snippet.fold(false).annotation(AnnotationKind::Primary.span(span).label(beside)).into());
+            (Some((path, ..)), Some(excerpt)) => {
+                let rows = if let SourceLines::Around { rows_below } = self.source_lines { rows_below } else { 0 };
+                let fitted = FittedExcerpt::new(excerpt, self.code, COLUMNS - GUTTER, rows);
+                let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
+                let context = fitted.context.into_iter().filter(|_| rows > 0);
+                let snippet = Snippet::source(fitted.source).path(path).line_start(excerpt.first_line);
+                let snippet = snippet.annotation(AnnotationKind::Primary.span(fitted.mark).label(beside));
+                elements.push(snippet.annotations(context.map(|line| AnnotationKind::Visible.span(line))).into());
             }
             (Some((path, line, column)), None) => {
                 let origin = Origin::path(path).line(line);
@@ -199,7 +193,19 @@ impl Diagnostic<'_> {
         let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
         elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
         let renderer = if style.has_colour { Renderer::styled() } else { Renderer::plain() };
-        renderer.term_width(COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]) + "\n"
+        // The lines fit already. With less room, the renderer would cut off their starts.
+        let text =
+            renderer.term_width(4 * COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]);
+        text.lines().map(|line| self.with_true_column(line) + "\n").collect()
+    }
+
+    /// Corrects the line with the location, whose column the renderer has counted in the fitted source line.
+    fn with_true_column(&self, line: &str) -> String {
+        let corrected = self.place.filter(|_| line.contains("--> ")).and_then(|place| {
+            let (path, number, _) = split_place(place)?;
+            Some(format!("{}{place}", line.split_once(&format!("{path}:{number}:"))?.0))
+        });
+        corrected.unwrap_or_else(|| line.trim_end().to_owned())
     }
 }
 
@@ -223,7 +229,7 @@ mod tests {
             title: &title,
             place: Some(place),
             label: Some("in the critical section that begins here"),
-            source_lines: SourceLines::Around,
+            source_lines: SourceLines::Around { rows_below: 8 },
             notes: vec![Note::of("rule", ["x".repeat(200)], 0), Note::of("nothing", None::<&str>, 0)],
         };
         diagnostic.render_with(Excerpt::within(file.as_bytes(), place).as_ref(), style)
@@ -245,9 +251,45 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_far_on_the_right_has_no_blank_lines_around_it() {
-        let file = format!("let a = 1;\n{}unwrap();\nlet b = 2;", "x.".repeat(50));
-        let text = rendered(&file, "a.rs:2:101", Style::default());
-        assert!(text.contains("unwrap") && !text.contains("1 |") && !text.contains("3 |"), "{text}");
+    fn a_mark_far_on_the_right_keeps_the_start_of_each_line() {
+        let file = format!("let a = 1;\nstart{}unwrap();\nlet b = 2;", "x.".repeat(50));
+        let text = rendered(&file, "a.rs:2:106", Style::default());
+        for part in ["--> a.rs:2:106\n", "1 | let a", "2 | start", " .. unwrap", "3 | let b"] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+    }
+
+    #[test]
+    fn a_long_critical_section_is_folded_around_the_affected_field() {
+        let filler = format!("    other({});\n", "é".repeat(90)).repeat(20);
+        let file = format!("{{\n    let mut s = self.lock();\n{filler}    s.role = Leader;\n{filler}}}\nt.role = 0;");
+        let text = rendered(&file, "a.rs:2:22", Style::default());
+        assert!(text.contains("let mut s = self.lock();") && text.contains("23 |     s.role = Leader;"), "{text}");
+        assert!(!text.contains("t.role") && text.lines().count() < 25, "{text}");
+    }
+
+    #[test]
+    fn odd_source_lines_fit_the_screen() {
+        let pieces = [
+            "",
+            "\t",
+            "let s = m.lock();",
+            "{",
+            "}",
+            "\"",
+            "'",
+            "/*",
+            "\n",
+            "\r\n",
+            "é",
+            "日本語のコメント",
+            "        ",
+        ];
+        let mut draws = labsim::rand::Stream::new(0, "source", 0, 0);
+        for _ in 0..200 {
+            let file = String::from_iter((0..80).map(|_| pieces[draws.below(pieces.len() as u64) as usize]));
+            let text = rendered(&file, &format!("a.rs:{}:{}", draws.below(6), draws.below(120)), Style::default());
+            assert!(text.lines().all(|line| textwrap::core::display_width(line) <= COLUMNS), "{text}");
+        }
     }
 }

@@ -20,10 +20,12 @@
 //! Boundary: makes no run, and changes no verdict.
 
 mod card;
+mod critical_section;
 mod dependency_warnings;
 mod diagnostic;
 mod duplicate_reports;
 mod extra_notes;
+mod fitted_excerpt;
 mod grouped_findings;
 mod handout_step;
 mod harm;

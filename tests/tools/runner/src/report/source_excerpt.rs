@@ -2,11 +2,12 @@
 
 use serde::Serialize;
 
+use super::critical_section;
 use crate::run::sources;
 
-/// The number of source lines shown above the marked line. More are shown below it, because the marked line often
-/// begins a critical section.
+/// The number of source lines shown above the marked line.
 const LINES_BEFORE: usize = 1;
+/// The number of source lines shown below the marked line, unless it begins a longer statement or a critical section.
 const LINES_AFTER: usize = 2;
 /// The number of characters of a source line that an excerpt keeps.
 const LINE_CHARS_MAX: usize = 300;
@@ -45,7 +46,9 @@ impl Excerpt {
         let (path, line, column) = split_place(place)?;
         let text = String::from_utf8_lossy(file);
         let first_line = line.saturating_sub(LINES_BEFORE).max(1);
-        let mut lines = text.trim_start_matches('\u{feff}').lines().skip(first_line - 1).map(printable);
+        let all = Vec::from_iter(text.trim_start_matches('\u{feff}').lines());
+        let section = critical_section::length(all.get(line.checked_sub(1)?..)?);
+        let mut lines = all.into_iter().skip(first_line - 1).map(printable);
         let above = lines.by_ref().take(line.checked_sub(first_line)?).collect();
         let marked = marked(&lines.next()?, column);
         Some(Self {
@@ -53,7 +56,7 @@ impl Excerpt {
             first_line,
             above,
             marked,
-            below: lines.take(LINES_AFTER).collect(),
+            below: lines.take(LINES_AFTER.max(section - 1)).collect(),
         })
     }
 }

@@ -1,0 +1,86 @@
+//! Fits a source excerpt into a terminal report, by shortening wide lines and folding a long critical section.
+
+use std::ops::Range;
+
+use textwrap::core::display_width;
+
+use super::critical_section::rank;
+use super::source_excerpt::Excerpt;
+
+/// Stands for the part of a line that is left out, which is never its start.
+const GAP: &str = " .. ";
+
+/// Source lines with the byte ranges that the renderer needs.
+pub(super) struct FittedExcerpt {
+    pub(super) source: String,
+    pub(super) mark: Range<usize>,
+    /// The number of columns up to the end of the mark.
+    pub(super) mark_end: usize,
+    /// The lines to show around the marked line.
+    pub(super) context: Vec<Range<usize>>,
+}
+
+impl FittedExcerpt {
+    /// Fits `excerpt` into `width` columns, and keeps the lines that matter most for the finding with this `code`.
+    pub(super) fn new(excerpt: &Excerpt, code: &str, width: usize, rows_below: usize) -> Self {
+        let Excerpt { above, marked: [before, word, after], below, .. } = excerpt;
+        let indent = removable_indent(excerpt, width);
+        let mut source = String::new();
+        let mut push = |line: &str| {
+            let start = source.len();
+            source += &shortened(line, width);
+            source.push('\n');
+            start..source.len() - 1
+        };
+        let mut context = Vec::from_iter(above.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
+
+        let before = before.get(indent..).unwrap_or_default();
+        let room = width - GAP.len() - display_width(word).min(width / 2);
+        let before = shortened(before, room);
+        let line = push(&format!("{before}{word}{after}"));
+        let word = start_of(word, width - GAP.len() - display_width(&before));
+        let mark = line.start + before.len()..line.start + before.len() + word.len();
+
+        let spans = Vec::from_iter(below.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
+        context.extend(unfolded(below, code, rows_below).into_iter().map(|row| spans[row].clone()));
+        context.retain(|line| !line.is_empty());
+        Self { source, mark, mark_end: display_width(&before) + display_width(word), context }
+    }
+}
+
+/// Returns how much of the common indentation has to go, so that the lines fit into `width`.
+fn removable_indent(excerpt: &Excerpt, width: usize) -> usize {
+    let marked = excerpt.marked.concat();
+    let lines = excerpt.above.iter().chain([&marked]).chain(&excerpt.below).filter(|line| !line.trim().is_empty());
+    let common = lines.clone().map(|line| line.len() - line.trim_start_matches(' ').len()).min();
+    let excess = lines.map(|line| display_width(line).saturating_sub(width)).max();
+    common.min(excess).unwrap_or(0)
+}
+
+fn shortened(line: &str, width: usize) -> String {
+    if display_width(line) <= width {
+        return line.to_owned();
+    }
+    format!("{}{GAP}", start_of(line, width - GAP.len()))
+}
+
+/// Returns the longest start of `text` that fits into `width` columns.
+fn start_of(text: &str, width: usize) -> &str {
+    let ends = text.char_indices().map(|(at, letter)| at + letter.len_utf8());
+    &text[..ends.take_while(|end| display_width(&text[..*end]) <= width).last().unwrap_or(0)]
+}
+
+/// Returns the positions of the lines that are shown. Each run of other lines takes one row.
+fn unfolded(lines: &[String], code: &str, rows: usize) -> Vec<usize> {
+    let mut candidates = Vec::from_iter(0..lines.len());
+    candidates.sort_by_cached_key(|row| rank(&lines[*row], code));
+    let mut shown = Vec::new();
+    for row in candidates {
+        shown.push(row);
+        let folds = shown.iter().filter(|row| **row > 0 && !shown.contains(&(**row - 1))).count();
+        if shown.len() + folds > rows {
+            shown.pop();
+        }
+    }
+    shown
+}
