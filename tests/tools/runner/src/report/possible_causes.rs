@@ -3,7 +3,7 @@
 //! Most warnings are habits that a program shows in every run, so their presence says nothing. A warning is offered as a
 //! cause only if it concerns the same server or the same call as the failure, and is of a kind that can lead to it.
 
-use grading::check::{Class, Code, Finding, Kind};
+use grading::check::{Class, Code, Finding, Kind, Rule};
 
 use super::source_excerpt::split_place;
 use crate::run::Run;
@@ -56,10 +56,13 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
     if run.job.case.test.handout_step().is_some() && !holds_up_server(warning) {
         return false;
     }
+    if failure.code == Code::ThreadLeftAfterKill {
+        return is_same_call(failure, warning);
+    }
     if !is_about_time(failure) {
         // A late message or a wasted byte breaks no rule, and makes no thread panic.
-        return warning.kind == Kind::Safety
-            && (is_same_server(run, failure, warning) || is_same_call(failure, warning));
+        let is_connected = is_same_server(run, failure, warning) && concerns_same_state(failure, warning);
+        return warning.kind == Kind::Safety && (is_connected || is_same_call(failure, warning));
     }
     if is_same_call(failure, warning) {
         return true;
@@ -72,6 +75,15 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
     let waits_for_all = failure.node.is_none() && (failure.waited_since.is_some() || holds_up_server(warning));
     waits_for_all && failure.group.as_ref().is_none_or(|group| warning.group.as_ref() == Some(group))
         || is_same_server(run, failure, warning)
+}
+
+/// True if the state that `warning` is about takes part in the failure. A panic may depend on any state.
+fn concerns_same_state(failure: &Finding, warning: &Finding) -> bool {
+    let is_about_role = |finding: &Finding| {
+        matches!(finding.rule, Some(Rule::AllServers2 | Rule::Candidates1 | Rule::Candidates2 | Rule::ElectionSafety))
+    };
+    let is_same_election = is_about_role(failure) && is_about_role(warning) && failure.term == warning.term;
+    failure.code == Code::Panic || failure.rule_id() == warning.rule_id() || is_same_election
 }
 
 /// True if the failure is that something took too long, or never ended.
@@ -144,5 +156,15 @@ mod tests {
         under_lock.place = Some("a.rs:7:1".to_owned());
         wait.notes.push("`applier` of S0 waits at a.rs:7:1".to_owned());
         assert!(is_offered(&wait, under_lock), "S0 waits in the same call");
+    }
+
+    #[test]
+    fn a_warning_about_other_state_of_the_same_server_is_not_a_cause() {
+        for failure in [Code::VoteForShorterLog, Code::ThreadLeftAfterKill, Code::TwoLeaders] {
+            for warning in [Code::MatchIndexFalls, Code::StaleSnapshotInstalled, Code::HeartbeatLate] {
+                assert!(!is_offered(&of(failure, Some(1), 9), of(warning, Some(1), 1)), "{failure}, {warning}");
+            }
+        }
+        assert!(is_offered(&of(Code::TwoLeaders, Some(1), 9), of(Code::RoleKeptInNewTerm, Some(1), 1)));
     }
 }
