@@ -154,9 +154,9 @@ fn first_failure(
     Ok(None)
 }
 
-/// With `--nocapture`, says which run prints the lines that follow, and once how to get their servers and times.
+/// If output is shown, says which run prints the lines that follow, and once how to get their servers and times.
 fn announce_if_uncaptured(job: Job) {
-    let has_flag = std::env::args().any(|word| word == "--nocapture" || word == "--no-capture");
+    let has_flag = std::env::args().any(|word| ["--nocapture", "--no-capture", "--show-output"].contains(&&*word));
     if !has_flag && variable("RUST_TEST_NOCAPTURE").is_none_or(|value| value == "0") {
         return;
     }

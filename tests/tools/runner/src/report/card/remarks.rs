@@ -45,6 +45,9 @@ impl Card {
     /// Returns the lines that say what each part's broken rules cost, what harm was found, and what is provisional.
     fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let mut lines = Vec::new();
+        if self.rows(registry).iter().any(|(case, row)| row.safety.kept_runs > 0 && case.points() > 0) {
+            lines.push("Safety violations are deducted from the part's total, not from each test.".to_owned());
+        }
         let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
         for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {
             lines.extend(self.safety(registry, points.part).remark(points));

@@ -191,3 +191,11 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     assert!(text.contains("5 of 5 tests fail") && text.lines().count() <= 15, "{text}");
     assert!(text.lines().all(|line| line.len() <= COLUMNS), "{text}");
 }
+
+#[test]
+fn the_card_explains_full_points_beside_failed_seeds() {
+    for passed in [true, false] {
+        let (_, text) = graded(&card_with(Some(Continuation { passed, ..Continuation::default() })));
+        assert_eq!(text.contains("not from each test"), passed, "{text}");
+    }
+}
