@@ -100,10 +100,17 @@ impl Bugs {
         if !untrue.is_empty() {
             eprintln!("the points do not follow the harm: {}", untrue.join(", "));
         }
+        let mut are_stories_true = true;
+        for row in &rows {
+            for line in row.blocks.iter().flat_map(|block| &block.report).flat_map(|report| &report.false_lines) {
+                eprintln!("the story of {} contains a false line: {line}", row.bug.name);
+                are_stories_true = false;
+            }
+        }
         if rows.len() < bugs.len() {
             return Err(format!("{} bugs could not be tried", bugs.len() - rows.len()));
         }
-        Ok(if missed.is_empty() && untrue.is_empty() {
+        Ok(if missed.is_empty() && untrue.is_empty() && are_stories_true {
             ExitCode::SUCCESS
         } else {
             ExitCode::from(Kind::Harness.exit_code())

@@ -20,6 +20,7 @@ mod report_accuracy;
 mod result_table;
 mod scratch_copy;
 mod shrink_measurement;
+mod story_claims;
 mod test_yield;
 
 pub use self::bug::{Bug, load, load_hard};

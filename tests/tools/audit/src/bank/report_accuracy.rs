@@ -8,7 +8,7 @@ use serde::Serialize;
 use starter::{Files, collect};
 
 use super::faulty_functions::{Function, faulty_functions};
-use super::{Edit, make_edits};
+use super::{Edit, make_edits, story_claims};
 
 /// Where a report points to the faulty code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -54,6 +54,8 @@ impl Accuracy {
 pub struct MeasuredReport {
     /// Where the report points to the faulty code.
     pub accuracy: Accuracy,
+    /// The lines of the story that the record of the run contradicts.
+    pub false_lines: Vec<String>,
     faulty: Vec<Function>,
     text: String,
 }
@@ -67,9 +69,12 @@ impl MeasuredReport {
         copy: &Path,
         edits: &[Edit],
     ) -> Result<Self, String> {
-        let output = Command::new(lab).current_dir(copy).arg("run").args(arguments.split(' ')).output();
-        let output = output.map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        let text = output_of(lab, copy, &format!("run {arguments}"))?;
+        let again = text.lines().rev().find_map(|line| Some(line.split_once("= again: cargo lab run ")?.1));
+        let false_lines = match again.filter(|_| text.contains("= story: ")) {
+            Some(run) => false_lines(&output_of(lab, copy, &format!("replay {run} --ndjson -"))?)?,
+            None => Vec::new(),
+        };
 
         let folders = BTreeSet::from_iter(edits.iter().filter_map(|edit| Some(edit.file.rsplit_once('/')?.0)));
         let mut files = collect(workspace, folders.iter().copied())?;
@@ -80,8 +85,21 @@ impl MeasuredReport {
         // The copy may lack the solution's assertions, or have another Raft in its place. Both move the lines.
         let built = functions_in(&collect(copy, folders.iter().map(|folder| built_folder(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
-        Ok(Self { accuracy: Accuracy::of(&text, &faulty), faulty, text })
+        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, faulty, text })
     }
+}
+
+fn output_of(lab: &Path, folder: &Path, arguments: &str) -> Result<String, String> {
+    let output = Command::new(lab).current_dir(folder).args(arguments.split(' ')).output();
+    let output = output.map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn false_lines(ndjson: &str) -> Result<Vec<String>, String> {
+    let mut run = story::events::read_ndjson(ndjson.as_bytes())?;
+    let story = serde_json::from_value::<story::Story>(run.header.remove("story").unwrap_or_default());
+    let steps = story.map_err(|error| format!("the record contains no story: {error}"))?.steps;
+    Ok(steps.into_iter().filter(|step| !story_claims::is_true(step, &run.record)).map(|step| step.text).collect())
 }
 
 fn built_folder(folder: &str) -> &str {

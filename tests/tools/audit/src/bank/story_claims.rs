@@ -1,0 +1,94 @@
+//! Checks the servers, times, roles and terms that a story's text claims against the record of its run.
+//!
+//! It reads the sentences and the raw events, and shares no logic with the code that writes stories.
+
+use std::time::Duration;
+
+use labsim::record::Record;
+use story::Step;
+use story::events::node_of;
+
+/// The words between a server's name and a term, and the role that they claim.
+const ROLE_CLAIMS: [(&str, &str); 10] = [
+    (" becomes a candidate in term ", "candidate"),
+    (" become candidates in term ", "candidate"),
+    (" is a candidate in term ", "candidate"),
+    (" becomes the leader of term ", "leader"),
+    (" stays a leader in term ", "leader"),
+    (" is a leader in term ", "leader"),
+    (" leads term ", "leader"),
+    (" is a follower in term ", "follower"),
+    (" is in term ", ""),
+    (" starts in term ", ""),
+];
+
+/// Returns true unless the record contradicts `step`. Only a server that publishes views has recorded roles.
+pub(super) fn is_true(step: &Step, record: &Record) -> bool {
+    let (group, text) = match step.text.split_once(": ") {
+        Some((group, text)) if !group.contains(' ') => (format!("{group}/"), text),
+        _ => (String::new(), &*step.text),
+    };
+    // A step about a waiting thread refers to the last event before the wait.
+    let is_in_time = record.event(step.event).is_some_and(|event| event.at <= step.at);
+    let holds = |(phrase, role): &(&str, &str)| {
+        let Some((subject, rest)) = text.split_once(phrase) else { return true };
+        let Some(Ok(term)) = rest.split(|letter: char| !letter.is_ascii_digit()).next().map(str::parse::<u64>) else {
+            return true;
+        };
+        let names = subject.rsplit([' ', ',']).filter(|word| !["", "and"].contains(word));
+        let servers = names.map_while(|name| record.nodes.iter().position(|node| *node == format!("{group}{name}")));
+        // A line about several servers has the time of the first one.
+        let is_plural = phrase.starts_with(" become ");
+        let (count, until) = if is_plural { (usize::MAX, Duration::MAX) } else { (1, step.at) };
+        servers.take(count).all(|server| {
+            let states = states_between(record, server as u64, step.at, until);
+            states.is_empty() || states.iter().any(|state| state.0.starts_with(role) && state.1 == term)
+        })
+    };
+    is_in_time && ROLE_CLAIMS.iter().all(holds)
+}
+
+/// Returns the roles and terms that `server` has had from `since` to `until`, at the ends of its critical sections.
+fn states_between(record: &Record, server: u64, since: Duration, until: Duration) -> Vec<(&str, u64)> {
+    let changes = record.events.iter().filter(|event| ["boot", "state", "term", "role"].contains(&event.kind));
+    let mut states: Vec<(&str, u64)> = Vec::new();
+    let mut last_change = None;
+    for event in changes.filter(|event| node_of(event) == Some(server) && event.at <= until) {
+        let role = event.text_of("role").or(states.last().map(|state| state.0)).unwrap_or_default();
+        if last_change.replace(event.at) == Some(event.at) || event.at <= since {
+            states.pop();
+        }
+        states.push((role, event.number_of("term").unwrap_or(0)));
+    }
+    states
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::node::Node;
+    use labsim::{Config, record, simulate, thread};
+
+    use super::*;
+
+    #[test]
+    fn a_wrong_server_time_role_or_term_is_noticed() {
+        let outcome = simulate(Config::seed(0).record(true), || {
+            let _nodes = ["S0", "S1"].map(Node::new);
+            for (server, role, term) in [(1_u64, "follower", 1_u64), (0, "candidate", 1), (0, "follower", 2)] {
+                thread::sleep(Duration::from_secs(1));
+                record::emit("term", || vec![("server", server.into()), ("term", term.into())]);
+                record::emit("role", || vec![("server", server.into()), ("role", role.into()), ("term", term.into())]);
+            }
+        });
+        let roles = Vec::from_iter(outcome.record.events.iter().filter(|event| event.kind == "role"));
+        for (nth, text, expected) in [
+            (1, "S0 becomes a candidate in term 1; nobody is elected", true),
+            (2, "S0 becomes a candidate in term 1", false),
+            (2, "S0 becomes a candidate in term 2", false),
+            (1, "S0 becomes the leader of term 1", false),
+            (1, "S1 and S0 become candidates in term 1", false),
+        ] {
+            assert_eq!(is_true(&story::stepped(roles[nth], text), &outcome.record), expected, "{text}");
+        }
+    }
+}
