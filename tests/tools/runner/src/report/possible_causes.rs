@@ -22,8 +22,14 @@ pub(super) fn other_warnings(run: &Run) -> Vec<String> {
     earlier_warnings(run, false)
 }
 
+/// True if the warning can make the test of `run` fail, whichever task that test is about.
+pub(super) fn blocks_test(run: &Run, warning: &Finding) -> bool {
+    let is_about_elections = run.job.case.test.part.name == "2a";
+    holds_up_server(warning) || is_about_elections && warning.code == Code::VoteLeftOver
+}
+
 /// True if the warning is about a thread that waits when it should not, which can make any test fail.
-pub(super) fn holds_up_server(warning: &Finding) -> bool {
+fn holds_up_server(warning: &Finding) -> bool {
     matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
 }
 
@@ -53,7 +59,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
         return true;
     }
     // A step fails because its task is not done, and most warnings are about other tasks.
-    if run.job.case.test.handout_step().is_some() && !holds_up_server(warning) {
+    if run.job.case.test.handout_step().is_some() && !blocks_test(run, warning) {
         return false;
     }
     if failure.code == Code::ThreadLeftAfterKill {
@@ -83,7 +89,12 @@ fn concerns_same_state(failure: &Finding, warning: &Finding) -> bool {
         matches!(finding.rule, Some(Rule::AllServers2 | Rule::Candidates1 | Rule::Candidates2 | Rule::ElectionSafety))
     };
     let is_same_election = is_about_role(failure) && is_about_role(warning) && failure.term == warning.term;
-    failure.code == Code::Panic || failure.rule_id() == warning.rule_id() || is_same_election
+    let is_panic = matches!(failure.code, Code::Panic | Code::PanicBelowSnapshot);
+    let is_rollback = matches!(warning.code, Code::StaleSnapshotInstalled | Code::CommitIndexFalls);
+    is_panic
+        || is_same_election
+        || failure.rule_id() == warning.rule_id()
+        || is_rollback && failure.rule == Some(Rule::ApplyOrder)
 }
 
 /// True if the failure is that something took too long, or never ended.

@@ -5,7 +5,7 @@ use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
-use super::possible_causes::{holds_up_server, other_warnings, possible_causes};
+use super::possible_causes::{blocks_test, other_warnings, possible_causes};
 use super::{extra_notes, handout_step, run_facts, scenario, service_failures, shrink};
 use crate::run::{Report, Run};
 use crate::units::timestamp;
@@ -18,6 +18,9 @@ const LINES_OF_OTHERS: usize = 8;
 /// The largest number of lines in a report's note with the further details of a finding. It also limits the list of
 /// faults of a saved run.
 const FACT_LINES_MAX: usize = 8;
+/// The rows below the marked source line. Two are enough for a fold and the most relevant statement.
+const SECTION_ROWS_MIN: usize = 2;
+const SECTION_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const NOTES_MAX: usize = 3;
 const OUTPUT_LINES_MAX: usize = 4;
@@ -40,11 +43,11 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
 pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
-    let cause = report.run.warnings.iter().find(|warning| !is_explained && holds_up_server(warning));
+    let cause = report.run.warnings.iter().find(|warning| !is_explained && blocks_test(&report.run, warning));
     let cause = cause.map_or(String::new(), |cause| {
         let notes = vec![
             Note::of("note", cause.message().lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
-            Note::of("help", ["mend this warning first: it may cause the error below"], 0),
+            Note::of("help", ["fix this warning first: it may cause the error below"], 0),
         ];
         let (code, title, place) = (cause.definition().name(), &cause.headline(), cause.place.as_deref());
         let source_lines = SourceLines::Marked;
@@ -139,9 +142,14 @@ fn render(
         title: if is_moved { &headline } else { &sentence },
         place: traced.map_or(&finding.place, |traced| &traced.place).as_deref(),
         label: traced.map(|traced| &*traced.label).or_else(|| run_facts::label(&report.run, finding)),
-        source_lines: SourceLines::Around,
+        source_lines: SourceLines::Around { rows_below: style.limit(SECTION_ROWS_MAX) },
         notes,
     };
+    if let Some(height) = height {
+        let excess = diagnostic.render(style).lines().count().saturating_sub(height);
+        let rows_below = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
+        diagnostic.source_lines = SourceLines::Around { rows_below };
+    }
     let mut room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
     let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
     diagnostic
@@ -326,6 +334,7 @@ mod tests {
             "{text}"
         );
         assert!(!error.contains("= step:") && error.contains("= again:"), "{text}");
+        assert!(guided_report(&timed_out(STEP, Code::VoteLeftOver)).starts_with("warning[vote-left-over]"));
         assert!(guided_report(&timed_out(STEP, Code::HeartbeatLate)).starts_with("error"));
     }
 

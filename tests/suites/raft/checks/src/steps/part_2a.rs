@@ -59,12 +59,13 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "In the handler, first adopt the term. Then grant the vote if you have given none in this term, note to whom, \
              and restart the election timer.",
         ]),
-    step(PART_2A, 3, "step_one_vote_2a", THREE, |lab| two_candidates(lab, |_| ()))
-        .shows("refuses a second candidate")
-        .situation("S2 votes for S0. Then S1, which has not heard of that election, asks S2 for its vote.")
+    step(PART_2A, 3, "step_one_vote_2a", THREE, one_vote_per_term)
+        .shows("votes once in each term")
+        .situation("S2 votes for S0. Then S1, which has not heard of that election, asks S2 for its vote. \
+             S2 must refuse in this term, and grant its vote in a later one.")
         .hints(&[
             "Two majorities share a server. What does that server have to do, so that a term has only one leader?",
-            "Note the candidate in `voted_for` when you grant a vote. Clear it only when the term rises, and not for a \
+            "Note the candidate in `voted_for` when you grant a vote. Clear it whenever the term rises, but not for a \
              request of the same term.",
         ]),
     step(PART_2A, 3, "step_old_candidate_2a", THREE, old_candidate)
@@ -231,13 +232,18 @@ fn grants_vote(lab: &Lab) {
 }
 
 /// S2 votes for S0, `meanwhile` happens, and S1 asks S2. That is in the same term, unless S1 uses pre-votes.
-pub(super) fn two_candidates(lab: &Lab, meanwhile: fn(&Cluster<'_>)) {
+pub(super) fn two_candidates(lab: &Lab, meanwhile: fn(&Cluster<'_>)) -> Cluster<'_> {
     let lost = [appends(ANY, ANY), votes(S0, S1), votes(S1, S0)].map(|route| (route, Fate::Lost));
     let cluster = Cluster::start(lab, &lost);
     gets_vote(&cluster, S0, S2);
     cluster.favour(S1);
     meanwhile(&cluster);
     cluster.expect_call("S2 to answer the second candidate, S1", votes(S1, S2), Call::is_answered);
+    cluster
+}
+
+fn one_vote_per_term(lab: &Lab) {
+    gets_vote(&two_candidates(lab, |_| ()), S1, S2);
 }
 
 fn old_candidate(lab: &Lab) {

@@ -26,7 +26,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Write one method that encodes the term, the vote and the log, and calls `disk.save`. `new` has to decode the \
              same types in the same order.",
         ]),
-    step(PART_2C, 2, "step_keeps_vote_2c", THREE, |lab| two_candidates(lab, |cluster| cluster.restart(&[S2])))
+    step(PART_2C, 2, "step_keeps_vote_2c", THREE, |lab| _ = two_candidates(lab, |cluster| cluster.restart(&[S2])))
         .shows("saves its vote before anybody learns of it")
         .situation("S2 votes for S0, crashes, and starts again. Then S1, which has not heard of that election, asks S2.")
         .hints(&[
