@@ -39,6 +39,7 @@ pub struct Case<'a> {
     /// True if only the swarm tests of the lab parts are run. They need not show the expected findings.
     is_swarm: bool,
     needs_harm: bool,
+    failing_steps: &'a [String],
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,6 +68,7 @@ impl<'a> Case<'a> {
                 findings: &[],
                 is_swarm: false,
                 needs_harm: false,
+                failing_steps: &[],
             }
         };
         let single = |habit: &'a Habit| {
@@ -83,6 +85,7 @@ impl<'a> Case<'a> {
                 findings: &habit.findings,
                 is_swarm: false,
                 needs_harm: habit.needs_harm,
+                failing_steps: &habit.failing_steps,
             }
         };
         let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
@@ -134,6 +137,7 @@ impl<'a> Case<'a> {
         steps
             .filter(|_| !matches!(self.claim, Claim::Mistake | Claim::Slip) && !self.is_swarm)
             .map(|step| step.test.name)
+            .filter(|name| self.failing_steps.iter().all(|failing| failing != name))
             .collect()
     }
 

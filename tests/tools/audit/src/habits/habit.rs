@@ -16,7 +16,8 @@
 //! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
 //! marks a code that need not appear. The findings of a habit are warnings. But `maybe` may also name a failure that
 //! the habit truly causes in rare runs of the swarm tests; no other test may report it. The list of a mistake may
-//! contain `harm`, which requires that a graded run limits its part.
+//! contain `harm`, which requires that a graded run limits its part. The list of a habit may name steps, which it need
+//! not pass because their task forbids the habit.
 //!
 //! `Together` says whether the habit is graded with all others too: `yes`, or `no, since` and a reason.
 //! In the edits, `HABIT` is true if this habit is switched on.
@@ -57,6 +58,8 @@ pub struct Habit {
     pub findings: Vec<Expectation>,
     /// Whether grading has to find the harm of this mistake.
     pub needs_harm: bool,
+    /// The steps whose task forbids this habit.
+    pub failing_steps: Vec<String>,
     /// Whether this habit or mistake is also tested in combination with the program's other habits.
     pub is_compatible: bool,
     /// Whether this is a harmless quirk, a bug or a slip in the view.
@@ -100,7 +103,9 @@ impl Habit {
         }
         let needs_harm = findings.split(", ").any(|finding| finding == "harm");
         let findings = findings.split(", ").filter(|finding| !["none", "harm"].contains(finding));
-        let findings = findings.map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
+        let (failing_steps, findings): (Vec<_>, Vec<_>) = findings.partition(|word| word.starts_with("step_"));
+        let failing_steps = failing_steps.into_iter().map(str::to_owned).collect();
+        let findings = findings.into_iter().map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
         let class = if is_mistake { Class::Safety } else { Class::Warning };
         let is_rare_failure = |finding: &Expectation| !finding.is_required && finding.code.class() == Class::Failure;
         if let Some(other) = findings.iter().find(|finding| finding.code.class() != class && !is_rare_failure(finding))
@@ -114,7 +119,17 @@ impl Habit {
         if !is_compatible && !together.starts_with("no, since ") {
             return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
         }
-        Ok(Self { name: name.to_owned(), program, parts, findings, needs_harm, is_compatible, effect, edits })
+        Ok(Self {
+            name: name.to_owned(),
+            program,
+            parts,
+            findings,
+            needs_harm,
+            failing_steps,
+            is_compatible,
+            effect,
+            edits,
+        })
     }
 }
 
