@@ -209,3 +209,9 @@ fn provisional_points_are_marked_in_the_name_of_the_test() {
     let (_, later) = split(&outcome(0, [200; 3], ""), &secret);
     assert!(later[0]["name"].as_str().unwrap().ends_with(": provisional"), "{later:?}");
 }
+
+#[test]
+fn the_default_seeds_of_raft_fit_the_default_timeout() {
+    let course = course_config::Course::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")).unwrap();
+    assert_eq!(schedule::warning(10, &course, &["2a", "2b", "2c", "2d"].map(str::to_owned), None), None);
+}
