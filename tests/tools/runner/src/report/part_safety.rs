@@ -52,7 +52,6 @@ pub(super) struct PartSafety {
     /// The first run, by test and seed, that has broken a safety rule of Raft and has gone on.
     pub(super) first_violation: Option<Job>,
     pub(super) continued_runs: u64,
-    pub(super) kept_runs: u64,
     pub(super) is_limited: bool,
     /// The first harm that was found, and the arguments of the run that shows it.
     pub(super) harm: Option<(Harm, String)>,
@@ -65,7 +64,6 @@ impl PartSafety {
         let job = |seed| Job { case, seed, strictness: Strictness::Lenient };
         self.first_violation = self.first_violation.or(test.first_seed.map(job));
         self.continued_runs += test.continued_runs;
-        self.kept_runs += test.kept_runs;
         self.is_limited |= test.is_limited;
         if self.harm.is_none() {
             self.harm = test.harm.map(|(seed, harm)| (harm, job(seed).to_string()));
@@ -109,13 +107,8 @@ impl PartSafety {
             count => format!("{count} runs"),
         };
         let lost = points.lost_to_violations;
-        let kept = match self.kept_runs {
-            0 => String::new(),
-            1 => "; 1 red run passes when it goes on, and keeps its points".to_owned(),
-            count => format!("; {count} red runs pass when they go on, and keep their points"),
-        };
         Some(format!(
-            "{part}: {}.{} points lost for broken safety rules; no harm was found in {runs}{kept}",
+            "{part}: {}.{} points lost for broken safety rules; no harm was found in {runs}",
             lost / 10,
             lost % 10
         ))
