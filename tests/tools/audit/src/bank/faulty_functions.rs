@@ -63,6 +63,11 @@ impl Function {
         self.code.contains(&format!("{name}(")) || self.code.contains(&format!("{})", name.replace('.', "::")))
     }
 
+    /// Returns true if `caller` passes a closure to this function, which runs it under a lock.
+    fn runs_closure_of(&self, caller: &Self, all: &[Self]) -> bool {
+        self.code.contains("impl FnOnce(&mut") && caller.calls(self) && self.begins_section(all)
+    }
+
     /// Returns true if a report locates a critical section in this function. A helper that locks tracks its caller.
     fn begins_section(&self, all: &[Self]) -> bool {
         let mut helpers = all.iter().filter(|helper| helper.tracks_caller);
@@ -79,6 +84,8 @@ pub(super) fn faulty_functions(original: &[Function], edited: &[Function]) -> Ve
     while let Some(at) = pending.pop() {
         if edited[at].begins_section(edited) {
             faulty.insert(at);
+        } else if let Some(runner) = edited.iter().position(|other| other.runs_closure_of(&edited[at], edited)) {
+            faulty.extend([at, runner]);
         } else {
             let callers = (0..edited.len()).filter(|caller| edited[*caller].calls(&edited[at]));
             pending.extend(callers.filter(|caller| visited.insert(*caller)));
@@ -116,6 +123,8 @@ impl Raft {
     fn with_state(&self) { self.state.lock() }
     fn handler(&self) { self.with_state(Raft::append) }
     fn serve(&self) { self.state.lock(); self.handler(); Vec::new() }
+    fn on_reply(&self, run: impl FnOnce(&mut State)) { run(self.state.lock()) }
+    fn ask(&self) { self.on_reply(|_| 3) }
 }";
 
     #[test]
@@ -127,5 +136,6 @@ impl Raft {
         };
         assert_eq!(faulty("1"), [2..=2]);
         assert_eq!(faulty("2"), [3..=5, 9..=9]);
+        assert_eq!(faulty("3"), [11..=11, 12..=12]);
     }
 }

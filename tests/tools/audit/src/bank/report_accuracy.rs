@@ -108,7 +108,8 @@ fn built_folder(folder: &str) -> &str {
 }
 
 fn functions_in(files: &Files) -> Vec<Function> {
-    let functions = files.iter().flat_map(|(path, bytes)| {
+    let sources = files.iter().filter(|(path, _)| !path.to_string_lossy().ends_with("tests.rs"));
+    let functions = sources.flat_map(|(path, bytes)| {
         Function::all_in(&path.to_string_lossy().replace('\\', "/"), &String::from_utf8_lossy(bytes))
     });
     functions.collect()
