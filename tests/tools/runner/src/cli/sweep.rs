@@ -125,8 +125,10 @@ impl Sweep {
             may_search && options.search.steps != Some(0) && !self.results.card.due_searches(registry).is_empty();
         let short_card =
             |results: &SweepResults| after.remarks.clone() + &results.card.short(registry, scoring, results.wall);
-        let report =
-            is_short.then(|| self.results.mistakes.render(&short_card(&self.results), worst_run.as_ref(), style));
+        // The report is printed before a search, whose result makes the card longer.
+        let reserved = if searches { "\n\n" } else { "" };
+        let report = is_short
+            .then(|| self.results.mistakes.render(&(short_card(&self.results) + reserved), worst_run.as_ref(), style));
         if searches {
             eprint!("{}", saved.reminder());
             if let Some(report) = &report {
