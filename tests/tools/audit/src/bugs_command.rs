@@ -87,7 +87,7 @@ impl Bugs {
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
         if !self.json {
             let all = Vec::from_iter(rows.iter().filter_map(Row::accuracy));
-            let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_unsafe()).filter_map(Row::accuracy));
+            let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_safety_bug()).filter_map(Row::accuracy));
             print(&format!("locations of all bugs: {}\n", Accuracy::summary(&all)));
             print(&format!("locations of safety bugs: {}\n", Accuracy::summary(&of_safety)));
             print(&format!("{} of {} bugs are found\n", rows.len() - missed.len(), rows.len()));

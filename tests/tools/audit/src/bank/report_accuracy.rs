@@ -51,6 +51,7 @@ impl Accuracy {
 
 /// A report, and the code that it should point to.
 #[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
 pub struct MeasuredReport {
     /// Where the report points to the faulty code.
     pub accuracy: Accuracy,

@@ -52,7 +52,7 @@ impl Row<'_> {
     }
 
     /// Returns true if the first finding is a safety violation.
-    pub fn is_unsafe(&self) -> bool {
+    pub fn is_safety_bug(&self) -> bool {
         let first = self.blocks.iter().find_map(|block| block.detection.as_ref());
         first.is_some_and(|detection| detection.finding.class() == Class::Safety)
     }

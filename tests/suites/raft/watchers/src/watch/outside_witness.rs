@@ -1,7 +1,7 @@
 //! Judges a run that goes on past a violation from its messages alone.
 //!
 //! The other watchers mix views with messages, and most of them stop after a violation. The watchers here have a model
-//! of their own that never gets a view. So no slip in a view can cause their findings, or hide any that is not
+//! of their own that never gets a view. So a bug in a view cannot cause their findings, and can hide only those
 //! about a vote.
 
 use std::time::Duration;
