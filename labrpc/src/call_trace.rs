@@ -12,6 +12,9 @@
 //! thread waits for. The reply to a call of an unknown method has the field `refused`. Its delivery has the call
 //! site as `place`, and the server's `known_methods`.
 //!
+//! A `send` also locates its sender's code: `site` is the call site of a request, `section` is where the sending thread
+//! last took a lock, and `waker_section` is the same for the thread that woke or spawned it.
+//!
 //! Every call and every duplicate ends in exactly one event, the delivery of its reply or a `loss`, unless the run ends
 //! first. To ensure this, each message travels with a [`CallTrace`]. A trace that is dropped early, for example with
 //! the thread of a crashed server, records the loss.
@@ -99,6 +102,7 @@ impl CallTrace {
             let mut fields = message_fields(self.call, Stage::Reply, bytes.unwrap_or(0));
             fields.push(("delivery", delivery.into()));
             fields.extend(bytes.is_none().then_some(("refused", true.into())));
+            fields.extend(record::sections());
             fields
         };
         self.stage.set(Stage::Reply);

@@ -112,6 +112,7 @@ fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOn
 
 /// Adds fields to the recorded event `number`, or overwrites those that it has. An observer uses this to add what the
 /// emitting code did not know. Does nothing if there is no such event, or it was dropped.
+#[inline]
 pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     if number != 0 && is_on() {
         let fields = fields();
@@ -137,6 +138,13 @@ pub fn last() -> u64 {
 /// the run is not recorded.
 pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
+}
+
+/// Returns up to two fields that locate the code behind an event: `section` is where the calling thread last took a lock,
+/// and `waker_section` is the same for the thread that last woke it, or spawned it on the same node.
+#[doc(hidden)]
+pub fn sections() -> Vec<Field> {
+    if is_on() { sim::with(sim::Core::section_fields) } else { Vec::new() }
 }
 
 /// Runs the closure `waits` without recording its timeouts and lock waits in the run's event log. A library uses this

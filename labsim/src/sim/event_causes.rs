@@ -63,6 +63,14 @@ impl Core {
         self.schedule.borrow().slots.get(self.current.get() as usize).map_or(0, |thread| thread.cause)
     }
 
+    /// Returns the fields that [`record::sections`](crate::record::sections) describes.
+    pub(crate) fn section_fields(&self) -> Vec<Field> {
+        let schedule = self.schedule.borrow();
+        let Some(thread) = schedule.slots.get(self.current.get() as usize) else { return Vec::new() };
+        let sections = [("section", thread.section()), ("waker_section", thread.waker_section)];
+        sections.into_iter().filter_map(|(name, place)| Some((name, self.recorded_place(place?)))).collect()
+    }
+
     /// Sets whether the running thread's waits are left out of the event log. Returns the previous setting.
     pub(crate) fn set_quiet(&self, quiet: bool) -> bool {
         let mut schedule = self.schedule.borrow_mut();
@@ -165,11 +173,13 @@ impl Schedule {
     pub(super) fn pass_cause(&mut self, from: u32, to: u32) {
         let Some(waker) = self.slots.get(from as usize) else { return };
         let (cause, holds_lock) = (waker.cause, !waker.held.is_empty());
+        let section = waker.section();
         let woken = &mut self.slots[to as usize];
         let (serial, why) = (woken.serial, woken.why);
         if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             return;
         }
+        woken.waker_section = section;
         if cause != 0 {
             woken.cause = cause;
         }
@@ -184,6 +194,7 @@ impl Schedule {
     #[cold]
     pub(super) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
+        waker.has_locked = true;
         let (cause, is_last) = (waker.cause, waker.held.is_empty());
         let mut notified = std::mem::take(&mut waker.notified);
         for Notified { slot, serial, cause: former } in &mut notified {

@@ -169,9 +169,18 @@ pub(super) struct Slot {
     pub(super) notified: Vec<Notified>,
     /// Whether the thread's waits are left out of the run's recorded events.
     pub(super) quiet: bool,
+    /// Whether the thread has released a lock, so that `last_section` is no longer its spawn site.
+    pub(super) has_locked: bool,
+    /// The latest critical section of the thread that spawned or last woke this thread.
+    pub(super) waker_section: Option<CallSite>,
 }
 
 impl Slot {
+    /// Returns where the thread's current or last critical section began. Only a recorded run knows the latter.
+    pub(super) fn section(&self) -> Option<CallSite> {
+        self.held.last().map(|held| held.place).or(self.has_locked.then_some(self.last_section))
+    }
+
     /// Resets this entry of the thread table after its thread has ended, so that a new thread can reuse it. Its vectors
     /// keep their capacity.
     pub(super) fn clear(&mut self) {
@@ -180,6 +189,7 @@ impl Slot {
         [self.waits_for_ever, self.parking_token, self.visits, self.unwinds, self.quiet] = [false; 5];
         (self.panic, self.recorded_as, self.host, self.waits_briefly) = (None, None, None, false);
         self.ends_with_host = false;
+        self.has_locked = false;
         self.held.clear();
         self.children.clear();
         self.locals.clear();
@@ -221,6 +231,8 @@ impl Slot {
             recorded_as: None,
             notified: Vec::new(),
             quiet: false,
+            has_locked: false,
+            waker_section: None,
         }
     }
 }

@@ -128,6 +128,10 @@ impl Core {
             compiler_fence(Ordering::SeqCst);
             schedule.slots.len() as u32 - 1
         });
+        if self.config.record {
+            let parent = schedule.slots.get(self.current.get() as usize).filter(|parent| parent.life == new.life);
+            schedule.slots[slot as usize].waker_section = parent.and_then(Slot::section);
+        }
         schedule.threads_made += 1;
         let serial = schedule.threads_made;
         let now = self.now.get();
