@@ -80,6 +80,21 @@ pub struct Finding {
     pub servers: Vec<String>,
     /// A message from another component, such as labsim, that is shown in place of the code's message template.
     pub quoted: Option<String>,
+    /// Where the failure began, if the check knows more about that than `place` says.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blame: Option<Box<Blame>>,
+}
+
+/// What a check knows about the origin of a failure. If it has neither a time nor a place, the origin is unknown.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Blame {
+    /// The time of a narrated event with a source location.
+    pub at: Option<Duration>,
+    pub place: Option<String>,
+    pub label: String,
 }
 
 /// A key for grouping findings of the same mistake. It ignores which servers, terms and indexes they name.
@@ -124,6 +139,7 @@ impl Finding {
             notes: Vec::new(),
             servers: Vec::new(),
             quoted: None,
+            blame: None,
         }
     }
 
@@ -200,6 +216,13 @@ impl Finding {
     #[must_use]
     pub fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
+    }
+
+    /// Makes the narrated event at the time `at` the main location of the report, with `label` beside it. That event needs
+    /// the field `place`. If `at` is `None`, the report marks no line, and `label` should say where to look.
+    #[must_use]
+    pub fn origin(self, at: Option<Duration>, label: impl Into<String>) -> Self {
+        Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }
     }
 
     /// Marks the finding as one about something that the test has waited for in vain, from the time `since` on.
@@ -290,6 +313,11 @@ impl Finding {
         let place = place.filter(|place| !layout::is_given(place.file()));
         // The compiler writes backslashes on Windows, and reports have slashes on all systems.
         Self { place: place.map(|place| place.to_string().replace('\\', "/")), ..self }
+    }
+
+    /// Sets the main location of the report to a line that no recorded event has.
+    pub fn origin_line(self, place: String, label: &str) -> Self {
+        Self { blame: Some(Box::new(Blame { at: None, place: Some(place), label: label.to_owned() })), ..self }
     }
 
     pub fn by_omission(self) -> Self {

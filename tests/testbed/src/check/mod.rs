@@ -22,6 +22,8 @@ pub use self::built_in::codes::{Class, Code};
 pub use self::built_in::harm::Harm;
 pub use self::built_in::rules::Rule;
 pub use self::definition::CodeDefinition;
+#[doc(hidden)]
+pub use self::finding::Blame;
 pub use self::finding::{Finding, Signature};
 #[doc(hidden)]
 pub use self::finding_formatter::at;

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 
+use super::answer_origins::Exchange;
 use super::disputed_writes::add_state_origins;
 use super::failed_run::{Event, fact};
-use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
+use super::{Fact, FailedRun, Field, Origin, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
 use crate::events::call_results;
 use crate::events::event_descriptions::short;
@@ -140,6 +141,7 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
         mistake: verdict.map(|verdict| format!("{verdict:?}")),
         ..Story::default()
     };
+    failed.origin.set(origin(failed, &calls));
     if let ([write, read], Some((_, reply))) = (&calls[..], reader) {
         if !is_doubled {
             old_answer(&mut story, write, read);
@@ -163,6 +165,30 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     }
     story.steps = at_most(story.steps);
     Some(story)
+}
+
+/// Finds the first of `calls` that the service has mishandled, and the code that did so.
+fn origin(failed: &FailedRun<'_>, calls: &[Served<'_>]) -> Option<Origin> {
+    let (last, earlier) = calls.split_last()?;
+    let exchange = |call: &Served<'_>| Exchange::of(failed.trace, call.invoke);
+    if failed.finding.rule == Some(Rule::ExactlyOnce) {
+        return exchange(calls.iter().find(|call| call.kept().count() > 1)?)?.repeated();
+    }
+    if let Some(call) = calls.iter().find(|call| call.verdict(None) == Some(Verdict::Replaced)) {
+        return exchange(call)?.producing_section("the call gets its result here, although its entry was replaced");
+    }
+    // Without a view, no entries are known.
+    if !failed.has_views() {
+        return None;
+    }
+    if let Some(write) = earlier.iter().find(|call| call.kept().count() == 0 && !call.what.starts_with("Get")) {
+        return exchange(write)?.producing_section("the write is acknowledged here, although it is not committed");
+    }
+    match last.kept().count() {
+        0 => exchange(last)?
+            .replying_section("the server answers from its local state here; it must first be up to date"),
+        _ => exchange(last)?.producing_section("the service computes the wrong answer here"),
+    }
 }
 
 /// Explains a failure by how the servers handled the client call that took longest.

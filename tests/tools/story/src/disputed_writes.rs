@@ -2,6 +2,7 @@
 
 use raft_interface::{Index, ServerId};
 
+use super::answer_origins::Exchange;
 use super::client_calls::{Served, says};
 use super::failed_run::Event;
 use super::restored_states::{Restore, restores};
@@ -60,8 +61,9 @@ pub(super) fn add_state_origins<'a: 'b, 'b>(
         let words = restore.words(|sender| sender.to_string());
         Step { place: None, ..step(restore.event, format!("{} {words}", restore.server)) }
     };
+    let calls = Vec::from_iter(calls);
     let mut restored = Vec::new();
-    for (server, reply) in calls.into_iter().filter_map(Served::accepted_reply) {
+    for (server, reply) in calls.iter().copied().filter_map(Served::accepted_reply) {
         let history = state_history(failed, server, reply, entry);
         // The restores between the first and the last only pass the state on.
         story.steps.extend([history.first(), history.last()].into_iter().flatten().map(told));
@@ -71,6 +73,10 @@ pub(super) fn add_state_origins<'a: 'b, 'b>(
     story.steps.dedup_by_key(|step| step.event);
     restored.dedup();
     if !restored.is_empty() {
+        let logged = calls.iter().find(|call| call.kept().next().is_some());
+        let exchange = logged.and_then(|call| Exchange::of(failed.trace, call.invoke));
+        let label = "the servers diverge here, when one applies a command to a restored state";
+        failed.origin.set(exchange.and_then(|exchange| exchange.producing_section(label)));
         story.hint = Some(format!(
             "the servers seem to differ in what entry {entry} did, which {} applied to a state from a snapshot: a snapshot \
              has to carry the whole state, sessions included, and a restore has to replace all of the old state",

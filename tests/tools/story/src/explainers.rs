@@ -20,9 +20,14 @@ pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.
     let is_vague = matches!(finding.code, Code::TestFindsViolation | Code::TestFails | Code::ExpectationMissed);
     let of_its_rule = Code::ALL.iter().filter(|code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
-    let mut all =
-        of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
-    all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| fallback_explainer::along_causes(failed))
+    let all = of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
+    for explainer in all {
+        if let Some(story) = explainer(failed) {
+            return story;
+        }
+        failed.origin.set(None);
+    }
+    fallback_explainer::along_causes(failed)
 }
 
 fn explainers(code: Code) -> &'static [Explainer] {
@@ -105,7 +110,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
             &[persistence_failures::unsaved]
         }
         SnapshotNotDelivered => &[snapshot_failures::not_delivered],
-        SnapshotDiffers => &[snapshot_origins::read_from_disk, snapshot_failures::history],
+        SnapshotDiffers => &[snapshot_origins::trace_back, snapshot_failures::history],
         SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[thread_failures::running],
         Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],

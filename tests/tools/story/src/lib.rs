@@ -16,7 +16,7 @@
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `blocked_calls.rs` | calls of unknown methods, and handlers that never answer |
-//! | `origin.rs` | the source line at which a failure began |
+//! | `origin.rs`, `answer_origins.rs` | the source line at which a failure began |
 //! | `client_calls.rs` | how the servers handled a client's call |
 //! | `disputed_writes.rs` | the write whose value a wrong answer has |
 //! | `stuck_clerks.rs` | a clerk that does not ask the leader |
@@ -54,6 +54,7 @@ macro_rules! is {
     };
 }
 
+mod answer_origins;
 mod apply_failures;
 mod blocked_calls;
 mod cited_calls;

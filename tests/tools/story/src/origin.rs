@@ -1,11 +1,15 @@
 //! Finds the source line at which a failure began, if that is not where a check noticed it.
+//!
+//! The origin is the first event at which a value is known to be wrong. It comes from the first of these that has one:
+//! the check itself, the explainer that has traced the value for the story, and the last message before the failure.
 
-use grading::check::{Code, Finding};
+use grading::check::{Class, Code, Finding};
 use labsim::record::Record;
 use serde::{Deserialize, Serialize};
 
-use super::blocked_calls;
 use super::failed_run::{Event, FailedRun};
+use super::{answer_origins, blocked_calls, explainers, narrated_events};
+use crate::events::RaftEvent::{Crash, End, Sync, Write};
 use crate::events::{GroupRecord, Trace};
 
 /// The main location of a report. It replaces the location of the finding, which becomes secondary.
@@ -16,32 +20,94 @@ pub struct Origin {
     pub place: Option<String>,
     /// What has happened there, or where to look if the location is unknown.
     pub label: String,
+    /// The number of the event that has this location.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<u64>,
 }
 
 impl Origin {
     /// Traces `finding` back through the record of its run. Returns `None` if its own location is the best one.
     pub fn of(record: &Record, servers: usize, finding: &Finding) -> Option<Self> {
-        if let Some(refusal) = blocked_calls::unknown_method(&Trace::new(record), finding)
+        let trace = Trace::new(record);
+        if let Some(refusal) = blocked_calls::unknown_method(&trace, finding)
             && finding.thread.is_none()
         {
-            return Self::at(refusal, "the server has no method with this name");
+            return Self::at(refusal, "place", "the server has no method with this name");
         }
-        let group = GroupRecord::of_finding(record, servers, finding);
-        let trace = Trace::new(&group.record);
-        let failed = FailedRun::new(&trace, &group.layout, finding)?;
-        match finding.code {
-            Code::TwoLeaders | Code::TooFewVotes | Code::StaleVotesCounted if !failed.has_views() => {
-                Some(Self::unknown("look at the code that makes a server the leader, or publish a `View`"))
-            }
-            _ => None,
+        if finding.blame.is_some() {
+            return from_check(&trace, finding);
         }
+        if finding.class() != Class::Safety {
+            return None;
+        }
+        let traced = match narrated_events::cited(record, finding) {
+            Some(_) => reply_before_sync(&trace, finding).or_else(|| answer_origins::across_groups(&trace, finding)),
+            None => from_explainer(record, servers, finding),
+        };
+        traced.or_else(|| last_request(&trace, finding))
     }
 
-    fn at(event: Event<'_>, label: impl Into<String>) -> Option<Self> {
-        Some(Self { place: Some(event.raw.text_of("place")?.to_owned()), label: label.into() })
+    /// Returns the location in the given field of an event.
+    pub(super) fn at(event: Event<'_>, field: &str, label: impl Into<String>) -> Option<Self> {
+        let place = event.raw.text_of(field)?.to_owned();
+        Some(Self { place: Some(place), label: label.into(), event: Some(event.number) })
     }
 
-    fn unknown(advice: &str) -> Self {
-        Self { place: None, label: format!("unknown; {advice}") }
+    pub(super) fn unknown(advice: &str) -> Self {
+        Self { place: None, label: format!("unknown; {advice}"), event: None }
     }
+}
+
+fn from_check(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
+    let blame = finding.blame.as_ref()?;
+    match (blame.at, &blame.place) {
+        (Some(at), _) => {
+            let mut cited =
+                trace.events.iter().filter(|event| event.at == at && event.raw.field("narration").is_some());
+            cited.find_map(|event| Origin::at(event, "place", &blame.label))
+        }
+        (None, Some(place)) => Some(Origin { place: Some(place.clone()), label: blame.label.clone(), event: None }),
+        (None, None) => Some(Origin::unknown(&blame.label)),
+    }
+}
+
+fn from_explainer(record: &Record, servers: usize, finding: &Finding) -> Option<Origin> {
+    let group = GroupRecord::of_finding(record, servers, finding);
+    let trace = Trace::new(&group.record);
+    let failed = FailedRun::new(&trace, &group.layout, finding)?;
+    if matches!(finding.code, Code::TwoLeaders | Code::TooFewVotes | Code::StaleVotesCounted) && !failed.has_views() {
+        return Some(Origin::unknown("look at the code that makes a server the leader, or publish a `View`"));
+    }
+    explainers::explain(&failed);
+    failed.origin.take().or_else(|| {
+        // Any critical section may be the first one to show what a server has read from its disk.
+        let boot = failed.restart_shown_by(failed.end)?;
+        let is_marked = boot.raw.text_of("place")? == finding.place.as_deref()?;
+        is_marked.then(|| Origin::unknown("look at the code that saves and restores the state"))
+    })
+}
+
+/// Finds a cited reply whose handler has written to the disk, and whose server has crashed before it synced that write.
+fn reply_before_sync(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
+    trace.events.iter().filter(|event| finding.moments.contains(&event.at)).find_map(|reply| {
+        let arrival = reply.sent()?.delivery?;
+        let mut later = trace.events.iter().filter(|event| event.node == reply.node && event.number > arrival);
+        let write = later.find(|event| matches!(event.what, Write { .. }) && event.raw.thread == reply.raw.thread)?;
+        later.find(is!(Sync { .. } | Crash)).filter(is!(Crash))?;
+        Origin::at(write, "place", "the reply leaves before this write is synced, and a crash undoes the write")
+    })
+}
+
+/// Traces a wrong request whose thread has taken no lock. The finding only knows where that thread was spawned.
+fn last_request(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
+    finding.thread.as_ref()?;
+    let end = trace.events.iter().find(is!(End))?;
+    let mut own =
+        trace.events.iter().rev().filter(|event| event.raw.thread == end.raw.thread && event.number < end.number);
+    let send = own.find(|event| event.raw.field("narration").is_none())?;
+    if !send.sent()?.is_request || send.raw.field("section").is_some() {
+        return None;
+    }
+    Origin::at(send, "waker_section", "the last critical section before the request is sent")
+        .or_else(|| Some(Origin::unknown("look at the code that builds this request")))
 }

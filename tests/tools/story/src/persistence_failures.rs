@@ -8,7 +8,7 @@ use raft_interface::{EntryId, ServerId};
 
 use super::failed_run::{Event, about_entry, entry_fact, fact};
 use super::sentences::{entry, log};
-use super::{FailedRun, Field, Step, Story, step};
+use super::{FailedRun, Field, Origin, Step, Story, step};
 use crate::events::RaftEvent::{
     Append, Boot, Commit, Crash, Deliver, Send, Snapshot, Sync, Term, Truncate, Vote, Write,
 };
@@ -190,6 +190,8 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
             .filter(is!(Write { .. } | Sync { .. }))
             .collect();
         let save = disk.split_inclusive(|event| matches!(event.what, Sync { .. })).next().unwrap_or_default();
+        let write = save.iter().rfind(is!(Write { .. })).filter(|_| removal.is_some());
+        failed.origin.set(write.and_then(|write| Origin::at(write, "place", "the removed entry survives this save")));
         steps.extend(save.iter().rev().take(DISK_STEPS_MAX).copied().map(on_disk));
     }
     let before = failed.state_at_crash(server).map(|state| log(state.log.last()));

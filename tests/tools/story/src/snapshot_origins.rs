@@ -1,4 +1,4 @@
-//! Follows a wrong snapshot from the service that got it back to the disk from which some server has read it.
+//! Follows a wrong snapshot from the service that received it back to the send or save that first contained it.
 //!
 //! The server that notices a wrong snapshot is seldom at fault. A leader has sent it, and may have got it from another leader.
 
@@ -6,12 +6,12 @@ use raft_interface::{Index, ServerId};
 
 use super::failed_run::Event;
 use super::persistence_failures::{crash_words, last_syncs, until_restart};
-use super::{FailedRun, Story, headline};
+use super::{FailedRun, Origin, Story, headline, step};
 use crate::events::RaftEvent::{Boot, Crash, Deliver, Snapshot, Sync};
 use crate::events::{Body, Message};
 
-/// Explains a wrong snapshot by the restart at which it first appeared. Returns `None` if it has come from no disk.
-pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
+/// Explains a wrong snapshot by the request or the restart at which it first appeared.
+pub(super) fn trace_back(failed: &FailedRun<'_>) -> Option<Story> {
     let index = failed.finding.index?;
     let mut holder = failed.server()?;
     let mut source = failed.last(holder, |event| sets_base(event, index) || sender(event, index).is_some())?;
@@ -23,6 +23,9 @@ pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
         let sent = failed.last_before(holder, arrival, |event| event.sent().is_some_and(|sent| sent.call == call))?;
         source = failed.last_before(holder, sent, |event| sets_base(event, index))?;
         arrivals.push(arrival);
+        if let Some(story) = mixed_request(failed, source, sent, &arrivals) {
+            return Some(story);
+        }
     }
 
     // Later restarts only read again what an interrupted save has left.
@@ -33,6 +36,11 @@ pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
     let mut restarts = boots.filter(|event| sets_base(event, index)).filter_map(with_its_crash);
     let interrupted = restarts.rfind(|(crash, _)| interrupts_a_save(failed, holder, crash));
     let (crash, boot) = interrupted.or_else(|| with_its_crash(source))?;
+
+    let sync = interrupted.and_then(|_| failed.last_before(holder, crash, is!(Sync { .. })));
+    let origin =
+        sync.and_then(|sync| Origin::at(sync, "place", "after this sync, the snapshot and its index disagree"));
+    failed.origin.set(origin.or_else(|| Some(Origin::unknown("look at the code that saves and restores a snapshot"))));
 
     let mut steps = until_restart(failed, last_syncs(failed, None, crash), crash, boot)?;
     steps.extend(arrivals.iter().rev().filter_map(|arrival| failed.described(arrival)));
@@ -45,6 +53,21 @@ pub(super) fn read_from_disk(failed: &FailedRun<'_>) -> Option<Story> {
     };
     let hint = format!("{holder} has read this snapshot from its disk{advice}");
     Some(Story { steps, hint: Some(hint), ..failed.story([]) })
+}
+
+/// Explains the request `sent`, if it pairs the index of the snapshot from `source` with the data of another snapshot of
+/// its sender. `arrivals` are the deliveries of that request and of its later copies.
+fn mixed_request(failed: &FailedRun<'_>, source: Event<'_>, sent: Event<'_>, arrivals: &[Event<'_>]) -> Option<Story> {
+    let leader = sent.node?;
+    let index = failed.finding.index?;
+    let data_index = failed.finding.actual.filter(|actual| *actual > index)?;
+    let newer =
+        failed.last_before(leader, sent, |event| event.number > source.number && sets_base(event, data_index))?;
+    let text = format!("{leader} sends the data of its snapshot up to entry {data_index} with the index {index}");
+    failed.origin.set(Origin::at(sent, "site", "the snapshot's data and index first disagree in this request"));
+    let steps = [source, newer].into_iter().chain(arrivals.iter().copied()).map(|event| failed.described(event));
+    let hint = "read a snapshot's index, term and data in one critical section".to_owned();
+    Some(Story { hint: Some(hint), ..failed.story(steps.chain([Some(step(sent, text))])) })
 }
 
 /// Returns true if a server's snapshot ends at `index` from this event on.

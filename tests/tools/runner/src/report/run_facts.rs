@@ -72,7 +72,7 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
         return Some("in the critical section that begins here");
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
-        return Some("the thread's last lock, or its spawn; the mistake may lie elsewhere");
+        return Some("the thread's last critical section; the bug may be elsewhere");
     }
     is_of_restart(finding).then_some("the last sync before the crash")
 }

@@ -97,7 +97,7 @@ fn render(
         .chain(finding.further_lines())
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
-    let traced = report.origin.as_ref().filter(|traced| traced.place != finding.place);
+    let traced = report.origin.as_ref().filter(|traced| traced.place.is_none() || traced.place != finding.place);
     let mut notes = vec![
         Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
         Note::of("noticed at", traced.and(finding.place.as_ref()), 0),

@@ -59,6 +59,9 @@ const STEPS_MAX: u64 = 200_000;
 /// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
 pub(super) const RESTORE_TIME: Duration = Duration::from_millis(20);
 
+/// The message with which `forbid_changes` ends a trial restart.
+const OVERWRITTEN: &str = "a restart overwrites the saved state";
+
 /// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
 #[derive(Debug, Default)]
 pub struct RecoveryCheck {
@@ -121,7 +124,14 @@ impl Watcher for RecoveryCheck {
         for promise in new {
             let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
-                return Err(would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk"));
+                let finding =
+                    would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
+                return Err(match self.overwriting_line(model, server) {
+                    Some(line) => {
+                        finding.origin_line(line, "saved, but not restored: a restart overwrites the saved state here")
+                    }
+                    None => finding,
+                });
             }
         }
         Ok(())
@@ -209,6 +219,18 @@ impl RecoveryCheck {
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
     }
 
+    /// Returns the line of the constructor at which a restarted server replaces the contents of its disk, if it does so.
+    fn overwriting_line(&self, model: &ClusterModel, server: ServerId) -> Option<String> {
+        let image = disk::image_of(model.group.node(server));
+        if !labsim::record::is_on() || !super::has_past(&image) {
+            return None;
+        }
+        let failure = start(self.servers, model.members.first_count(), server, self.settings, image, true).err()?;
+        let stack = failure.backtrace.filter(|_| failure.message.contains(OVERWRITTEN))?;
+        let mut lines = stack.lines().filter_map(|frame| Some(frame.split_once(" at ")?.1));
+        lines.rfind(|line| is_own(line)).map(str::to_owned)
+    }
+
     fn ask(
         &mut self,
         model: &ClusterModel,
@@ -224,16 +246,16 @@ impl RecoveryCheck {
         }
         let image = disk::image_of(node);
         self.cost += 1 + image.files().map(|(_, bytes)| bytes.len() as u64).sum::<u64>() / BYTES_A_START;
-        let knows =
-            start(self.servers, model.members.first_count(), server, self.settings, image).map_err(|failure| {
+        let knows = start(self.servers, model.members.first_count(), server, self.settings, image, false).map_err(
+            |failure| {
                 let finding = Finding::of(Code::RestartFails, server, moment).detail(format!(": {failure}"));
                 // The line of a panic says more than the critical section whose sync was sampled.
-                let is_own = |place: &String| Path::new(place).is_relative() && !course_config::layout::is_given(place);
                 let place = failure.place.filter(|place| failure.kind == FailureKind::Panic && is_own(place));
                 let mut finding = finding.evidence([moment]);
                 finding.place = place;
                 finding
-            })?;
+            },
+        )?;
         let knows = Arc::new(knows);
         self.cache.insert(server, (version, Arc::clone(&knows)));
         Ok(knows)
@@ -246,28 +268,47 @@ fn can_compare(live: &Server) -> bool {
     live.last_view.is_some() && !is_asked_to_store(live)
 }
 
+/// Returns true if a source location is in the student's code.
+fn is_own(place: &str) -> bool {
+    Path::new(place).is_relative() && !course_config::layout::is_given(place)
+}
+
+/// Makes the current simulation panic at the first sync that changes what `node` has saved, which reveals the callers.
+fn forbid_changes(node: Node) {
+    let saved = disk::image_of(node.id());
+    disk::observe(move |_| {
+        let current = disk::image_of(node.id());
+        assert!(saved.files().all(|file| current.files().any(|other| other == file)), "{OVERWRITTEN}");
+    });
+}
+
 /// Returns the limits of a simulation that restarts a copy of a server.
 pub(super) fn trial_config() -> Config {
     Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) }.time_limit(PATIENCE)
 }
 
 /// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.
+/// If `is_read_only`, a change of the disk fails the start. That run is recorded, so that its failure has a stack.
 fn start(
     servers: usize,
     first_members: usize,
     me: ServerId,
     settings: Settings,
     image: Image,
+    is_read_only: bool,
 ) -> Result<RecoveredState, Failure> {
     let has_past = super::has_past(&image);
     let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
     let views = Arc::clone(&shown);
-    let outcome = simulate(trial_config(), move || {
+    let outcome = simulate(trial_config().record(is_read_only), move || {
         labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
         let nodes: Vec<Node> = (0..servers).map(|server| Node::new(format!("S{server}"))).collect();
         let (network, node) = (Network::new(), nodes[me.0 as usize]);
         let disk = node.disk();
         disk.restore(&image);
+        if is_read_only {
+            forbid_changes(node);
+        }
         let published = Arc::clone(&views);
         student().subscribe(Box::new(move |_, _, view| {
             let repaired = view_repair::repair(view, Some(me), servers).and_then(|repair| repair.view);

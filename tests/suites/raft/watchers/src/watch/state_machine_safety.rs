@@ -139,7 +139,8 @@ impl Applies {
             return wrong("is none that a service wrote".to_owned());
         };
         if payload != index || commands.len() as Index != index {
-            return wrong(format!("is one up to index {payload}, with {} commands", commands.len()));
+            let subject = format!("is one up to index {payload}, with {} commands", commands.len());
+            return wrong(subject).map_err(|finding| finding.actual(payload));
         }
         for (at_index, (command, agreed)) in (1..).zip(commands.iter().zip(&self.agreed)) {
             let (first, by, since) = agreed;
