@@ -9,6 +9,9 @@ use std::io;
 use labsim::node::Node;
 use labsim::time::Duration;
 
+/// The event at which a value went wrong, if that is known, and the label for its source line.
+pub(crate) type Origin = (Option<Duration>, &'static str);
+
 /// These limits end a program that writes for ever. They are far above what the largest job needs.
 const WRITES_MAX: usize = 20_000;
 const FILE_BYTES_MAX: usize = 1 << 20;
@@ -36,6 +39,10 @@ pub(crate) struct File {
     pub(crate) is_read: bool,
     /// The times of the last events that have changed or renamed the file.
     pub(crate) changes: Vec<Duration>,
+    /// The event that has removed the file, or has renamed another file over it.
+    pub(crate) removed_at: Option<Duration>,
+    /// The last write, if it has left the file incomplete or has mixed the data of two workers.
+    pub(crate) damage: Option<Origin>,
 }
 
 impl FileTable {

@@ -11,7 +11,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 
 use crate::faults::{Fault, Function, Pause, Wake};
-use crate::file_table::FileTable;
+use crate::file_table::{FileTable, Origin};
 use crate::scenario::Scenario;
 
 /// The number of cited events that a story shows. Of more events it leaves some out, whatever they mean.
@@ -97,6 +97,7 @@ pub(crate) struct Incident {
 pub(crate) struct Read {
     /// The input whose map task has written the file.
     pub(crate) input: Option<usize>,
+    pub(crate) damage: Option<Origin>,
     pub(crate) is_missing: bool,
     /// True if the name has had a file, which was removed or renamed.
     pub(crate) was_removed: bool,
@@ -121,6 +122,7 @@ pub(crate) struct ReduceCall {
 /// How the arguments of a call of reduce differ from those in a sequential run.
 pub(crate) struct Flaw {
     pub(crate) message: String,
+    pub(crate) origin: Origin,
     pub(crate) evidence: Vec<Duration>,
 }
 

@@ -10,6 +10,7 @@ use mapreduce_interface::{decode, output_name, partition};
 use testbed::{CodeDefinition, Finding};
 
 use crate::codes::{KEY_LOST, MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
+use crate::file_table::Origin;
 use crate::ledger::{Flaw, Ledger, ReduceCall, Worker};
 
 /// The most characters that a message shows of a text from the student's program.
@@ -21,6 +22,7 @@ pub(crate) struct Defect {
     code: Option<CodeDefinition>,
     pub(crate) message: String,
     pub(crate) evidence: Vec<Duration>,
+    origin: Option<Box<Origin>>,
 }
 
 impl Ledger {
@@ -28,20 +30,20 @@ impl Ledger {
     /// event, and `too_early` is the code for a missing key.
     pub(crate) fn check_claim(&mut self, claim: &str, at: Duration, too_early: CodeDefinition) -> Option<Finding> {
         self.finished_at.get_or_insert(at);
-        let Defect { code, message, evidence } = self.find_defect()?;
+        let Defect { code, message, evidence, origin } = self.find_defect()?;
         let finding = match code {
             Some(code) => code.finding(message),
             None => too_early.finding(format!("{claim}, but {message}")),
         };
         // The story of wrong values ends with the call of reduce.
         let end = (code != Some(WRONG_VALUES)).then_some(at);
-        Some(finding.evidence(self.with_incidents(evidence.into_iter().chain(end))))
+        Some(with_origin(finding, origin).evidence(self.with_incidents(evidence.into_iter().chain(end))))
     }
 
     /// Judges the outputs after the file operation `at`, if the program has said that they are complete.
     pub(crate) fn check_change(&self, operation: &str, at: Duration) -> Option<Finding> {
         let finished_at = self.finished_at?;
-        let Defect { code, message, mut evidence } = self.find_defect()?;
+        let Defect { code, message, mut evidence, origin } = self.find_defect()?;
         let message = match code {
             Some(_) => message,
             None => {
@@ -50,7 +52,8 @@ impl Ledger {
             }
         };
         let evidence = self.with_incidents(evidence.into_iter().chain([finished_at, at]));
-        Some(OUTPUT_DAMAGED.finding(format!("{operation} after the job has finished: {message}")).evidence(evidence))
+        let finding = OUTPUT_DAMAGED.finding(format!("{operation} after the job has finished: {message}"));
+        Some(with_origin(finding.evidence(evidence), origin))
     }
 
     /// Warns of the first call of reduce that had wrong values although its result was still needed. A late worker may
@@ -61,8 +64,13 @@ impl Ledger {
             calls().any(|other| other.key == call.key && other.at < call.at && other.flaw.is_none())
         };
         let call = calls().filter(|call| call.flaw.is_some() && !is_late(call)).min_by_key(|call| call.at)?;
-        let Flaw { message, evidence } = call.flaw.as_ref()?;
-        Some(WRONG_VALUES_UNUSED.finding(format!("{message}; the result is in no output")).evidence(evidence.clone()))
+        let Flaw { message, evidence, origin: (at, label) } = call.flaw.as_ref()?;
+        Some(
+            WRONG_VALUES_UNUSED
+                .finding(format!("{message}; the result is in no output"))
+                .evidence(evidence.clone())
+                .origin(*at, *label),
+        )
     }
 
     pub(crate) fn find_defect(&self) -> Option<Defect> {
@@ -77,7 +85,8 @@ impl Ledger {
         let mut homes: BTreeMap<String, String> = BTreeMap::new();
         for name in (0..self.scenario.workload.reduces).map(output_name) {
             let Some(file) = self.files.get(&name) else { continue };
-            let wrong = |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone() };
+            let wrong =
+                |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone(), origin: None };
             let pairs =
                 decode(&file.bytes).map_err(|error| wrong(format!("the output {name} is unreadable: {error}")))?;
             let mut attempts = BTreeMap::new();
@@ -106,16 +115,26 @@ impl Ledger {
         call: &ReduceCall,
         attempts: &mut BTreeMap<usize, Duration>,
     ) -> Result<(), Defect> {
-        if let Some(Flaw { message, evidence }) = &call.flaw {
+        if let Some(Flaw { message, evidence, origin }) = &call.flaw {
             let message = format!("{message}; the result is in {output}");
-            return Err(Defect { code: Some(WRONG_VALUES), message, evidence: evidence.clone() });
+            return Err(Defect {
+                code: Some(WRONG_VALUES),
+                message,
+                evidence: evidence.clone(),
+                origin: Some(Box::new(*origin)),
+            });
         }
         for &(input, attempt) in &call.sources {
             let first = *attempts.entry(input).or_insert(attempt);
             if first != attempt {
                 let input = &self.scenario.workload.inputs[input].name;
                 let message = format!("the output {output} is made from values of two calls of map({input:?})");
-                return Err(Defect { code: Some(MIXED_ATTEMPTS), message, evidence: vec![first, attempt, call.at] });
+                return Err(Defect {
+                    code: Some(MIXED_ATTEMPTS),
+                    message,
+                    evidence: vec![first, attempt, call.at],
+                    origin: None,
+                });
             }
         }
         Ok(())
@@ -147,7 +166,7 @@ impl Ledger {
             code = (has_all_outputs && !self.workers.iter().any(Worker::is_in_function)).then_some(KEY_LOST);
             "map has returned it, and nobody has called reduce for it".to_owned()
         };
-        Defect { code, message: format!("no output has the key {key:?}; {progress}"), evidence }
+        Defect { code, message: format!("no output has the key {key:?}; {progress}"), evidence, origin: None }
     }
 
     fn file_with_result_of(&self, key: &str) -> Option<&str> {
@@ -157,6 +176,13 @@ impl Ledger {
         };
         let (name, _) = self.files.names.iter().find(|(_, inode)| has_result(&self.files.files[**inode].bytes))?;
         Some(name)
+    }
+}
+
+fn with_origin(finding: Finding, origin: Option<Box<Origin>>) -> Finding {
+    match origin.as_deref() {
+        Some(&(at, label)) => finding.origin(at, label),
+        None => finding,
     }
 }
 

@@ -16,6 +16,10 @@ use crate::file_table::Inode;
 use crate::ledger::{Ledger, Read};
 use crate::machine::{Machine, Place, take_time};
 
+const EMPTIED: &str = "this leaves the file empty, and a reduce task then reads it";
+const INCOMPLETE: &str = "a reduce task reads the file before this write is complete";
+const MIXED: &str = "this appends to the data of another worker";
+
 /// An operation that has happened, as its event describes it.
 struct Operation<'a> {
     verb: &'static str,
@@ -168,7 +172,14 @@ impl Machine {
         file.input = input;
         let operation = Operation { verb, name, to: None, inode: Some(inode), action, place };
         let at = self.record(&mut ledger, &operation);
-        ledger.files.files[inode].note_change(at);
+        let file = &mut ledger.files.files[inode];
+        file.note_change(at);
+        file.damage = match write {
+            Write::Create => Some((Some(at), EMPTIED)),
+            _ if overwrites || file.damage.is_some_and(|(_, label)| label == MIXED) => Some((Some(at), MIXED)),
+            Write::FirstHalf(_) => Some((Some(at), INCOMPLETE)),
+            Write::SecondHalf(..) => None,
+        };
         ledger.files.writes += 1;
         let excess = ledger.files.excess(inode);
         drop(ledger);
@@ -194,7 +205,10 @@ impl Machine {
         let at = self.record(&mut ledger, &operation);
         let inode = found?;
         ledger.files.unlink(name, at);
-        ledger.files.names.extend(to.map(|to| (to.to_owned(), inode)));
+        let removed = to.map_or(Some(inode), |to| ledger.files.names.insert(to.to_owned(), inode));
+        if let Some(removed) = removed {
+            ledger.files.files[removed].removed_at = Some(at);
+        }
         ledger.files.files[inode].note_change(at);
         let overwrites = ledger.files.files[inode].has_unread_data_of_another(self.node);
         drop(ledger);
@@ -233,7 +247,13 @@ impl Machine {
         let mut evidence = ledger.files.history(name);
         evidence.push(at);
         let was_removed = ledger.files.removals.contains_key(name);
-        let read = Read { input: file.and_then(|file| file.input), is_missing: file.is_none(), was_removed, evidence };
+        let read = Read {
+            input: file.and_then(|file| file.input),
+            damage: file.and_then(|file| file.damage),
+            is_missing: file.is_none(),
+            was_removed,
+            evidence,
+        };
         let worker = &mut ledger.workers[worker];
         if !worker.is_reading {
             worker.reads.clear();

@@ -12,6 +12,7 @@ use mapreduce_interface::{Job, Pair, partition};
 
 use crate::codes::{ENDLESS_WORK, TASK_REPEATED, TASKS_IN_TURN, WRONG_MAP_INPUT};
 use crate::faults::{Function, Point, Wake};
+use crate::file_table::{File, Origin};
 use crate::ledger::{Flaw, Ledger, MapCall, ReduceCall};
 use crate::machine::{self, Machine, Place};
 use crate::outputs::quoted;
@@ -192,13 +193,15 @@ impl Ledger {
 
     /// Compares the arguments of the call of reduce at the time `at` with what map makes of the inputs.
     fn find_flaw(&self, worker: usize, key: &str, values: &[String], at: Duration) -> Option<Flaw> {
-        let flaw = |words: String, mut evidence: Vec<Duration>| {
+        let flaw = |words: String, mut evidence: Vec<Duration>, origin: Option<Origin>| {
+            let origin = origin
+                .unwrap_or((Some(at), "the values are first wrong here; check how they are encoded, read and grouped"));
             evidence.push(at);
-            Some(Flaw { message: format!("W{worker} calls reduce({}) {words}", quoted(key)), evidence })
+            Some(Flaw { message: format!("W{worker} calls reduce({}) {words}", quoted(key)), evidence, origin })
         };
         let inputs = &self.scenario.workload.inputs;
         if inputs[0].count_of(key) == 0 {
-            return flaw("although map has returned no such key".to_owned(), Vec::new());
+            return flaw("although map has returned no such key".to_owned(), Vec::new(), None);
         }
         let mut counts = vec![0; inputs.len()];
         for value in values {
@@ -208,23 +211,53 @@ impl Ledger {
                 return flaw(
                     format!("with the value {}, which map has not returned{example}", quoted(value)),
                     Vec::new(),
+                    None,
                 );
             };
             counts[source.input] += 1;
         }
         let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
-        let reads = || self.workers[worker].reads.iter().rev();
-        let mut suspects = Vec::from_iter(reads().filter(|read| read.input == Some(input)).take(2));
-        let mut evidence = Vec::new();
-        if suspects.is_empty() {
-            suspects.extend(reads().rfind(|read| read.is_missing).or_else(|| reads().next()));
-            evidence.extend(self.maps_of(input).max());
-        }
-        // Of two files, the story has room only for the last change and the read of each.
-        let room = 4 / suspects.len().max(1);
-        evidence.extend(suspects.iter().flat_map(|read| read.evidence.iter().rev().take(room)));
+        let (evidence, origin) = self.trace_values(worker, input, key, at);
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
-        flaw(format!("with {values} from {}, for which map returns {}", input.name, input.count_of(key)), evidence)
+        flaw(
+            format!("with {values} from {}, for which map returns {}", input.name, input.count_of(key)),
+            evidence,
+            origin,
+        )
+    }
+
+    /// Follows the values of `key` from one input to the call of reduce at the time `at`. Returns the events on their way.
+    fn trace_values(&self, worker: usize, input: usize, key: &str, at: Duration) -> (Vec<Duration>, Option<Origin>) {
+        let reads = &self.workers[worker].reads;
+        let suspects = Vec::from_iter(reads.iter().rev().filter(|read| read.input == Some(input)).take(2));
+        if !suspects.is_empty() {
+            // The story has room for four events.
+            let evidence = suspects.iter().flat_map(|read| read.evidence.iter().rev().take(4 / suspects.len()));
+            return (evidence.copied().collect(), suspects.iter().find_map(|read| read.damage));
+        }
+
+        // The worker has read nothing from this input, so look for the file that contains the values.
+        let mut evidence = Vec::from_iter(self.maps_of(input).max());
+        let has_values = |file: &File| file.input == Some(input) && String::from_utf8_lossy(&file.bytes).contains(key);
+        let Some(inode) = self.files.files.iter().rposition(has_values) else {
+            evidence.extend(reads.iter().find(|read| read.is_missing).and_then(|read| read.evidence.last()));
+            return (
+                evidence,
+                Some((None, "no file contains these values, so check that every map task finishes first")),
+            );
+        };
+        let changes = &self.files.files[inode].changes;
+        evidence.extend(changes);
+        if self.files.names.values().any(|named| *named == inode) {
+            return (
+                evidence,
+                Some((Some(at), "the task has not read the file with these values; check which files it is given")),
+            );
+        }
+        let failed_read = reads.iter().find(|read| read.is_missing && read.evidence.first() == changes.last());
+        evidence.extend(failed_read.and_then(|read| read.evidence.last()));
+        let removal = self.files.files[inode].removed_at;
+        (evidence, Some((removal, "the file with these values is removed or replaced while a task still needs it")))
     }
 }
