@@ -27,6 +27,10 @@ pub(crate) struct ProposerRules {
     acceptors: usize,
     /// The promises that have reached the clerk, by their key and ballot.
     promises: BTreeMap<(String, Ballot), Vec<Vote>>,
+    /// The key and the ballot of the clerk's latest `Prepare`.
+    round: Option<(String, Ballot)>,
+    /// The last promise for another round that has arrived during that round, with its ballot.
+    late_promise: Option<(Ballot, Vote)>,
     /// The clerk's latest call.
     call: Option<Call>,
     /// The replies about that call's key that have arrived since the call began.
@@ -37,7 +41,15 @@ pub(crate) struct ProposerRules {
 
 impl ProposerRules {
     pub(crate) fn new(acceptors: usize) -> Self {
-        Self { acceptors, promises: BTreeMap::new(), call: None, votes: Vec::new(), proposed_at: None }
+        Self {
+            acceptors,
+            promises: BTreeMap::new(),
+            round: None,
+            late_promise: None,
+            call: None,
+            votes: Vec::new(),
+            proposed_at: None,
+        }
     }
 
     pub(crate) fn begin_call(&mut self, call: Call) {
@@ -46,9 +58,18 @@ impl ProposerRules {
         self.proposed_at = None;
     }
 
+    /// Notes the first `Prepare` of a round.
+    pub(crate) fn begin_round(&mut self, request: &Request) {
+        self.round = Some((request.key.clone(), request.ballot));
+        self.late_promise = None;
+    }
+
     /// Notes a yes to `request` that reaches the clerk.
     pub(crate) fn note_vote(&mut self, request: &Request, vote: Vote) {
         if request.proposed.is_none() {
+            if self.round.as_ref().is_some_and(|(key, ballot)| *key != request.key || *ballot != request.ballot) {
+                self.late_promise = Some((request.ballot, vote.clone()));
+            }
             self.promises.entry((request.key.clone(), request.ballot)).or_default().push(vote.clone());
         }
         if self.call.as_ref().is_some_and(|call| call.key() == request.key) {
@@ -72,9 +93,14 @@ impl ProposerRules {
         if !self.is_majority(promisers) {
             let message =
                 format!("{}, and has promises for it from {promisers} of {} acceptors", proposes(), self.acceptors);
-            // The clerk may have counted a late reply of another round.
-            let latest = self.votes.iter().rev().take(self.acceptors / 2 + 1).map(|vote| vote.at);
-            return Some(TOO_FEW_PROMISES.finding(message).evidence(evidence().chain(latest)));
+            let finding = TOO_FEW_PROMISES.finding(message);
+            let Some((ballot, late)) = &self.late_promise else { return Some(finding.evidence(evidence())) };
+            let note = format!(
+                "S{}'s promise of the earlier ballot {ballot} arrived during this round, and must not count",
+                late.acceptor
+            );
+            let finding = finding.evidence(evidence().chain([late.at])).notes(vec![note]);
+            return Some(finding.origin(None, "look at how the clerk matches a reply to its ballot"));
         }
 
         let is_highest_of_a_majority = |report: &&Proposal| {

@@ -78,6 +78,7 @@ impl Watcher {
         let Some(state) = &request.proposed else {
             if self.rounds.insert(message.caller.id(), round.clone()) != Some(round) {
                 self.narrate(request, "prepare", || format!("{name} prepares {}", request.ballot_text()));
+                self.clerks.get_mut(&message.caller.id())?.begin_round(request);
             }
             return None;
         };

@@ -94,7 +94,7 @@ rules! {
     NoLeader = "NoLeader", Property, "";
     NoProgress = "NoProgress", Property, "";
     Economy = "Economy", Property, "";
-    Linearizable = "Linearizable", Property, "sec. 8";
+    Linearizable = "Linearizable", Property, "";
     ExactlyOnce = "ExactlyOnce", Property, "sec. 8";
     Membership1 = "Membership.1", Membership, "sec. 6";
     Membership2 = "Membership.2", Membership, "sec. 6";

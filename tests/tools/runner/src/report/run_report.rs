@@ -171,9 +171,10 @@ fn details(report: &Report, finding: &Finding, story: &Story, style: Style) -> V
     let servers = Note::verbatim("servers", if story.servers.is_empty() { &finding.servers } else { &story.servers });
     let has_sweep = report.saved.is_some() || is_verbose && report.run.job.case.setup().only.is_some();
     let notes = if is_verbose { extra_notes::program_notes(&report.run) } else { last_notes(&report.run) };
+    let has_calls = report.saved.is_some() && shrink::lists_calls(report, &faults);
     let mut details = vec![
         Note::of("passes without", neighbour, 0),
-        Note::of("faults", faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
+        Note::of(if has_calls { "inputs" } else { "faults" }, faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         if is_verbose { servers } else { servers.cut() },
         Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run))),
         Note::of("notes", notes, MOMENT_WIDTH),

@@ -65,6 +65,12 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     lines
 }
 
+/// Returns true if one of the `lines` from [`story`] is a client's call, which is not a fault.
+pub(super) fn lists_calls(report: &Report, lines: &[String]) -> bool {
+    let mut calls = report.run.decisions.story.iter().filter(|decision| decision.name.kind() == Kind::Operation);
+    calls.any(|call| lines.iter().any(|line| line.contains(&call.text)))
+}
+
 /// Returns the time of the last call in the story of a wrong history. The history is judged much later, and the faults in
 /// between cannot have caused its answers.
 fn wrong_answer_at(report: &Report) -> Option<Duration> {
