@@ -38,8 +38,27 @@ const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
   assert.ok(head && firstBar && head.width === 60 && firstBar.x > head.x + head.width, "the nodes make room for the chart");
 };
 
+/** @type {Use} */
+const everyClientHasAColumn = async (page) => {
+  assert.match(await text(page, "#states"), /(C|client )0[^]*(C|client )1[^]*(C|client )2/);
+  assert.ok((await count(page, "#picture .arrow")) > 0);
+};
+
+/** @type {Use} */
+const aStallIsDrawnAndNoArrowEndsInALabel = async (page) => {
+  assert.match((await texts(page, "#picture text")).join("\n"), /stalls$[^]*continues$/m);
+  const boxesOf = (/** @type {string} */ selector) => page.locator(selector).evaluateAll((all) => all.map((one) => one.getBoundingClientRect().toJSON()));
+  const arrows = await boxesOf("#picture .arrow");
+  for (const mark of await boxesOf("#picture .mark")) {
+    const isBeside = (/** @type {DOMRect} */ arrow) => arrow.x > mark.x && arrow.x < mark.x + 30 && Math.abs(arrow.y - mark.y) < 6;
+    assert.ok(!arrows.some(isBeside), `an arrow ends in the label at ${mark.x}, ${mark.y}`);
+  }
+};
+
 /** @type {[string, Use][]} */
 const uses = [
+  ["red/lossy_tk.html", everyClientHasAColumn],
+  ["red/stall.html", aStallIsDrawnAndNoArrowEndsInALabel],
   ["red/own_events.html", narrationsAreDrawnAndDescribed],
   ["red/own_events.html", theExampleOfTheManualAddsItsChart],
 ];

@@ -10,7 +10,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The framework's kinds of events that the page shows, or needs to reconstruct the servers' states.
-const SHOWN: [&str; 40] = [
+const SHOWN: [&str; 42] = [
     "append",
     "applied",
     "apply",
@@ -43,6 +43,8 @@ const SHOWN: [&str; 40] = [
     "saved",
     "send",
     "snapshot",
+    "stall",
+    "stall_end",
     "state",
     "sync",
     "term",
@@ -53,19 +55,8 @@ const SHOWN: [&str; 40] = [
     "warning",
 ];
 /// The framework's other kinds of events. A kind that is in neither list is a lab's own.
-const OMITTED: [&str; 11] = [
-    "decision",
-    "group",
-    "kill",
-    "lock_wait",
-    "preempt",
-    "stall",
-    "stall_end",
-    "thread",
-    "thread_end",
-    "timer",
-    "write",
-];
+const OMITTED: [&str; 9] =
+    ["decision", "group", "kill", "lock_wait", "preempt", "thread", "thread_end", "timer", "write"];
 /// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
 /// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own events,
 /// and those that the failure report cites. A run with named groups has the same room again for the events outside them.

@@ -239,6 +239,11 @@ fn the_pages_for_the_player_are_written_for_the_browser() {
         fs::read_to_string(record).expect("it was written")
     };
     write("lossy_put_1a", "lossy_put_1a");
+    write("lossy_tk", "lossy_tk");
+    let stall = path("stall", "scenario");
+    fs::write(&stall, "wait for a leader as A\nstall a thread of A for 50ms\nwait 300ms\n")
+        .expect("the folder takes files");
+    write("stall", &stall);
     write("faults", &root().join("tests/tools/page/browser/faults.scenario").to_string_lossy());
     for servers in [1, 9] {
         let name = format!("servers-{servers}");

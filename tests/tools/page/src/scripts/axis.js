@@ -2,6 +2,8 @@
 
 const MARKS_APART = 21;
 const MESSAGE_FALLS = 13;
+// The distance between the middle of a label and the ends of the arrows beside it.
+const LABEL_CLEARS = 10;
 
 // The distance of two events that are `gap` microseconds apart.
 const squeezed = (gap) => (gap < 3 ? 1 : gap > 30000 ? 34 : Math.min(22, 1 + 3 * Math.log2(1 + gap / 150)));
@@ -19,8 +21,10 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   drawn.bars.forEach((bar) => bar.slot !== undefined && bar.to && row(bar.to));
   drawn.cuts.forEach((cut) => [cut.from, cut.to].forEach((event) => event && row(event)));
   drawn.messages.forEach(({ sent, arrived, hasWords }) => {
-    row(sent, hasWords ? { above: 6, below: arrived.length > 0 ? 6 : 18 } : {});
-    arrived.forEach((event) => row(event, { after: sent.number }));
+    // A label is on the right of its column, so only the left end of an arrow can touch it.
+    const [from, to] = [sent.from, sent.to].map(drawn.columnOf);
+    row(sent, { ...(hasWords && { above: 6, below: arrived.length > 0 ? 6 : 18 }), ...(from < to && { leftEnd: from }) });
+    arrived.forEach((event) => row(event, { after: sent.number, ...(to < from && { leftEnd: to }) }));
   });
   // The pin of a step needs as much room as a mark, unless it is on one.
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
@@ -34,21 +38,26 @@ const axisOf = (run, drawn, room, zoom = 1) => {
 
   const heights = new Map();
   const last = new Map();
+  const lastEnds = new Map();
   let y = 16;
   let at = rows[0]?.event.at ?? 0;
   let number = -1;
   const ticks = [];
   // The room below an event is added after its last row.
   let owed = 0;
-  for (const [place, { event, column, after, above = 0, below = 0 }] of rows.entries()) {
+  for (const [place, { event, column, after, leftEnd, above = 0, below = 0 }] of rows.entries()) {
     y += above;
     const gap = event.at - at;
     if (event.number !== number) y += run.columns === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
     if (column !== undefined) {
-      y = Math.max(y, (last.get(column) ?? -MARKS_APART) + MARKS_APART);
+      y = Math.max(y, (last.get(column) ?? -MARKS_APART) + MARKS_APART, (lastEnds.get(column) ?? 0) + LABEL_CLEARS);
       last.set(column, y);
     }
     if (after !== undefined) y = Math.max(y, (heights.get(after) ?? 0) + MESSAGE_FALLS);
+    if (leftEnd !== undefined) {
+      y = Math.max(y, (last.get(leftEnd) ?? 0) + LABEL_CLEARS);
+      lastEnds.set(leftEnd, y);
+    }
     if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });

@@ -74,9 +74,11 @@ const sorted = (run, named, all, ofClient) => {
 // The longest order that explains the calls of a failed run: the place of each call, by its number.
 const orderOf = (run) => new Map(run.events.find((event) => event.kind === "order" && event.calls)?.calls.map((call, at) => [call, at + 1]));
 
-// The number of each client on whose node a lab narrates events, by that node. Such a client runs a part of the protocol.
-const narratedClientsOf = once((run) => new Map(run.events.flatMap(({ narration, node }) => {
-  const name = narration && node !== null && node >= run.columns && /^C(\d+)$/.exec(nameOf(run, node));
+// The number of each client that runs a part of the protocol, by its node: a lab narrates its events, or it calls servers
+// that are not Raft's.
+const activeClientsOf = once((run) => new Map(run.events.flatMap(({ narration, node, kind, to }) => {
+  const isActive = narration || (kind === "send" && groupOf(run, to)?.is_raft === false);
+  const name = isActive && node !== null && node >= run.columns && /^C(\d+)$/.exec(nameOf(run, node));
   return name ? [[node, Number(name[1])]] : [];
 })));
 
@@ -88,15 +90,16 @@ const callsOf = (run, named) => {
   const clientOf = (event) => (event?.kind === "result" ? invokes.get(event.invoke) : event)?.client;
   // A history alone has nothing else to show.
   const about = run.columns > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
-  const wanted = [...about.map(clientOf), ...narratedClientsOf(run).values()];
+  const wanted = [...about.map(clientOf), ...activeClientsOf(run).values()];
   const clients = [...new Set(wanted.filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
   const [bars, marks] = [[], []];
   const open = new Map();
   const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
   const nodes = new Map();
-  for (const [node, client] of narratedClientsOf(run)) {
+  for (const [node, client] of activeClientsOf(run)) {
     if (clients.includes(client)) nodes.set(node, run.columns + clients.indexOf(client));
   }
+  const narrated = new Set(run.events.filter(({ narration }) => narration).map(({ node }) => node));
   const places = orderOf(run);
   for (const event of run.events) {
     if ((event.kind !== "invoke" && event.kind !== "result") || !clients.includes(clientOf(event))) continue;
@@ -108,10 +111,12 @@ const callsOf = (run, named) => {
     } else if (open.has(event.invoke)) open.get(event.invoke).to = event;
     const order = event.order ?? (event.kind === "invoke" ? places.get(event.call) : undefined);
     const place = order ? `#${order} ` : "";
-    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null, isWide: narratedClientsOf(run).has(event.node) });
+    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null, isWide: narrated.has(event.node) });
   }
   return { clients, nodes, bars, marks };
 };
+
+const STALL_WORDS = new Map([["stall", "stalls"], ["stall_end", "continues"]]);
 
 // The marks, bars, notes and cuts of all servers. The `column` of each is its node.
 const changesOf = (run, view) => {
@@ -153,6 +158,10 @@ const changesOf = (run, view) => {
     if (event.kind === "note" && event.text && server !== undefined) {
       (view.notes ? marks : notes).push({ column: server, event, changes: [event], labels: [event.text], term: null });
     }
+    if (STALL_WORDS.has(event.kind) && !event.narration && server !== undefined) {
+      const word = STALL_WORDS.get(event.kind);
+      marks.push({ column: server, event, changes: [event], labels: [`${event.thread} ${word}`, `a thread ${word}`, word], term: null });
+    }
     if (event.isolated) {
       const now = new Set(event.isolated);
       const { first } = groupOf(run, event.from ?? server) ?? {};
@@ -177,7 +186,7 @@ const drawnOf = (run, view = {}) => {
   if (run.hasNamedGroups) return groupsDrawnOf(run, view);
   const named = new Set(run.header.story.steps.map((step) => step.event));
   const calls = callsOf(run, named);
-  const ofClient = ({ sent }) => [sent.from, sent.to].some((node) => calls.nodes.has(node) && !narratedClientsOf(run).has(node));
+  const ofClient = ({ sent }) => [sent.from, sent.to].some((node) => calls.nodes.has(node) && !activeClientsOf(run).has(node));
   const between = messagesOf(run, calls.nodes);
   const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
   const { marks, bars, notes, cuts } = changesOf(run, view);
