@@ -350,4 +350,12 @@ mod tests {
             assert!(!text.contains("--> noticed.rs"), "{text}");
         }
     }
+
+    #[test]
+    fn a_report_claims_only_what_holds_in_every_cluster_and_lab() {
+        let text = |code| full_report(&timed_out("reelection_2a", code), Style::default());
+        // Every majority intersects half of an even cluster.
+        assert!(!text(Code::CommitWithoutMajority).contains("lost"));
+        assert!(text(Code::NotLinearizable).contains("= rule: Linearizable: "));
+    }
 }

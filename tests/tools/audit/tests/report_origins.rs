@@ -1,0 +1,120 @@
+//! Plants bugs whose symptoms appear far from their causes, and checks that each report leads to the cause.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use course::bank::{self, Assertions, Bug, Edit, ScratchCopy};
+use parking_lot::Mutex;
+
+struct Report {
+    /// The output, with single spaces between its words.
+    text: String,
+    /// The source line at the main location, if there is one.
+    marked: String,
+}
+
+impl Report {
+    /// Runs `lab` with a bug from the folder `planted`, or else from the catalog.
+    fn of(name: &str, arguments: &str) -> Self {
+        static TURN: Mutex<()> = Mutex::new(());
+        let _turn = TURN.lock();
+        let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let root = package.ancestors().nth(3).unwrap();
+        let mut catalog = bank::load(root).unwrap().into_iter();
+        let bug = match fs::read_to_string(package.join(format!("tests/planted/{name}.edit"))) {
+            Ok(edits) => Bug { name: name.into(), edits: Edit::parse(&edits, 1).unwrap(), ..catalog.next().unwrap() },
+            Err(_) => catalog.find(|bug| bug.matches(name)).unwrap(),
+        };
+        let copy = ScratchCopy::open(root).unwrap();
+        let mut lab = Command::new(copy.build(&bug, Assertions::Removed).unwrap());
+        lab.current_dir(copy.root()).env_remove("CARGO_MANIFEST_DIR");
+        let output = String::from_utf8(lab.args(arguments.split(' ')).output().unwrap().stdout).unwrap();
+        println!("{output}");
+
+        let text = Vec::from_iter(output.split_whitespace()).join(" ");
+        let marked = text.split_once("--> ").map(|(_, place)| {
+            let mut parts = place.split([':', ' ']);
+            let source = fs::read_to_string(copy.root().join(parts.next().unwrap())).unwrap();
+            source.lines().nth(parts.next().unwrap().parse::<usize>().unwrap() - 1).unwrap().to_owned()
+        });
+        Self { text, marked: marked.unwrap_or_default() }
+    }
+
+    #[track_caller]
+    fn marks(self, code: &str) -> Self {
+        assert!(self.marked.contains(code), "the marked line is `{}`", self.marked);
+        self
+    }
+
+    #[track_caller]
+    fn says(self, words: &str) -> Self {
+        assert!(self.text.contains(words), "the report lacks `{words}`");
+        self
+    }
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_vote_that_is_never_cleared_fails_the_task_about_votes() {
+    Report::of("vote-kept", "run step_one_vote_2a --seed 0").says("error[").says("vote");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_mixed_snapshot_is_traced_to_its_sender() {
+    Report::of("snapshot-read-late", "run snapshot_install_unreliable_2d --seeds 5")
+        .marks("\"InstallSnapshot\"")
+        .says("sends the data of its snapshot up to entry")
+        .says("= noticed at: ");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_state_that_is_overwritten_at_a_restart_is_traced_to_the_constructor() {
+    Report::of("saved-before-loaded", "run persist1_2c --seed 0")
+        .marks("save_blank(&disk)")
+        .says("saved, but not restored");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn the_story_follows_the_file_that_was_not_read() {
+    let report =
+        Report::of("input-skipped", "run word_count_mr --seed 0").says("to map-1-").says("has not read the file");
+    assert!(!report.text.contains("reads map-"));
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_missing_file_is_traced_to_its_removal() {
+    Report::of("files-removed", "run mr --seeds 3").marks("files.remove").says("tries to read map-1-");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_late_promise_is_named() {
+    let report = Report::of("late-promise-counted", "run adversary_px --seeds 10")
+        .says("promise of the earlier ballot")
+        .says("= origin: unknown")
+        .says("= inputs: ");
+    assert_eq!(report.marked, "");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_reply_before_its_sync_is_traced_to_the_write() {
+    Report::of("px07", "run restarts_px --seed 0").marks("disk.replace(&request.key");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_stale_read_is_traced_to_the_handler() {
+    Report::of("45", "run one_partition_3a --seed 0").marks("is_leader.then(");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_repeated_write_is_traced_to_the_clerk_if_its_retry_differs() {
+    Report::of("61", "run unreliable_3a --seed 0").marks("self.servers[self.leader].call");
+}
