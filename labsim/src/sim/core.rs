@@ -97,6 +97,7 @@ pub(crate) struct Core {
     /// The callback, set by `stall::at_unlocks`, that decides whether a thread stalls after an unlock.
     pub(super) stall_policy: RefCell<Option<StallPolicy>>,
     pub(super) has_stall_policy: Cell<bool>,
+    pub(super) moment_observer: Cell<Option<super::moments::Observer>>,
     /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
     /// The number of calls into labsim that destructors have made in the current unwinding.
@@ -182,6 +183,7 @@ impl Core {
             hazard_listener: RefCell::default(),
             stall_policy: RefCell::default(),
             has_stall_policy: Cell::default(),
+            moment_observer: Cell::default(),
             has_waited_under_lock: Cell::default(),
             unwinding_steps: Cell::default(),
             revivals: Cell::default(),

@@ -199,7 +199,7 @@ impl Core {
         waits.into_iter().map(info).collect()
     }
 
-    fn describe_thread(&self, slot: u32) -> String {
+    pub(super) fn describe_thread(&self, slot: u32) -> String {
         let name = self.full_name(slot);
         let (status, why, place, since, is_frozen) = {
             let schedule = self.schedule.borrow();

@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use super::core::Core;
+use super::moments::Moment;
 use super::slot::{Notified, WaitKind, Waiter};
 use super::thread_table::Schedule;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
@@ -30,7 +31,11 @@ impl Core {
     /// 0 if the scheduler's state is borrowed, as it may be during a panic.
     pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         self.record_printed();
-        self.add_event(class, kind, causes, fields)
+        let number = self.add_event(class, kind, causes, fields);
+        if number != 0 {
+            self.reach(Moment::Event(number));
+        }
+        number
     }
 
     pub(super) fn add_event(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {

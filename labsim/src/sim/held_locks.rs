@@ -3,6 +3,7 @@
 //! The locks themselves are in `sync`.
 
 use super::core::Core;
+use super::moments::Moment;
 use super::slot::Held;
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, NodeId};
@@ -14,6 +15,8 @@ impl Core {
         let mut schedule = self.schedule.borrow_mut();
         schedule.held(self.current.get()).push(Held { serial, place, is_shared });
         schedule.lock_holders.push(self.current.get());
+        drop(schedule);
+        self.reach(Moment::Section(place));
     }
 
     #[inline]

@@ -34,6 +34,7 @@ mod held_locks;
 mod host_os_thread;
 mod lock_graph;
 mod lock_order;
+pub mod moments;
 mod nested_simulations;
 #[cfg(not(unix))]
 mod no_signals;

@@ -1,0 +1,56 @@
+//! Reports the moments at which a debugger can stop a recorded run, and describes the threads at such a moment.
+
+use std::panic::Location;
+
+use super::core::Core;
+use super::slot::Status;
+use crate::base::execution_mode::{Mode, mode};
+use crate::base::node_clock::Seconds;
+
+/// A point in a recorded run. The same run always has the same sequence of moments.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Moment {
+    /// The running thread has just taken a lock at this location.
+    Section(&'static Location<'static>),
+    /// The running thread has just recorded the event with this number.
+    Event(u64),
+}
+
+/// A function that gets each moment, and a number that identifies the running thread.
+pub(super) type Observer = fn(Moment, u32);
+
+/// Calls `observer` at each further moment of the current run. It must not use the run's locks, channels or threads.
+pub fn observe(observer: Observer) {
+    in_simulation(|core| core.moment_observer.set(Some(observer)));
+}
+
+/// Returns the virtual time and the name of the running thread, or `None` outside a simulation.
+pub fn position() -> Option<String> {
+    in_simulation(|core| format!("{}, thread {}", Seconds(core.now.get()), core.full_name(core.current.get())))
+}
+
+/// Returns one line for each thread. Returns `None` outside a simulation, and while labsim is changing its threads.
+pub fn threads() -> Option<Vec<String>> {
+    in_simulation(|core| {
+        let schedule = core.schedule.try_borrow().ok()?;
+        let line = |slot: u32| match schedule.slots[slot as usize].status {
+            Status::Running => format!("* {} is running", core.full_name(slot)),
+            _ => format!("  {}", core.describe_thread(slot)),
+        };
+        Some(schedule.alive().into_iter().map(line).collect())
+    })?
+}
+
+fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
+    (mode() == Mode::Simulated).then(|| super::with(f))
+}
+
+impl Core {
+    #[inline]
+    pub(super) fn reach(&self, moment: Moment) {
+        if let Some(observer) = self.moment_observer.get() {
+            observer(moment, self.current_serial());
+        }
+    }
+}
