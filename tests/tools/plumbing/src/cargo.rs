@@ -79,13 +79,17 @@ pub fn unstarted(error: io::Error) -> String {
     format!("cargo cannot be started: {error}")
 }
 
+/// Replaces this process with `command`.
+#[doc(hidden)]
 #[cfg(unix)]
-fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
+pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
     Err(std::os::unix::process::CommandExt::exec(command))
 }
 
+/// Runs `command`, and returns its exit code.
+#[doc(hidden)]
 #[cfg(not(unix))]
-fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
+pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
     Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
 }
 

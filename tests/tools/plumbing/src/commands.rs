@@ -24,6 +24,7 @@ pub const ALL: &[Subcommand] = &[
     row(Program::LAB, "report", "Combine saved results into one report card"),
     row(Program::LAB, "replay", "Repeat one run, and record its events"),
     row(Program::LAB, "why", "List each change to a field of a server's state, with its cause"),
+    row(Program::LAB, "debug", "Open a run in gdb or lldb, at the line that its report marks"),
     row(Program::LAB, "shrink", "Find the smallest run that fails in the same way"),
     row(Program::LAB, "diff", "Show where two runs diverge"),
     row(Program::LAB, "scenario", "Print a run as a scenario file"),

@@ -21,6 +21,7 @@ pub mod cargo_test;
 pub mod cli;
 #[doc(hidden)]
 pub mod compat;
+mod debug;
 pub mod report;
 pub mod run;
 mod units;

@@ -1,9 +1,10 @@
 //! Parses and dispatches the `cargo lab` commands: `watch`, `next`, `hint`, `list`, `run`, `report`, `replay`, `why`,
-//! `shrink`, `diff`, `scenario`, `explain`, `history`.
+//! `debug`, `shrink`, `diff`, `scenario`, `explain`, `history`.
 //!
 //! Boundary: arguments in, lines and an exit code out.
 
 mod course_commands;
+mod debug;
 mod diff;
 mod explain;
 mod harm;
@@ -63,6 +64,7 @@ enum Verb {
     Report(merge_results::ReportCommand),
     Replay(replay::Replay),
     Why(replay::Why),
+    Debug(debug::Debug),
     Shrink(shrink::Shrink),
     Diff(diff::Diff),
     Scenario(scenario::ScenarioCommand),
@@ -111,6 +113,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Report(report) => check_course().and_then(|()| report.execute(registry)),
         Verb::Replay(replay) => with_own_code().and_then(|()| replay.execute(registry)),
         Verb::Why(why) => with_own_code().and_then(|()| why.execute(registry)),
+        Verb::Debug(debug) => debug.execute(registry),
         Verb::Shrink(shrink) => with_own_code().and_then(|()| shrink.execute(registry)),
         Verb::Diff(diff) => with_own_code().and_then(|()| diff.execute(registry)),
         Verb::Scenario(scenario) => with_own_code().and_then(|()| scenario.execute(registry)),

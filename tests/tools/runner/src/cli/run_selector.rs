@@ -90,6 +90,11 @@ impl RunSelector {
 }
 
 impl SelectedRun {
+    /// Executes the run in this process, and records its events.
+    pub(super) fn record_here(&self) -> (Report, Record) {
+        self.saved.as_ref().map_or_else(|| once::record(self.job, None), |saved| saved.record(self.job))
+    }
+
     /// Executes the run, and returns its report and, if it ended normally, its recorded events. A run that hangs or
     /// kills its process leaves no record, so it is tried in a worker process first, and then repeated in this one.
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
@@ -102,7 +107,7 @@ impl SelectedRun {
         match isolated {
             Some(report) if !report.run.can_be_recorded() => (report, None),
             isolated => {
-                let record = || self.saved.as_ref().map_or_else(|| once::record(job, None), |saved| saved.record(job));
+                let record = || self.record_here();
                 let prints = isolated.as_ref().is_some_and(|isolated| !isolated.run.output.is_empty());
                 let (report, record) = if prints { with_printed_lines(record) } else { record() };
                 (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))

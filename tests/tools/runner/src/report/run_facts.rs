@@ -116,6 +116,12 @@ pub(super) fn command(report: &Report) -> String {
     format!("cargo lab run {}{twice}", report.command_arguments())
 }
 
+/// Returns the command that opens a failed run in a debugger, if that run was recorded.
+pub(super) fn debug_command(report: &Report) -> Option<String> {
+    report.story.as_ref().and(report.run.failure())?;
+    Some(format!("cargo lab debug {}", report.command_arguments()))
+}
+
 /// Says why the command in the report may not repeat the run, or why the failure may not be the program's fault.
 pub(super) fn caveats(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();

@@ -131,6 +131,7 @@ fn render(
     if style.is_verbose {
         notes.extend(extra_notes::commands(report));
     }
+    notes.push(Note::verbatim("debug", run_facts::debug_command(report)));
     notes.push(Note::verbatim("page", run_facts::page(report)));
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
@@ -353,7 +354,8 @@ mod tests {
 
     #[test]
     fn a_report_claims_only_what_holds_in_every_cluster_and_lab() {
-        let text = |code| full_report(&timed_out("reelection_2a", code), Style::default());
+        let text =
+            |code| full_report(&Run::sample("reelection_2a", 0, Some(Finding::new(code))).into(), Style::default());
         // Every majority intersects half of an even cluster.
         assert!(!text(Code::CommitWithoutMajority).contains("lost"));
         assert!(text(Code::NotLinearizable).contains("= rule: Linearizable: "));

@@ -117,6 +117,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         printed.into_iter().for_each(labsim::note::record_printed);
         their_decider.iter().for_each(Decider::install);
         their_log.install();
+        crate::debug::moments::install();
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
         test.play(&Setup { watching, ..setup }, theirs, job.case.file.map(|file| &file.script));
     };

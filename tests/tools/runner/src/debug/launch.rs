@@ -1,0 +1,140 @@
+//! Builds the program for a debugger, writes the files of a session, and starts gdb or lldb.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs, io};
+
+use clap::ValueEnum;
+use plumbing::build_output::Artifact;
+use plumbing::cargo::{self, Program};
+use serde_json::{Value, json};
+
+use super::stops::Stops;
+use crate::run::paths::lab_folder;
+
+const SCRIPTS: [(&str, &str); 3] = [
+    ("lab_session.py", include_str!("lab_session.py")),
+    ("lab_gdb.py", include_str!("lab_gdb.py")),
+    ("lab_lldb.py", include_str!("lab_lldb.py")),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Debugger {
+    Gdb,
+    Lldb,
+}
+
+impl Debugger {
+    /// Returns the requested debugger, or else the first one that is installed.
+    pub(crate) fn find(requested: Option<Self>) -> Result<Self, String> {
+        let usual = if cfg!(target_os = "macos") { [Self::Lldb, Self::Gdb] } else { [Self::Gdb, Self::Lldb] };
+        let candidates = requested.map_or(usual.to_vec(), |requested| vec![requested]);
+        candidates.iter().copied().find(|debugger| on_path(debugger.name()).is_some()).ok_or_else(|| {
+            let name = candidates[0].name();
+            format!("{name} is not installed; on Debian, Ubuntu or WSL, run `sudo apt install {name}`. On macOS, `xcode-select --install` provides lldb")
+        })
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Gdb => "gdb",
+            Self::Lldb => "lldb",
+        }
+    }
+
+    /// Returns the command that opens the session in `folder`.
+    pub(crate) fn command(self, folder: &Path) -> Command {
+        // Rust's wrapper loads the pretty-printers.
+        let wrapper = on_path(&format!("rust-{}", self.name()));
+        let mut command = Command::new(wrapper.unwrap_or_else(|| self.name().into()));
+        let mut modules = vec![folder.to_owned()];
+        match self {
+            Self::Gdb => _ = command.args(["--quiet", "-ex", "python import lab_gdb", "-ex", "lab start"]),
+            Self::Lldb => {
+                command.args(["-o", "command script import lab_lldb", "-o", "lab start"]);
+                modules.extend(lldb_module_folder());
+            }
+        }
+        modules.extend(env::var_os("PYTHONPATH").iter().flat_map(env::split_paths));
+        command.env("PYTHONPATH", env::join_paths(modules).unwrap_or_default()).arg(program_in(folder));
+        command
+    }
+}
+
+/// Returns the folder of lldb's own Python module, which Debian's lldb does not find by itself.
+fn lldb_module_folder() -> Option<PathBuf> {
+    let libraries = on_path("lldb")?.canonicalize().ok()?.with_file_name("../lib");
+    let mut folders = fs::read_dir(libraries).ok()?.flatten().map(|entry| entry.path().join("dist-packages"));
+    folders.find(|folder| folder.join("lldb/__init__.py").is_file())
+}
+
+fn on_path(name: &str) -> Option<PathBuf> {
+    let file = format!("{name}{}", env::consts::EXE_SUFFIX);
+    env::split_paths(&env::var_os("PATH")?).map(|folder| folder.join(&file)).find(|path| path.is_file())
+}
+
+fn program_in(folder: &Path) -> PathBuf {
+    folder.join(format!("lab{}", env::consts::EXE_SUFFIX))
+}
+
+/// Writes the program, the scripts and the plan of a session, and returns their folder. `arguments` select the run.
+pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Result<PathBuf, String> {
+    let crates = student_crates(root)?;
+    let program = build(root, crates.keys())?;
+    let folder = root.join(lab_folder()).join("debug");
+    let write = || -> io::Result<()> {
+        fs::create_dir_all(&folder)?;
+        // The next `cargo lab` replaces the built program, and an earlier session may still run the old copy.
+        let _ = fs::remove_file(program_in(&folder));
+        fs::copy(&program, program_in(&folder))?;
+        let sources = Vec::from_iter(crates.values());
+        let plan = json!({ "version": 1, "arguments": arguments, "sources": sources, "stops": stops });
+        fs::write(folder.join("plan.json"), plan.to_string())?;
+        SCRIPTS.iter().try_for_each(|(name, text)| fs::write(folder.join(name), text))
+    };
+    write().map_err(|error| format!("cannot write to {}: {error}", folder.display()))?;
+    Ok(folder)
+}
+
+/// Returns the name and the source folder of each crate that students write, and of the libraries that only they use.
+fn student_crates(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
+    let output = output_of(cargo::command().current_dir(root).args(["metadata", "--no-deps", "--format-version=1"]))?;
+    let metadata: Value =
+        serde_json::from_str(&output).map_err(|error| format!("cannot read cargo's metadata: {error}"))?;
+    let packages = metadata["packages"].as_array().map_or(&[][..], Vec::as_slice);
+    let root = Path::new(metadata["workspace_root"].as_str().unwrap_or_default());
+    let mut crates = BTreeMap::new();
+    for package in packages {
+        let source = Path::new(package["manifest_path"].as_str().unwrap_or_default()).with_file_name("src");
+        let relative = source.strip_prefix(root).unwrap_or(&source).to_string_lossy();
+        // The framework depends on a lab's interface, and would be rebuilt with it.
+        let is_interface = ["config/src", "interface/src"].iter().any(|folder| source.ends_with(folder));
+        if !course_config::layout::is_given(&relative) && !is_interface {
+            crates.insert(package["name"].as_str().unwrap_or_default().to_owned(), source);
+        }
+    }
+    Ok(crates)
+}
+
+/// Builds `lab` with these crates unoptimized. Cargo keeps the usual build of each crate beside this one.
+fn build<'a>(root: &Path, crates: impl Iterator<Item = &'a String>) -> Result<PathBuf, String> {
+    let mut command = Program::LAB.build(root);
+    command.current_dir(root).arg("--message-format=json-render-diagnostics");
+    for name in crates {
+        command.args(
+            ["opt-level=0", "debug=true"].map(|setting| format!("--config=profile.dev.package.{name}.{setting}")),
+        );
+    }
+    let messages = output_of(&mut command)?;
+    let program = messages.lines().find_map(|line| serde_json::from_str::<Artifact>(line).ok()?.executable);
+    program.ok_or_else(|| "cargo has built no program".to_owned())
+}
+
+fn output_of(command: &mut Command) -> Result<String, String> {
+    let output = command.stderr(Stdio::inherit()).output().map_err(cargo::unstarted)?;
+    if !output.status.success() {
+        return Err("the build for the debugger has failed; fix the errors above".to_owned());
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}

@@ -1,0 +1,167 @@
+//! Selects the moments at which a debugger stops: the marked line of a report, its story lines, and the one from `--at`.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+use grading::check::{Code, Finding};
+use labsim::moments::Moment;
+use labsim::record::{Event, Record};
+use serde::Serialize;
+use story::Story;
+use story::events::node_of;
+
+use super::moments::Visit;
+use crate::run::Report;
+
+/// The value of `--at`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum At {
+    Line(usize),
+    Event(u64),
+    Time(Duration),
+}
+
+impl FromStr for At {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let time = |number: &str, per_second: f64| {
+            Duration::try_from_secs_f64(number.parse::<f64>().ok()? / per_second).ok().map(Self::Time)
+        };
+        let parsed = match (text.split_once(':'), text.strip_suffix("ms")) {
+            (Some(("line", number)), _) => number.parse().ok().map(Self::Line),
+            (Some(("event", number)), _) => number.parse().ok().map(Self::Event),
+            (_, Some(number)) => time(number, 1000.0),
+            _ => text.strip_suffix('s').and_then(|number| time(number, 1.0)),
+        };
+        parsed.ok_or("expected a story line (line:2), an event number (event:120) or a virtual time (1.5s, 250ms)")
+    }
+}
+
+/// A moment at which the debugger can stop.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Stop {
+    /// The index among all moments of the run.
+    moment: usize,
+    title: String,
+    /// The source location of the critical section that begins at this moment, as a file and a line.
+    section: Option<(&'static str, u32)>,
+    lists_threads: bool,
+}
+
+/// The stops of a session, in the order of the run.
+#[derive(Default, Debug, Serialize)]
+pub(crate) struct Stops {
+    all: Vec<Stop>,
+    first: usize,
+}
+
+/// A recorded run with its moments.
+pub(crate) struct Timeline<'a> {
+    pub(crate) report: &'a Report,
+    pub(crate) record: &'a Record,
+    pub(crate) visits: &'a [Visit],
+}
+
+impl Timeline<'_> {
+    pub(crate) fn stops(&self, at: Option<At>) -> Result<Stops, String> {
+        let run = &self.report.run;
+        let story =
+            self.report.story.clone().unwrap_or_else(|| Story::of_finding(self.record, run.stats.servers, None));
+        let lines = Vec::from_iter(story.steps.iter().zip(1..).map(|(step, number)| {
+            self.at_event(self.record.event(step.event)?, format!("story line {number}: {}", step.text))
+        }));
+        let marked = run.finding().and_then(|finding| self.marked(finding, &story));
+        let requested = |event: &Event| self.at_event(event, format!("event {} ({})", event.number, event.kind));
+        let first = match at {
+            None => marked.clone().ok_or("this run does not fail; choose a moment with --at, such as --at 1.5s")?,
+            Some(At::Line(number)) => {
+                let line = lines.get(number.wrapping_sub(1)).cloned().flatten();
+                line.ok_or_else(|| format!("the story has no line {number}; choose one from 1 to {}", lines.len()))?
+            }
+            Some(At::Event(number)) => self.record.event(number).and_then(requested).ok_or_else(|| {
+                format!("the record has no event {number}; `cargo lab replay --log short` lists the events")
+            })?,
+            Some(At::Time(time)) => {
+                let stop = self.record.events.iter().filter(|event| event.at >= time).find_map(requested);
+                stop.ok_or_else(|| format!("the run ends at {:?}; choose an earlier time", run.stats.elapsed))?
+            }
+        };
+
+        let first_moment = first.moment;
+        let mut all = Vec::from_iter([Some(first), marked].into_iter().chain(lines).flatten());
+        all.sort_by_key(|stop| stop.moment);
+        all.dedup_by_key(|stop| stop.moment);
+        Ok(Stops { first: all.partition_point(|stop| stop.moment < first_moment), all })
+    }
+
+    /// Returns the stop for the main location of the report, or else for the end of the run.
+    fn marked(&self, finding: &Finding, story: &Story) -> Option<Stop> {
+        let end = self.record.events.iter().rfind(|event| event.kind == "fail")?;
+        let title = format!("{}: {}", finding.definition(), story.headline);
+        let is_blocked = finding.waited_since.is_some()
+            || matches!(finding.code, Code::Deadlock | Code::ThreadStuck | Code::TimeLimit);
+        let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
+        if let Some(origin) = origin {
+            let event = self.record.event(origin.event?)?;
+            return self.stop(event, origin.place.as_deref(), node_of(event), title);
+        }
+        if is_blocked || finding.place.is_none() || end.text_of("failure") == Some("Panic") {
+            let lists_threads = is_blocked || finding.is_omission;
+            return Some(Stop { lists_threads, ..self.stop(end, None, None, title)? });
+        }
+
+        // A finding without a thread marks an earlier event, which the story may cite.
+        let place = finding.place.as_deref();
+        let groups = story::events::topology(self.record, self.report.run.stats.servers).groups;
+        let first_node = groups.iter().find(|group| group.name == finding.group).map_or(0, |group| group.first);
+        let node = finding.node.map(|server| u64::from(first_node + server)).or(node_of(end));
+        let mut cited = story.steps.iter().filter_map(|step| self.record.event(step.event));
+        let earlier = cited.rfind(|event| event.text_of("place") == place && node_of(event) == node);
+        self.stop(earlier.filter(|_| finding.thread.is_none()).unwrap_or(end), place, node, title)
+    }
+
+    fn at_event(&self, event: &Event, title: String) -> Option<Stop> {
+        // Only the place of a change of state is that of a critical section.
+        let place = event.text_of("place").filter(|_| event.field("server").is_some());
+        self.stop(event, place, node_of(event), title)
+    }
+
+    /// Returns the stop at the last critical section that began at `place` before `event`, or else at that event.
+    fn stop(&self, event: &Event, place: Option<&str>, node: Option<u64>, title: String) -> Option<Stop> {
+        // A printed line is an event without a moment, so the next event stands in for it.
+        let is_event = |visit: &Visit| matches!(visit.moment, Moment::Event(number) if number >= event.number);
+        let at_event = self.visits.iter().position(is_event)?;
+        let sections = self.visits[..at_event].iter().enumerate().rev().filter_map(|(moment, visit)| {
+            let Moment::Section(section) = visit.moment else { return None };
+            (place? == section.to_string().replace('\\', "/")).then_some((moment, visit, section))
+        });
+        let of_thread = sections.clone().find(|(_, visit, _)| visit.thread == self.visits[at_event].thread);
+        let of_node = || sections.clone().find(|(_, visit, _)| visit.node.map(|own| u64::from(own.0)) == node);
+        let found = of_thread.filter(|_| node_of(event).is_none() || node_of(event) == node).or_else(of_node);
+        let moment = found.map_or(at_event, |(moment, ..)| moment);
+        let section = found.map(|(.., section)| (section.file(), section.line()));
+        Some(Stop { moment, title, section, lists_threads: false })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(0), ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_moment_is_a_number_with_its_unit(number: u16, other in "-[1-9]s|[0-9.]*|line:[a-z]*|NaNs|1e99s") {
+            prop_assert_eq!(format!("line:{number}").parse(), Ok(At::Line(number.into())));
+            prop_assert_eq!(format!("event:{number}").parse(), Ok(At::Event(number.into())));
+            prop_assert_eq!(format!("{number}ms").parse(), Ok(At::Time(Duration::from_millis(number.into()))));
+            prop_assert_eq!(format!("{number}s").parse(), Ok(At::Time(Duration::from_secs(number.into()))));
+            prop_assert!(other.parse::<At>().is_err());
+        }
+    }
+}
