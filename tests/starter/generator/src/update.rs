@@ -60,7 +60,7 @@ impl Update {
         let FileList(handed_out) = list.unwrap_or_else(FileList::former);
         let student_crates = sources.student_crates(&course);
         let crates = || student_crates.iter().map(Path::new);
-        let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).chain([".vscode".into()]).collect();
+        let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).collect();
         let read = |path: &Path| fs::read(folder.join(path)).map(with_lf);
         let is_edited = |path: &Path| match (read(path), handed_out.get(path)) {
             (Ok(bytes), Some(digests)) => !digests.contains(&digest(&bytes)),
@@ -68,6 +68,7 @@ impl Update {
         };
         let is_students = |path: &Path| {
             own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists())
+                || path.starts_with(".vscode") && folder.join(path).exists()
                 || is_editable(path) && is_edited(path)
         };
 

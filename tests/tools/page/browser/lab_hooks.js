@@ -13,6 +13,7 @@ const narrationsAreDrawnAndDescribed = async (page) => {
   for (const sentence of ["a ballot begins", "a file is written", "a line is appended", "the values differ"]) {
     await page.locator("#picture text", { hasText: sentence }).click();
     assert.ok((await text(page, "#about")).startsWith(sentence), sentence);
+    assert.match(await text(page, "#debug"), /^cargo lab debug own_events --seed 0 --at (\d\.\d{6}s|line:\d)$/);
   }
   assert.equal(await count(page, "#states .chart"), 0);
 };

@@ -84,6 +84,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.write("mine/Cargo.toml", "[package]\nname = \"mine\"\n");
     workspace.write("Cargo.lock", &(workspace.read("Cargo.lock") + lock));
     workspace.write(".gitignore", "/target\n*.swp\n");
+    workspace.git(&["rm", "--force", ".vscode/launch.json"]);
     workspace.commit();
 
     assert!(succeeds(&mut workspace.update()).contains("has the tests of version"));
@@ -100,7 +101,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
     assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n/grades\n*.swp\n");
     let starter = starter("2a,2b");
-    for file in ["tests/suites/raft/checks/src/part_2a.rs", "raft/docs/working.md"] {
+    for file in ["tests/suites/raft/checks/src/part_2a.rs", "raft/docs/working.md", ".vscode/launch.json"] {
         assert_eq!(workspace.read(file), text(&starter, file), "{file}");
     }
     assert!(!workspace.read("labsim/Cargo.toml").contains("[[bench]]"));

@@ -63,6 +63,8 @@ const start = () => {
     else drawStates(run.placeOf(number), geometry);
     // The player shows a line of the story itself, and saves this search through the run.
     document.getElementById("about").textContent = view.play && chosen.step >= 0 ? "" : aboutEvent(run, drawn, event);
+    const moment = chosen.step >= 0 ? `line:${chosen.step + 1}` : `${(event.at / 1e6).toFixed(6)}s`;
+    document.getElementById("debug").textContent = `${run.header.rerun?.replace("lab replay", "lab debug")} --at ${moment}`;
     picture.trace(withCauses && !drawn.followed ? chainOf(run, event) : new Set());
   };
 

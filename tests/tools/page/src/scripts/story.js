@@ -78,6 +78,8 @@ const storyOf = (run, choose) => {
   document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order" && event.calls));
   document.getElementById("back").addEventListener("click", () => choose.next(-1));
   document.getElementById("next").addEventListener("click", () => choose.next(1));
+  const debug = document.getElementById("debug");
+  document.getElementById("copy-debug").addEventListener("click", ({ target }) => copyText(debug, debug.textContent, target));
   document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));
   document.getElementById("legend-paused").hidden = !run.events.some((event) => event.kind === "pause");
   return (chosen) => buttons.forEach((button, at) => {
