@@ -1,0 +1,34 @@
+//! Tests the errors of `lab debug`, which need no debugger. `../debugger.rs` tests whole sessions.
+
+use std::process::Command;
+
+#[track_caller]
+fn rejects(arguments: &str, expected: &str) {
+    let mut lab = Command::new(env!("CARGO_BIN_EXE_course"));
+    let output = lab.arg("debug").args(arguments.split(' ')).env("PATH", "").output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(2) && errors.contains(expected), "{errors}");
+}
+
+#[test]
+fn a_missing_debugger_names_its_package() {
+    rejects("initial_election_2a --seed 0 --debugger lldb", "sudo apt install lldb");
+}
+
+#[test]
+fn a_moment_must_be_part_of_the_run() {
+    let run = "initial_election_2a --seed 0 --prepare";
+    rejects(run, "does not fail; choose a moment with --at");
+    rejects(&format!("{run} --at line:0"), "no line 0");
+    rejects(&format!("{run} --at event:9999999"), "no event 9999999");
+    rejects(&format!("{run} --at 999s"), "choose an earlier time");
+    rejects(&format!("{run} --at 3"), "line:2");
+}
+
+#[test]
+fn a_saved_run_says_that_it_no_longer_fits() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("other.run");
+    std::fs::write(&file, include_str!("../records/crash.run").replace("erased_and_panics_2c", "persist1_2c")).unwrap();
+    rejects(&format!("{} --prepare", file.display()), "no longer fits the code");
+}
