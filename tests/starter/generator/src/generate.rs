@@ -10,7 +10,7 @@ use course_config::{COURSE_FILE, Course, Lab, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::markdown_docs::Subject;
-use crate::sources::{DEBUGGER, Files, Sources, TEMPLATES, is_program};
+use crate::sources::{Files, Sources, TEMPLATES, is_program};
 use crate::test_list_codegen::rust_files;
 use crate::{SolutionPiece, absent_labs, manifest_trimming, markdown_docs, optional_crates, page_index};
 
@@ -84,9 +84,6 @@ impl Starter {
         starter.absent_folders.extend(starter.absent_crates.values().cloned());
         starter.pieces = SolutionPiece::all_in(&starter.files)?;
         course.starter.untested.iter().try_for_each(|package| starter.turn_off_tests(package))?;
-        if !solved.contains("raft") {
-            starter.edit(DEBUGGER, markdown_docs::without_source)?;
-        }
         let templates = starter.take(TEMPLATES);
         starter.files.extend(templates.into_iter().chain(rust_files(&course, &parts, &labs)));
         let pieces = starter.pieces.clone();

@@ -78,21 +78,6 @@ fn without_links(line: &str, is_dead: &dyn Fn(&str) -> bool) -> String {
     kept + rest
 }
 
-/// Removes the solution's source code from the debugger output that a document quotes, and keeps the line numbers.
-pub(crate) fn without_source(page: &str) -> String {
-    let line = |line: &str| match line.split_once('\t') {
-        Some((number, _)) if is_line_number(number) => format!("{number}\t..\n"),
-        _ => format!("{line}\n"),
-    };
-    page.lines().map(line).collect()
-}
-
-/// True for a line number as gdb prints it, `163`, or as lldb does, `-> 145 `.
-fn is_line_number(text: &str) -> bool {
-    let number = text.trim_start_matches("->").trim();
-    !number.is_empty() && number.chars().all(|char| char.is_ascii_digit())
-}
-
 /// The words in which the workspace's main README speaks of one crate that students write. They are in
 /// `[package.metadata.raftlab]` of the skeleton's manifest.
 pub(crate) struct Subject {
@@ -226,12 +211,6 @@ mod tests {
         let page = of_solved_crate("# Raft\n\na\n\n## A first run\n\nb\n\n## Where to read on\n\nc\n\n### d\n", &[]);
         assert!(page.starts_with("# Raft\n\nThis crate is given"), "{page}");
         assert!(page.ends_with("`src/lib.rs`.\n\n## Where to read on\n\nc\n\n### d\n"), "{page}");
-    }
-
-    #[test]
-    fn a_quoted_debugger_gives_nothing_away() {
-        let page = "at a.rs:163\n163\t    let a = b;\n-> 145 \t    c();\n$1 = 3\td\n";
-        assert_eq!(without_source(page), "at a.rs:163\n163\t..\n-> 145 \t..\n$1 = 3\td\n");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use course_config::layout::{self, LABS};
 use course_config::{COURSE_FILE, Course, Lab};
 
 use crate::git::tracked;
-use crate::{Starter, archive, manifest_names, markdown_docs, optional_crates};
+use crate::{Starter, archive, manifest_names, optional_crates};
 
 /// The contents of files, keyed by their paths from the root of a workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -23,8 +23,6 @@ pub(crate) const GRADER: &str = "tests/tools/grader";
 const GRADER_TESTS: [&str; 2] = ["tests/tools/grader/browser", "tests/tools/grader/tests"];
 /// The file that lists the parts of a course package, one on each line. Only the sources of such a package have it.
 pub(crate) const COURSE_PARTS: &str = "tests/starter/course-parts.txt";
-/// The path of the debugger guide, which quotes source lines of the Raft solution.
-pub(crate) const DEBUGGER: &str = "labsim/docs/debugger.md";
 
 /// Everything that a student's workspace or a package of the installed `lab` may be made from.
 #[derive(Clone, Debug, Default)]
@@ -163,11 +161,6 @@ impl Sources {
         for package in self.student_crates(course).iter().filter(|name| !kept.contains(name)) {
             let solution = Path::new(package).join("src");
             self.files.retain(|path, _| !path.starts_with(&solution));
-        }
-        if !self.has_solution("raft")
-            && let Some(page) = self.files.get_mut(Path::new(DEBUGGER))
-        {
-            *page = markdown_docs::without_source(&String::from_utf8_lossy(page)).into_bytes();
         }
     }
 

@@ -150,9 +150,7 @@ fn a_course_package_has_no_passage_of_any_solution() {
     // A course on services gets Raft, and nothing else. This also shows that the search finds a solution.
     assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("It carries the solution of raft,"));
     let found = leaks(fs::read(&file).expect("it was written"), &all, &mut clean);
-    let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| {
-        ["raft/src/", "labsim/docs/debugger.md"].iter().any(|file| leak.contains(&format!("course.tar.gz/{file}")))
-    });
+    let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| leak.contains("course.tar.gz/raft/src/"));
     assert!(raft.len() > 1000 && others.is_empty(), "{} passages of Raft, and {others:#?}", raft.len());
 }
 
