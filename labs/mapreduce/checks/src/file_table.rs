@@ -102,6 +102,14 @@ impl File {
         self.changes.push(at);
     }
 
+    /// Returns true if the file has a pair with this key. In a format of the student's own, it searches for the key's text.
+    pub(crate) fn contains_key(&self, key: &str) -> bool {
+        match mapreduce_interface::decode(&self.bytes) {
+            Ok(pairs) => pairs.iter().any(|(own, _)| own == key),
+            Err(_) => String::from_utf8_lossy(&self.bytes).contains(key),
+        }
+    }
+
     /// True if another node than `node` has written data into this file, and nobody has read the file yet.
     pub(crate) fn has_unread_data_of_another(&self, node: Node) -> bool {
         !self.is_read && !self.bytes.is_empty() && self.writer.is_some_and(|writer| writer != node)

@@ -239,12 +239,12 @@ impl Ledger {
 
         // The worker has read nothing from this input, so look for the file that contains the values.
         let mut evidence = Vec::from_iter(self.maps_of(input).max());
-        let has_values = |file: &File| file.input == Some(input) && String::from_utf8_lossy(&file.bytes).contains(key);
+        let has_values = |file: &File| file.input == Some(input) && file.contains_key(key);
         let Some(inode) = self.files.files.iter().rposition(has_values) else {
             evidence.extend(reads.iter().find(|read| read.is_missing).and_then(|read| read.evidence.last()));
             return (
                 evidence,
-                Some((None, "no file contains these values, so check that every map task finishes first")),
+                Some((None, "check that every map task has written its files before a reduce task reads")),
             );
         };
         let changes = &self.files.files[inode].changes;

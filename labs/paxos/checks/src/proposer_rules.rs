@@ -29,8 +29,8 @@ pub(crate) struct ProposerRules {
     promises: BTreeMap<(String, Ballot), Vec<Vote>>,
     /// The key and the ballot of the clerk's latest `Prepare`.
     round: Option<(String, Ballot)>,
-    /// The last promise for another round that has arrived during that round, with its ballot.
-    late_promise: Option<(Ballot, Vote)>,
+    /// The promises for earlier rounds that have arrived during that round, with their requests.
+    late_promises: Vec<(Request, Vote)>,
     /// The clerk's latest call.
     call: Option<Call>,
     /// The replies about that call's key that have arrived since the call began.
@@ -45,7 +45,7 @@ impl ProposerRules {
             acceptors,
             promises: BTreeMap::new(),
             round: None,
-            late_promise: None,
+            late_promises: Vec::new(),
             call: None,
             votes: Vec::new(),
             proposed_at: None,
@@ -61,14 +61,14 @@ impl ProposerRules {
     /// Notes the first `Prepare` of a round.
     pub(crate) fn begin_round(&mut self, request: &Request) {
         self.round = Some((request.key.clone(), request.ballot));
-        self.late_promise = None;
+        self.late_promises.clear();
     }
 
     /// Notes a yes to `request` that reaches the clerk.
     pub(crate) fn note_vote(&mut self, request: &Request, vote: Vote) {
         if request.proposed.is_none() {
             if self.round.as_ref().is_some_and(|(key, ballot)| *key != request.key || *ballot != request.ballot) {
-                self.late_promise = Some((request.ballot, vote.clone()));
+                self.late_promises.push((request.clone(), vote.clone()));
             }
             self.promises.entry((request.key.clone(), request.ballot)).or_default().push(vote.clone());
         }
@@ -94,13 +94,17 @@ impl ProposerRules {
             let message =
                 format!("{}, and has promises for it from {promisers} of {} acceptors", proposes(), self.acceptors);
             let finding = TOO_FEW_PROMISES.finding(message);
-            let Some((ballot, late)) = &self.late_promise else { return Some(finding.evidence(evidence())) };
+            let completes_majority = self.is_majority(promisers + self.late_promises.len());
+            let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
+                return Some(finding.evidence(evidence()));
+            };
             let note = format!(
-                "S{}'s promise of the earlier ballot {ballot} arrived during this round, and must not count",
-                late.acceptor
+                "S{}'s late promise of {} arrived during this round, and must not count",
+                late.acceptor,
+                earlier.ballot_text()
             );
             let finding = finding.evidence(evidence().chain([late.at])).notes(vec![note]);
-            return Some(finding.origin(None, "look at how the clerk matches a reply to its ballot"));
+            return Some(finding.origin(None, "look at how the clerk counts promises"));
         }
 
         let is_highest_of_a_majority = |report: &&Proposal| {

@@ -32,7 +32,13 @@ impl<'a> Exchange<'a> {
 
     /// Blames the last critical section of the thread that has replied.
     pub(super) fn replying_section(&self, label: &str) -> Option<Origin> {
-        Origin::at(self.reply, "section", label)
+        self.service_section("section", label)
+    }
+
+    /// Skips a lock inside Raft, which is the last one that a service without a lock of its own has taken.
+    fn service_section(&self, field: &str, label: &str) -> Option<Origin> {
+        self.reply.raw.text_of(field).filter(|place| !place.starts_with("raft/"))?;
+        Origin::at(self.reply, field, label)
     }
 
     /// Blames the critical section that has produced the result, which a waiting handler only passes on.
@@ -43,14 +49,14 @@ impl<'a> Exchange<'a> {
         }
         // A handler that polls has no waker, and the section that produced its result is unknown.
         let is_immediate = self.reply.raw.causes == [arrival.number];
-        Origin::at(self.reply, "waker_section", label).or_else(|| self.replying_section(label).filter(|_| is_immediate))
+        self.service_section("waker_section", label).or_else(|| self.replying_section(label).filter(|_| is_immediate))
     }
 
     /// Finds out why this call has taken effect twice in one group of servers.
     pub(super) fn repeated(&self) -> Option<Origin> {
         match self.changed_retry() {
             Some(retry) => {
-                Origin::at(retry, "site", "this retry differs from the first attempt, so it looks like a new call")
+                Origin::at(retry, "site", "this retry differs from the first attempt, so check that it has the same ID")
             }
             None => self.producing_section(EXECUTES_RETRY),
         }

@@ -182,11 +182,10 @@ fn origin(failed: &FailedRun<'_>, calls: &[Served<'_>]) -> Option<Origin> {
         return None;
     }
     if let Some(write) = earlier.iter().find(|call| call.kept().count() == 0 && !call.what.starts_with("Get")) {
-        return exchange(write)?.producing_section("the write is acknowledged here, although it is not committed");
+        return exchange(write)?.producing_section("the service acknowledges the write here");
     }
     match last.kept().count() {
-        0 => exchange(last)?
-            .replying_section("the server answers from its local state here; it must first be up to date"),
+        0 => exchange(last)?.replying_section("the last critical section before the wrong reply"),
         _ => exchange(last)?.producing_section("the service computes the wrong answer here"),
     }
 }

@@ -93,7 +93,7 @@ fn reply_before_sync(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
         let arrival = reply.sent()?.delivery?;
         let mut later = trace.events.iter().filter(|event| event.node == reply.node && event.number > arrival);
         let write = later.find(|event| matches!(event.what, Write { .. }) && event.raw.thread == reply.raw.thread)?;
-        later.find(is!(Sync { .. } | Crash)).filter(is!(Crash))?;
+        later.find(is!(Sync { .. } | Crash)).filter(is!(Crash)).filter(|_| write.number < reply.number)?;
         Origin::at(write, "place", "the reply leaves before this write is synced, and a crash undoes the write")
     })
 }

@@ -72,7 +72,7 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
         return Some("in the critical section that begins here");
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
-        return Some("the thread's last critical section; the bug may be elsewhere");
+        return Some("the thread's last lock, or its spawn; the bug may be elsewhere");
     }
     is_of_restart(finding).then_some("the last sync before the crash")
 }
@@ -176,6 +176,6 @@ mod tests {
         let run = Run::sample("reelection_2a", 0, Some(finding.clone()));
         assert_eq!(label(&run, &finding), None);
         finding.thread = Some("Write".to_owned());
-        assert_eq!(label(&run, &finding), Some("the thread's last lock, or its spawn; the mistake may lie elsewhere"));
+        assert_eq!(label(&run, &finding), Some("the thread's last lock, or its spawn; the bug may be elsewhere"));
     }
 }

@@ -62,7 +62,7 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
 pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
-    if let Some(origin) = report.origin.as_ref().filter(|origin| origin.place.is_some()) {
+    if let Some(origin) = &report.origin {
         header.finding.place.clone_from(&origin.place);
     }
     for mut excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
