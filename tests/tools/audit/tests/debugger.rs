@@ -81,7 +81,7 @@ fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str,
     assert!(values.len() == 2 && values[0] == values[1] && !values[0].contains("optimized"), "{values:?}");
 
     assert_eq!(words_after(&session, "error[")[0], words_after(report, "error[")[0]);
-    let hash = words_after(&session, "with the hash ")[0];
+    let hash = words_after(&session, "with hash ")[0];
     assert!(workspace.lab(["run", file, "--json"]).contains(hash));
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use clap::Args;
+use clap::{Args, FromArgMatches};
 use grading::suites::Registry;
 
 use super::run_selector::{RunSelector, SelectedRun};
@@ -12,7 +12,7 @@ use crate::debug::launch::{self, Debugger};
 use crate::debug::moments;
 use crate::debug::stops::{At, Stops, Timeline};
 use crate::report::{self, Style};
-use crate::run::paths::lab_folder;
+use crate::run::paths::latest_failure_file;
 use crate::run::{Report, strictness};
 
 /// Open a run in gdb or lldb, at the line that its report marks.
@@ -50,7 +50,7 @@ impl Debug {
         let root = workspace()?;
         let debugger = (!self.prepare).then(|| Debugger::find(self.debugger)).transpose()?;
         if self.run.what.is_empty() {
-            self.run.what = latest_failure(&root).ok_or("no failing run is saved; name a test and its --seed")?;
+            self.run = latest_failure(&root).ok_or("no run has failed yet; name a test and its --seed")?;
             eprintln!("note: the most recent failure is {}", self.run.what);
         }
 
@@ -88,7 +88,7 @@ impl Debug {
 fn replay(run: &SelectedRun, stop: usize) -> ExitCode {
     let ((report, _), _) = moments::collect(Some(stop), || run.record_here());
     print(&report::full_report(&report, Style::default()));
-    print(&format!("the run has ended with the hash {:016x}\n", report.run.stats.hash));
+    print(&format!("the run ended with hash {:016x}\n", report.run.stats.hash));
     exit_code(report.run.kind())
 }
 
@@ -96,12 +96,12 @@ fn replay(run: &SelectedRun, stop: usize) -> ExitCode {
 fn misfit(report: &Report) -> Option<String> {
     let file = &report.saved.as_ref()?.file;
     let has_changed = file.hash != report.run.stats.hash && file.removed == 0;
-    file.misfit(&report.run.decisions.story).or_else(|| has_changed.then(|| "the run takes other steps".to_owned()))
+    file.misfit(&report.run.decisions.story)
+        .or_else(|| has_changed.then(|| "the replay diverges from the saved run".to_owned()))
 }
 
-fn latest_failure(root: &Path) -> Option<String> {
-    let files = std::fs::read_dir(root.join(lab_folder())).ok()?.flatten().map(|entry| entry.path());
-    let runs = files.filter(|path| path.extension().is_some_and(|extension| extension == "run"));
-    let latest = runs.max_by_key(|path| path.metadata().and_then(|metadata| metadata.modified()).ok())?;
-    Some(latest.strip_prefix(root).unwrap_or(&latest).display().to_string())
+fn latest_failure(root: &Path) -> Option<RunSelector> {
+    let arguments = shlex::split(&std::fs::read_to_string(root.join(latest_failure_file())).ok()?)?;
+    let command = RunSelector::augment_args(clap::Command::new("debug").no_binary_name(true));
+    RunSelector::from_arg_matches(&command.try_get_matches_from(arguments).ok()?).ok()
 }

@@ -39,7 +39,7 @@ class GdbSession(Session):
 
     def frames(self) -> list[Frame]:
         frames = []
-        frame = gdb.newest_frame()
+        frame = gdb.newest_frame() if gdb.selected_inferior().pid else None
         while frame:
             place = frame.find_sal()
             if place.symtab and frame.function():

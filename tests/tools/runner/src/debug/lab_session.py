@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 # A statement that only takes a lock. Stepping over it makes the guard visible.
-BINDS_GUARD = re.compile(r"\s*let [\w ]+= [\w.]+\(\)(\.unwrap\(\)|\.expect\(\"[^\"]*\"\))?;\s*(//.*)?$")
+BINDS_GUARD = re.compile(r'\s*let [^=]+= [\w.:&* ]+\([\w.&]*\)(\.unwrap\(\)|\.expect\("[^"]*"\))?;\s*(//.*)?$')
 USAGE = "`lab next` and `lab back` move through the story, and `lab threads` lists the threads."
 
 
@@ -99,7 +99,7 @@ class Session(ABC):
     def enter_section(self, file: str, line: int) -> None:
         """Runs from inside `lock` to the first statement of the critical section."""
         own = self.own_frames()
-        holder = next((frame for frame in own if "Guard" not in frame.return_type), None)
+        holder = next((frame for frame in own if not re.search("Guard|Locked", frame.return_type)), None)
         if holder is None:
             return
         self.run_to(holder, anywhere_on_line=False)

@@ -128,13 +128,13 @@ fn build<'a>(root: &Path, crates: impl Iterator<Item = &'a String>) -> Result<Pa
     }
     let messages = output_of(&mut command)?;
     let program = messages.lines().find_map(|line| serde_json::from_str::<Artifact>(line).ok()?.executable);
-    program.ok_or_else(|| "cargo has built no program".to_owned())
+    program.ok_or_else(|| "cargo produced no executable".to_owned())
 }
 
 fn output_of(command: &mut Command) -> Result<String, String> {
     let output = command.stderr(Stdio::inherit()).output().map_err(cargo::unstarted)?;
     if !output.status.success() {
-        return Err("the build for the debugger has failed; fix the errors above".to_owned());
+        return Err("the debug build failed; fix the errors above".to_owned());
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -7,8 +7,8 @@ use grading::check::{Code, Finding};
 use labsim::moments::Moment;
 use labsim::record::{Event, Record};
 use serde::Serialize;
-use story::Story;
 use story::events::node_of;
+use story::{Origin, Story};
 
 use super::moments::Visit;
 use crate::run::Report;
@@ -74,13 +74,15 @@ impl Timeline<'_> {
         let marked = run.finding().and_then(|finding| self.marked(finding, &story));
         let requested = |event: &Event| self.at_event(event, format!("event {} ({})", event.number, event.kind));
         let first = match at {
+            // A thread that hangs never reaches the moment of its failure.
+            None if marked.is_none() && run.finding().is_some() => return Ok(Stops::default()),
             None => marked.clone().ok_or("this run does not fail; choose a moment with --at, such as --at 1.5s")?,
             Some(At::Line(number)) => {
                 let line = lines.get(number.wrapping_sub(1)).cloned().flatten();
                 line.ok_or_else(|| format!("the story has no line {number}; choose one from 1 to {}", lines.len()))?
             }
             Some(At::Event(number)) => self.record.event(number).and_then(requested).ok_or_else(|| {
-                format!("the record has no event {number}; `cargo lab replay --log short` lists the events")
+                format!("the record has no event {number}; `cargo lab replay RUN --log short` lists the events")
             })?,
             Some(At::Time(time)) => {
                 let stop = self.record.events.iter().filter(|event| event.at >= time).find_map(requested);
@@ -98,7 +100,11 @@ impl Timeline<'_> {
     /// Returns the stop for the main location of the report, or else for the end of the run.
     fn marked(&self, finding: &Finding, story: &Story) -> Option<Stop> {
         let end = self.record.events.iter().rfind(|event| event.kind == "fail")?;
-        let title = format!("{}: {}", finding.definition(), story.headline);
+        let mut title = format!("{}: {}", finding.definition(), story.headline);
+        if let Some(Origin { place, event: None, .. }) = &self.report.origin {
+            title += "\nThis is where the failure was noticed.";
+            title.extend(place.as_ref().map(|place| format!(" Its origin ran in a trial restart, at {place}.")));
+        }
         let is_blocked = finding.waited_since.is_some()
             || matches!(finding.code, Code::Deadlock | Code::ThreadStuck | Code::TimeLimit);
         let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
@@ -136,7 +142,10 @@ impl Timeline<'_> {
             let Moment::Section(section) = visit.moment else { return None };
             (place? == section.to_string().replace('\\', "/")).then_some((moment, visit, section))
         });
-        let of_thread = sections.clone().find(|(_, visit, _)| visit.thread == self.visits[at_event].thread);
+        let thread = self.visits[at_event].thread;
+        let is_of_waker = event.text_of("waker_section") == place;
+        let sections = sections.filter(|(_, visit, _)| !is_of_waker || visit.thread != thread);
+        let of_thread = sections.clone().find(|(_, visit, _)| visit.thread == thread);
         let of_node = || sections.clone().find(|(_, visit, _)| visit.node.map(|own| u64::from(own.0)) == node);
         let found = of_thread.filter(|_| node_of(event).is_none() || node_of(event) == node).or_else(of_node);
         let moment = found.map_or(at_event, |(moment, ..)| moment);

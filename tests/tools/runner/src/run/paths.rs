@@ -31,6 +31,11 @@ pub(crate) fn run_file_of(job: Job, suffix: &str) -> String {
     format!("{}-{}{suffix}.run", stem(&job.case.to_string()), job.seed)
 }
 
+/// Returns the path of the file that contains the command-line arguments of the most recent failing run.
+pub(crate) fn latest_failure_file() -> PathBuf {
+    lab_folder().join("latest-failure-1")
+}
+
 /// Returns the path of the scenario file called `name` that the `lab` command writes.
 pub(crate) fn scenario_of(name: &str) -> String {
     format!("{}.scenario", stem(name))
