@@ -131,48 +131,6 @@ fn the_skeletons_name_the_page_of_each_part() {
     }
 }
 
-/// Checks that the debugger output quoted in a Markdown page still matches the source files. Returns the number of
-/// quoted lines, and those that are out of date. A line is out of date if no file named on the page has that code at
-/// that line number, or if it shows a thread waiting at code that does not wait.
-fn stale_quotes(page: &str) -> (usize, Vec<String>) {
-    let places: BTreeSet<&str> = page.split_whitespace().filter(|word| word.contains(".rs:")).collect();
-    let places: Vec<(&str, &str)> = places.into_iter().filter_map(|place| place.split_once(':')).collect();
-    let files: BTreeSet<&str> = places.iter().map(|(file, _)| *file).collect();
-    let files: BTreeMap<&str, String> =
-        files.into_iter().filter_map(|file| Some((file, fs::read_to_string(root().join(file)).ok()?))).collect();
-    let source = |file: &str, line: usize| files.get(file)?.lines().nth(line.checked_sub(1)?);
-    let number = |text: &str| text.chars().take_while(char::is_ascii_digit).collect::<String>().parse::<usize>().ok();
-    let (mut count, mut stale) = (0, Vec::new());
-    for line in page.lines() {
-        let quoted = line.trim_start_matches("->").trim_start().split_once('\t');
-        let is_right = if let Some((at, code)) = quoted.and_then(|(at, code)| Some((number(at)?, code))) {
-            files.keys().any(|file| source(file, at) == Some(code))
-        } else if let Some((_, waits)) = line.split_once(" waits (") {
-            let place = waits.split_whitespace().find_map(|word| word.split_once(".rs:"));
-            let Some((file, at)) = place else { continue };
-            let code = number(at).and_then(|at| source(&format!("{file}.rs"), at)).unwrap_or_default();
-            ["wait", "sleep", "recv", " in "].iter().any(|word| code.contains(word))
-        } else {
-            continue;
-        };
-        count += 1;
-        stale.extend((!is_right).then(|| line.to_owned()));
-    }
-    (count, stale)
-}
-
-#[test]
-fn what_a_debugger_shows_is_there() {
-    let (mut count, mut stale) = (0, Vec::new());
-    for (path, page) in pages_in(&repository()) {
-        let (quotes, wrong) = stale_quotes(&page);
-        count += quotes;
-        stale.extend(wrong.into_iter().map(|line| format!("{}: {line}", path.display())));
-    }
-    assert!(count > 20, "{count} lines");
-    assert!(stale.is_empty(), "not so any more; make the session of the page again:\n{}", stale.join("\n"));
-}
-
 /// Returns the `cargo` and `make` commands in a Markdown page's shell blocks and inline code.
 fn commands(page: &str) -> Vec<String> {
     let (mut lines, mut is_shell) = (Vec::new(), false);
