@@ -40,7 +40,14 @@ const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
 };
 
 /** @type {Use} */
-const everyClientHasAColumn = async (page) => {
+const everyClientHasAColumn = async (page, _file, address) => {
+  // In this copy, no line of the story names a client.
+  const original = address.replace("file://", "");
+  const copy = path.join(path.dirname(original), "../../unnamed-clients.html");
+  const source = fs.readFileSync(original, "utf8");
+  assert.ok(source.includes('"steps":['));
+  fs.writeFileSync(copy, source.replace('"steps":[', '"steps":[],"unused":['));
+  await goTo(page, `file://${copy}`, "");
   assert.match(await text(page, "#states"), /(C|client )0[^]*(C|client )1[^]*(C|client )2/);
   assert.ok((await count(page, "#picture .arrow")) > 0);
 };
