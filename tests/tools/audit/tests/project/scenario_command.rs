@@ -118,9 +118,14 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     let play_all = |report: &Finished| {
         let commands = Vec::from_iter(report.stdout.lines().filter_map(|line| Some(&line[line.find("cargo lab ")?..])));
         assert!(commands.len() >= 2, "{report}");
-        commands
-            .iter()
-            .for_each(|command| _ = run_printed(&lab, &command.replace("--seeds 200", "--seeds 1")).exits(16));
+        for command in commands {
+            if command.starts_with("cargo lab debug") {
+                // This replays the run, but does not build the program or start a debugger.
+                run_printed(&lab, &format!("{command} --prepare --at 9999s")).refuses("choose an earlier time");
+            } else {
+                run_printed(&lab, &command.replace("--seeds 200", "--seeds 1")).exits(16);
+            }
+        }
     };
     play_all(&report);
     lab.run("run --failed").exits(16);
