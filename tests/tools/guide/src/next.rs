@@ -9,7 +9,7 @@ use console::Term;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
 use crate::message::Standing;
-use crate::round::{Event, Request, Round, Trouble};
+use crate::round::{Event, Options, Request, Round, Trouble};
 use crate::text;
 
 /// The width of the output, which reports have too.
@@ -20,24 +20,24 @@ const NOT_BUILT: u8 = 101;
 const RULE_BROKEN: u8 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Print the first step or test that fails, with its task: one round of `watch`, without a terminal.
+/// Print the first failing step or test and its task. Unlike `watch`, this runs once and needs no terminal.
 #[derive(Args)]
 pub struct Next {
-    /// The part to begin with, such as 2a [default: the first part that is not done]
-    part: Option<String>,
-    /// Print the first hint too, or the first N hints
+    #[command(flatten)]
+    options: Options,
+    /// Also print the first hint, or the first N hints
     #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
     hint: Option<usize>,
-    /// If the failure is a broken safety rule, search for its harm, and go on to the next failure if none is found
+    /// Skip the current safety violation, unless a search shows that it causes harm, such as a lost command
     #[arg(long)]
     pass_over: bool,
 }
 
-/// Print the first step or test that fails, with its first hint: the same as `next --hint`.
+/// Print the first failing step or test and its first hint. Equivalent to `next --hint`.
 #[derive(Args)]
 pub struct Hint {
-    /// The part to begin with, such as 2a [default: the first part that is not done]
-    part: Option<String>,
+    #[command(flatten)]
+    options: Options,
     /// Print the first N hints
     #[arg(long, value_name = "N", default_value = "1")]
     hint: usize,
@@ -50,7 +50,7 @@ impl Hint {
     ///
     /// If there is no workspace or no such part, or the tests cannot be run.
     pub fn execute(self) -> Result<ExitCode, String> {
-        Next { part: self.part, hint: Some(self.hint), pass_over: false }.execute()
+        Next { options: self.options, hint: Some(self.hint), pass_over: false }.execute()
     }
 }
 
@@ -61,7 +61,7 @@ impl Next {
     ///
     /// If there is no workspace or no such part, or the tests cannot be run.
     pub fn execute(self) -> Result<ExitCode, String> {
-        let (mut request, signals) = (Request::new(self.part)?, Signals::noting(STOP_OR_HANG_UP)?);
+        let (mut request, signals) = (Request::new(self.options)?, Signals::noting(STOP_OR_HANG_UP)?);
         let mut result = last_standing(&request, &signals);
         if self.pass_over
             && let Ok(Some(standing)) = &mut result
@@ -77,7 +77,7 @@ impl Next {
         show_activity("");
         let (lines, code) = match result {
             Ok(Some(standing)) => (lines(&standing, self.hint.unwrap_or(0)), exit_code(&standing)),
-            Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests have no result".to_owned()),
+            Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests gave no result".to_owned()),
             Err(Trouble::Build(errors)) => (text::report(&errors, usize::MAX), NOT_BUILT),
             Err(Trouble::Other(message)) => return Err(message),
         };
@@ -124,11 +124,12 @@ fn lines(standing: &Standing, hints: usize) -> Vec<String> {
     let Some(obstacle) = &standing.obstacle else { return text::joined([header, warnings]) };
     let offer = (hints < obstacle.hints.len()).then(|| match hints {
         0 => "For a hint, add --hint.".to_owned(),
-        _ => format!("For another hint, write --hint={}.", hints + 1),
+        _ => format!("For another hint, use --hint={}.", hints + 1),
     });
     // A command in the report has to stay on one line, to be copied.
-    let (task, report) = (text::task(obstacle, COLUMNS), text::report(&obstacle.report, usize::MAX));
-    let passing = "If you doubt this finding, `next --pass-over` searches for its harm, and goes on if it finds none.";
+    let (task, report) = (text::task(obstacle, COLUMNS), text::failure(obstacle, usize::MAX));
+    let passing = "If you think this violation is harmless, run `next --pass-over`. It skips the violation unless \
+        a search shows that it causes harm.";
     let passing = obstacle.passable.as_ref().map_or(Vec::new(), |_| text::prose(passing, COLUMNS));
     let offers = [Vec::from_iter(offer), passing].concat();
     text::joined([header, task, report, warnings, text::hints(obstacle, hints, COLUMNS), offers])

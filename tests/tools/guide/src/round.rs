@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant, SystemTime};
 
+use clap::Args;
 use course_config::{Course, Metadata, workspace_around};
 use plumbing::cargo::Program;
 use serde_json::Value;
 
-use crate::ROUND_VERB;
 use crate::child::{Child, Output};
 use crate::message::{Message, RunName, Standing};
+use crate::{JOBS_VARIABLE, ROUND_VERB};
 
 /// How many of the compiler's errors are shown. Later errors often follow from the first.
 const ERRORS_SHOWN: usize = 3;
@@ -23,12 +24,24 @@ const FILE_TIME_STEP: Duration = Duration::from_secs(2);
 /// After how many seconds a build says that it may take long.
 const LONG_BUILD_SECONDS: u64 = 10;
 
+// The arguments that `watch`, `next` and `hint` share. Clap would show a doc comment in their help.
+#[derive(Args)]
+pub(crate) struct Options {
+    /// The part to start with, such as 2a [default: the first unfinished part]
+    part: Option<String>,
+    /// The number of runs to execute in parallel [default: one per processor]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+}
+
 /// What the rounds of one command are to do.
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) root: PathBuf,
     /// The part that the command line names.
     part: Option<String>,
+    /// How many runs execute in parallel, if the command line says so.
+    jobs: Option<u16>,
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
     pub(crate) reopens: bool,
     /// The red run that the student wants to pass over. That holds for one round.
@@ -37,18 +50,18 @@ pub(crate) struct Request {
 
 impl Request {
     /// Finds the workspace around the working folder, and checks that it has the part `part`.
-    pub(crate) fn new(part: Option<String>) -> Result<Self, String> {
+    pub(crate) fn new(Options { part, jobs }: Options) -> Result<Self, String> {
         let root = workspace_around(&std::env::current_dir().unwrap_or_default());
-        let root = root.ok_or("this folder is not in a Raftlab workspace; change into it first")?;
+        let root = root.ok_or("this folder is not in a Raftlab workspace; `cd` into one first")?;
         let part = part.map(|part| part.to_lowercase());
         if let Some(part) = &part {
             let all = Course::read(&root)?.parts.into_iter().map(|part| part.name).collect();
             let own: Vec<String> = Metadata::read(&root)?.parts.unwrap_or(all);
             if !own.iter().any(|own| own.eq_ignore_ascii_case(part)) {
-                return Err(format!("this workspace has no part `{part}`; name one of {}, or none", own.join(", ")));
+                return Err(format!("this workspace has no part `{part}`; choose one of {}", own.join(", ")));
             }
         }
-        Ok(Self { root, reopens: part.is_some(), part, passes_over: None })
+        Ok(Self { root, reopens: part.is_some(), part, jobs, passes_over: None })
     }
 }
 
@@ -146,7 +159,7 @@ impl Round {
             Ok(Message::Activity(activity)) => Ok(Some(Event::Activity(activity))),
             Ok(Message::Standing(standing)) => Ok(Some(Event::Standing(standing))),
             Ok(Message::Stale(files)) => self.build_again(&files).map(|()| None),
-            Err(_) => Err(Trouble::Other("the tests have been updated; start this command again".to_owned())),
+            Err(_) => Err(Trouble::Other("the tests were updated; restart this command".to_owned())),
         }
     }
 
@@ -157,6 +170,7 @@ impl Round {
             Some(Build { program: Some(program), .. }) if status.success() => {
                 let mut lab = Command::new(program);
                 lab.arg(ROUND_VERB).args(&self.request.part).args(self.request.reopens.then_some("--reopen"));
+                lab.envs(self.request.jobs.map(|jobs| (JOBS_VARIABLE, jobs.to_string())));
                 if let Some(RunName { test, seed }) = &self.request.passes_over {
                     lab.args(["--pass-over", test, "--seed", &seed.to_string()]);
                 }
@@ -165,7 +179,7 @@ impl Round {
             }
             Some(build) => Err(Trouble::Build(build.first_errors().unwrap_or(printed))),
             None if status.success() => Ok(Some(Event::End(Ok(())))),
-            None if printed.is_empty() => Err(Trouble::Other(format!("the tests have ended with {status}"))),
+            None if printed.is_empty() => Err(Trouble::Other(format!("the test process crashed ({status})"))),
             None => Err(Trouble::Other(printed.trim_start_matches("error: ").to_owned())),
         }
     }
@@ -175,7 +189,7 @@ impl Round {
     fn build_again(&mut self, files: &[PathBuf]) -> Result<(), Trouble> {
         if self.rebuilds == REBUILDS_MAX {
             let file = files.first().map_or(Path::new("a file"), PathBuf::as_path).display();
-            return Err(Trouble::Other(format!("cargo does not notice that {file} has changed; run `cargo clean`")));
+            return Err(Trouble::Other(format!("cargo did not detect the change to {file}; run `cargo clean`")));
         }
         let time = SystemTime::now() + FILE_TIME_STEP * self.rebuilds;
         for file in files {
@@ -204,7 +218,7 @@ impl Build {
     fn news(&mut self, elapsed: Duration) -> Option<String> {
         let (doing, seconds) = (self.doing.as_deref().unwrap_or("Building"), elapsed.as_secs());
         let count = if self.crates == 0 { String::new() } else { format!("crate {}, ", self.crates) };
-        let remark = if seconds < LONG_BUILD_SECONDS { "" } else { ". A first build takes some minutes" };
+        let remark = if seconds < LONG_BUILD_SECONDS { "" } else { ". The first build takes a few minutes" };
         let line = format!("{doing} ({count}{}:{:02}){remark}", seconds / 60, seconds % 60);
         (std::mem::replace(&mut self.told, line.clone()) != line).then_some(line)
     }
@@ -220,13 +234,13 @@ impl Build {
 
     fn first_errors(&self) -> Option<String> {
         let (shown, others) = self.errors.split_at(self.errors.len().min(ERRORS_SHOWN));
-        let more = (!others.is_empty()).then(|| format!("`cargo build` shows all {} errors.", self.errors.len()));
+        let more = (!others.is_empty()).then(|| format!("Run `cargo build` to see all {} errors.", self.errors.len()));
         (!shown.is_empty()).then(|| shown.concat() + &more.unwrap_or_default())
     }
 }
 
 fn unstarted(program: &str, error: &io::Error) -> Trouble {
-    Trouble::Other(format!("{program} cannot be started: {error}"))
+    Trouble::Other(format!("could not start {program}: {error}"))
 }
 
 #[cfg(test)]
@@ -246,7 +260,7 @@ mod tests {
             [
                 "Compiling story (crate 2, 0:02)",
                 "",
-                "Compiling story (crate 2, 1:15). A first build takes some minutes"
+                "Compiling story (crate 2, 1:15). The first build takes a few minutes"
             ]
         );
     }
@@ -261,6 +275,6 @@ mod tests {
         assert_eq!(add("warning", "unused\n"), None);
         assert_eq!(add("error", "a\n").as_deref(), Some("a\n"));
         let last = ["b\n", "c\n", "d\n"].map(|text| add("error", text))[2].clone();
-        assert_eq!(last.as_deref(), Some("a\nb\nc\n`cargo build` shows all 4 errors."));
+        assert_eq!(last.as_deref(), Some("a\nb\nc\nRun `cargo build` to see all 4 errors."));
     }
 }

@@ -261,10 +261,10 @@ impl<E: Examiner> Walk<'_, E> {
         let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
         if let Some(&Stop { at, was_done, .. }) = stop {
             notes.extend(match (self.chosen.filter(|chosen| at < *chosen), self.alternative(at)) {
-                _ if was_done => Some(format!("{} has passed before: a later change has broken it.", title(at))),
-                (Some(chosen), _) => Some(format!("{} needs {}, which fails.", title(chosen), title(at))),
+                _ if was_done => Some(format!("{} passed earlier, but a later change broke it.", title(at))),
+                (Some(chosen), _) => Some(format!("{} depends on {}, which is failing.", title(chosen), title(at))),
                 (None, Some(later)) => Some(format!(
-                    "You may skip {}: do the first task in {}, or run `cargo lab watch {}`.",
+                    "To skip {}, do the first task in {}, or run `cargo lab watch {}`.",
                     title(at),
                     self.stages[later].page,
                     name(later)
@@ -273,11 +273,11 @@ impl<E: Examiner> Walk<'_, E> {
             });
         } else {
             let open = with(PartState::Skipped).take(1).chain(with(PartState::Bonus));
-            notes.extend(open.map(|at| format!("To do {} too, run `cargo lab watch {}`.", title(at), name(at))));
+            notes.extend(open.map(|at| format!("To work on {}, run `cargo lab watch {}`.", title(at), name(at))));
         }
         let warned = Vec::from_iter(graded().map(name).filter(|name| self.memory.of(name).has_warnings));
         if !warned.is_empty() {
-            notes.push(format!("Warnings may cost points: `cargo lab run {}` shows them.", warned.join(" ")));
+            notes.push(format!("Warnings can lower your score. Run `cargo lab run {}` to see them.", warned.join(" ")));
         }
         notes.extend(self.list_notes());
         notes
@@ -298,7 +298,7 @@ impl<E: Examiner> Walk<'_, E> {
         }
         let line = |(PassedOver { code, run, .. }, parts): (PassedOver, Vec<String>)| {
             let parts = parts.join(", ");
-            format!("Still to mend in {parts}: `{code}`. See `cargo lab run {} --seed {}`.", run.test, run.seed)
+            format!("Still to fix in {parts}: `{code}`. See `cargo lab run {} --seed {}`.", run.test, run.seed)
         };
         codes.into_iter().map(line).collect()
     }
@@ -316,7 +316,7 @@ impl<E: Examiner> Walk<'_, E> {
             count => format!(" and {count} warnings:"),
         };
         // A graded run searches for harm again, which would cost more points.
-        let result = if known.passed_over.is_empty() { "is done, with" } else { "is passed over, with at most" };
+        let result = if known.passed_over.is_empty() { "is done:" } else { "has skipped violations: at most" };
         let score = format!("{} {result} {points} points{ending}", stage.name.to_uppercase());
         [score].into_iter().chain(warnings.into_iter().take(WARNINGS_SHOWN)).collect()
     }

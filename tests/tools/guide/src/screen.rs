@@ -14,8 +14,8 @@ const FOLDED_TASK_LINES: usize = 6;
 /// The width beyond which the task and the hints would be hard to read.
 const PROSE_WIDTH_MAX: usize = 100;
 
-const WELCOME: &str = "The workspace is being built, which takes some minutes the first time. Then this screen shows \
-    your first task, and follows each save. README.md says what to read meanwhile.";
+const WELCOME: &str = "Building the workspace. The first build takes a few minutes, so this is a good time to read \
+    README.md. Your first task will appear here, and the screen will update whenever you save a file.";
 
 /// The contents of the screen.
 #[derive(Default)]
@@ -67,7 +67,7 @@ impl Screen {
     pub(crate) fn give_hint(&mut self) {
         self.scrolled = 0;
         match self.obstacle().map_or(0, |obstacle| obstacle.hints.len()) {
-            0 => self.answer = Some("There is no hint here.".to_owned()),
+            0 => self.answer = Some("No hints are available.".to_owned()),
             all if all <= self.hints_shown => self.answer = Some("That was the last hint.".to_owned()),
             _ => self.hints_shown += 1,
         }
@@ -128,11 +128,11 @@ impl Screen {
         if let Some(trouble) = trouble {
             return joined([trouble, hints, task]);
         }
-        let report = text::report(&obstacle.report, width);
+        let report = text::failure(obstacle, width);
         let is_folded = !self.is_task_whole();
         if is_folded && task.len() > FOLDED_TASK_LINES && hints.len() + task.len() + report.len() + 2 > self.room {
             task.truncate(FOLDED_TASK_LINES - 1);
-            task.extend(styled(&Style::new().dim(), prose(".. (t shows the whole task)", width)));
+            task.extend(styled(&Style::new().dim(), prose("... (press t to see the whole task)", width)));
         }
         joined([hints, task, report, warnings])
     }
@@ -141,9 +141,10 @@ impl Screen {
     fn status(&self, below: usize, width: usize) -> String {
         let state = match (self.answer.as_ref().or(self.activity.as_ref()), &self.trouble, self.obstacle()) {
             (Some(words), ..) => words,
-            (None, Some(Trouble::Build(_)), _) => "The code does not compile. Waiting for a save",
-            (None, None, Some(_)) => "The test fails. Waiting for a save, which runs it again",
-            (None, ..) => "Waiting for a save",
+            (None, Some(Trouble::Build(_)), _) => "The code does not compile. Waiting for changes",
+            (None, None, Some(obstacle)) if obstacle.is_unwritten => "Waiting for changes",
+            (None, None, Some(_)) => "The test failed. Waiting for changes",
+            (None, ..) => "Waiting for changes",
         };
         let more = match (self.scrolled, below) {
             (0, 0) => String::new(),
@@ -160,8 +161,8 @@ impl Screen {
         let hint = self.obstacle().filter(|obstacle| self.hints_shown < obstacle.hints.len()).map(|_| "h hint");
         let task = self.obstacle().filter(|obstacle| !obstacle.task.is_empty()).map(|_| "t task");
         let page = self.obstacle().and_then(|obstacle| obstacle.page.as_ref()).map(|_| "o open page");
-        let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p pass over");
-        let always = ["r run again", "arrows/space scroll", "q quit"];
+        let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p skip");
+        let always = ["r rerun", "arrows/space scroll", "q quit"];
         let keys = [hint, task, page, pass].into_iter().flatten().chain(always);
         Vec::from_iter(keys).join("   ")
     }
@@ -248,10 +249,26 @@ mod tests {
         assert!(!shown(&mut screen).contains("expected"));
     }
 
+    #[test]
+    fn a_stub_is_one_line_above_its_task() {
+        let obstacle = Obstacle {
+            report: "error[panic]: panicked: 2A: not implemented yet\n --> raft/src/a.rs:1:9\n = again: x".to_owned(),
+            is_unwritten: true,
+            place: "Task 2".to_owned(),
+            task: "Ask *all* servers.".to_owned(),
+            ..Obstacle::default()
+        };
+        let mut screen = Screen::default();
+        screen.show(Standing { obstacle: Some(obstacle), ..Standing::default() });
+        let text = shown(&mut screen);
+        assert!(text.contains("2A is not implemented yet (stub at raft/src/a.rs:1:9).\nTask 2\nAsk all"), "{text}");
+        assert!(!["error", "again", "failed"].iter().any(|word| text.contains(word)), "{text}");
+    }
+
     proptest! {
         #[test]
         fn any_text_stays_text_and_fits_any_terminal(
-            text in r"(\x1b\[2J|\x07|\x{9b}|\r|\n|\t|```|\]\(|[\[)| -]|1\. |[a-z]{1,30}|\x{e9}|\x{4e16}){0,80}",
+            text in r"(\x1b\[2J|\x07|\x{9b}|\r|\n|\t|```|\]\(|[\[)|*`# -]|1\. |[a-z]{1,30}|\x{e9}|\x{4e16}){0,80}",
             rows in 0..50_usize,
             columns in 2..130_usize,
             scrolled in 0..60_isize,

@@ -5,13 +5,15 @@
 
 use console::{Style, measure_text_width};
 
+use crate::markdown;
 use crate::message::{Obstacle, PartState, Standing};
+use crate::stub::Stub;
 
 /// The answer to a student who wants to pass over any other failure.
-pub(crate) const NOT_PASSABLE: &str = "Only a broken safety rule without harm can be passed over.";
-const GRADING: &str = "No run has failed so far. The part is being graded.";
-const ONLY_PASSED_OVER: &str = "Only what you have passed over still fails. `cargo lab run` prints what that costs.";
-const DONE: &str = "Done. `cargo lab run` prints your points.";
+pub(crate) const NOT_PASSABLE: &str = "You can only skip a safety violation that caused no harm.";
+const GRADING: &str = "Grading this part. No failures so far.";
+const ONLY_PASSED_OVER: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
+const DONE: &str = "Done. Run `cargo lab run` to see your score.";
 
 /// Returns the lines that say where the student is: the parts, the failing test with its situation, and the notes about the route.
 pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
@@ -24,7 +26,7 @@ pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
         None => styled(&Style::new().green().bold(), prose(if standing.is_grading { GRADING } else { DONE }, width)),
     });
     let situation = standing.obstacle.iter().map(|obstacle| &obstacle.situation).filter(|text| !text.is_empty());
-    lines.extend(situation.flat_map(|situation| prose(situation, width)));
+    lines.extend(situation.flat_map(|situation| markdown::render(situation, width, Style::new())));
     lines.extend(standing.notes.iter().flat_map(|note| styled(&Style::new().yellow(), prose(note, width))));
     lines
 }
@@ -40,7 +42,7 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
     for (name, state) in &standing.parts {
         let (word, style) = match state {
             PartState::Done => ("done", Style::new().green()),
-            PartState::PassedOver => ("passed over", Style::new().yellow()),
+            PartState::PassedOver => ("needs fixes", Style::new().yellow()),
             PartState::Current => (&*bar, Style::new().bold()),
             PartState::Skipped => ("skipped", Style::new().dim()),
             PartState::Bonus => ("bonus", Style::new().dim()),
@@ -56,16 +58,28 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the place in the handout, and the text of the task.
+/// Returns the place in the handout, and the text of the task. If the test reached a stub, the first line says so.
 pub(crate) fn task(obstacle: &Obstacle, width: usize) -> Vec<String> {
-    [styled(&Style::new().cyan(), prose(&obstacle.place, width)), markdown(&obstacle.task, width)].concat()
+    let mut lines = stub(obstacle).map_or(Vec::new(), |stub| prose(&stub.to_string(), width));
+    lines.extend(styled(&Style::new().cyan(), prose(&obstacle.place, width)));
+    lines.extend(markdown::render(&obstacle.task, width, Style::new()));
+    lines
+}
+
+/// Returns the report of the failed run. A stub needs no report.
+pub(crate) fn failure(obstacle: &Obstacle, width: usize) -> Vec<String> {
+    if stub(obstacle).is_some() { Vec::new() } else { report(&obstacle.report, width) }
+}
+
+fn stub(obstacle: &Obstacle) -> Option<Stub> {
+    Stub::in_report(&obstacle.report).filter(|_| obstacle.is_unwritten)
 }
 
 /// Returns the first `count` hints.
 pub(crate) fn hints(obstacle: &Obstacle, count: usize, width: usize) -> Vec<String> {
     let all = obstacle.hints.len();
-    let hint = |(number, hint): (usize, &String)| markdown(&format!("Hint {number} of {all}: {hint}"), width);
-    styled(&Style::new().yellow(), (1..).zip(&obstacle.hints).take(count).flat_map(hint).collect())
+    let hints = (1..=count).zip(&obstacle.hints).map(|(number, hint)| format!("Hint {number} of {all}: {hint}"));
+    hints.flat_map(|hint| markdown::render(&hint, width, Style::new().yellow())).collect()
 }
 
 /// Returns a report of the tests or of the compiler. Both have the form of rustc's messages.
@@ -120,39 +134,6 @@ pub(crate) fn styled(style: &Style, lines: Vec<String>) -> Vec<String> {
     lines.into_iter().map(|line| style.apply_to(line).to_string()).collect()
 }
 
-/// Wraps the paragraphs and list items of a handout anew. Tables and code keep their lines, and links only their text.
-fn markdown(text: &str, width: usize) -> Vec<String> {
-    let (mut lines, mut paragraph, mut is_code) = (Vec::new(), String::new(), false);
-    for line in text.lines().chain([""]) {
-        let words = line.trim_start();
-        let is_fence = words.starts_with("```");
-        let is_verbatim = is_code || is_fence || words.starts_with('|') || words.is_empty();
-        let is_item = words.starts_with("- ") || words.split_once(". ").is_some_and(|(n, _)| n.parse::<u8>().is_ok());
-        if (is_verbatim || is_item) && !paragraph.is_empty() {
-            lines.extend(prose(without_links(&std::mem::take(&mut paragraph)).trim_end(), width));
-        }
-        is_code ^= is_fence;
-        if !is_verbatim {
-            paragraph += &format!("{words} ");
-        } else if !is_fence {
-            lines.extend(verbatim(line, width));
-        }
-    }
-    lines.pop_if(|last| last.is_empty());
-    lines
-}
-
-fn without_links(mut text: &str) -> String {
-    let mut plain = String::new();
-    while let Some((before, after)) = text.split_once("](")
-        && let (Some((before, words)), Some((_, after))) = (before.rsplit_once('['), after.split_once(')'))
-    {
-        plain.extend([before, words]);
-        text = after;
-    }
-    plain + text
-}
-
 /// Wraps a text between its words.
 pub(crate) fn prose(text: &str, width: usize) -> Vec<String> {
     let options = textwrap::Options::new(width).word_splitter(textwrap::WordSplitter::NoHyphenation);
@@ -160,7 +141,7 @@ pub(crate) fn prose(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Breaks a line wherever it reaches the width.
-fn verbatim(line: &str, width: usize) -> Vec<String> {
+pub(crate) fn verbatim(line: &str, width: usize) -> Vec<String> {
     let (mut lines, mut last, mut used) = (Vec::new(), String::new(), 0);
     for char in without_controls(line).chars() {
         let columns = if char.is_ascii() { 1 } else { measure_text_width(char.encode_utf8(&mut [0; 4])) };
@@ -175,7 +156,7 @@ fn verbatim(line: &str, width: usize) -> Vec<String> {
     lines
 }
 
-fn without_controls(text: &str) -> String {
+pub(crate) fn without_controls(text: &str) -> String {
     text.replace('\t', "    ").replace(char::is_control, "?")
 }
 
@@ -195,13 +176,5 @@ mod tests {
             "    expected due to this",
         ];
         assert_eq!(lines, expected);
-    }
-
-    #[test]
-    fn a_handout_is_wrapped_anew() {
-        let text =
-            "1. See the [limits](#limits)\n   and `ends[i]`.\n2. Write:\n\n```rust\n  a();\n```\n| x | y |\n| 1 | 2 |";
-        let expected = ["1. See the limits and", "`ends[i]`.", "2. Write:", "", "  a();", "| x | y |", "| 1 | 2 |"];
-        assert_eq!(markdown(text, 24), expected);
     }
 }

@@ -7,7 +7,7 @@ use clap::Args;
 use console::Key;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
-use crate::round::{Event, Request, Round};
+use crate::round::{Event, Options, Request, Round};
 use crate::running_program;
 use crate::saves::Saves;
 use crate::screen::Screen;
@@ -20,11 +20,11 @@ const TICK: Duration = Duration::from_millis(25);
 /// The exit code after Ctrl-C, as a shell reports it.
 const INTERRUPTED: u8 = 130;
 
-/// Lead you through the course: after each save, show the first step or test that fails, with its task and hints.
+/// Rerun the tests whenever you save a file, and show the first failing step or test with its task and hints.
 #[derive(Args)]
 pub struct Watch {
-    /// The part to begin with, such as 2a [default: the first part that is not done]
-    part: Option<String>,
+    #[command(flatten)]
+    options: Options,
 }
 
 impl Watch {
@@ -34,7 +34,7 @@ impl Watch {
     ///
     /// If there is no workspace, no such part, or no terminal.
     pub fn execute(self) -> Result<ExitCode, String> {
-        let request = Request::new(self.part)?;
+        let request = Request::new(self.options)?;
         if !Terminal::exists() {
             return Err("`watch` needs a terminal; without one, run `cargo lab next` after each save".to_owned());
         }
@@ -42,7 +42,7 @@ impl Watch {
             running_program::move_aside();
         }
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
-        let failed = |error| format!("the terminal cannot be used ({error}); run `cargo lab next` after each save");
+        let failed = |error| format!("could not use the terminal ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;
         let mut session = Session { request, saves, screen: Screen::default(), round: None, is_due: true };
         let (mut size, mut has_changed) = ((0, 0), true);
@@ -136,9 +136,9 @@ impl Session {
     /// Shows the page of the failed run in a browser, and returns the answer for the screen.
     fn open_page(&self) -> String {
         match self.screen.obstacle().and_then(|obstacle| obstacle.page.as_ref()) {
-            None => "There is no page of a run yet.".to_owned(),
+            None => "There is no run page to open yet.".to_owned(),
             Some(page) if open::that_detached(self.request.root.join(page)).is_ok() => format!("Opening {page}"),
-            Some(page) => format!("No browser starts; open {page}"),
+            Some(page) => format!("Could not start a browser; open {page}"),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 
-/// Lead a student through the course.
+/// Work through the labs one task at a time. These commands start even if your code does not compile.
 #[derive(Parser)]
 #[command(name = "lab", bin_name = "lab")]
 enum Verb {

@@ -107,22 +107,18 @@ fn after(written: &'static str) -> Student {
 fn a_newcomer_begins_with_the_first_part_and_is_told_how_to_skip_it() {
     let mut student = Student::default();
     assert_eq!(student.round("", None), "steps 1a Graded, RED 1a");
-    assert_eq!(student.notes, "You may skip 1A: do the first task in 2a.md, or run `cargo lab watch 2a`.");
+    assert_eq!(student.notes, "To skip 1A, do the first task in 2a.md, or run `cargo lab watch 2a`.");
     student.written = "1a";
     assert_eq!(student.round("single", None), "steps 1a Graded, tests 1a Graded, steps 1b Graded, RED 1b");
-    assert!(student.notes.ends_with("`cargo lab run 1a` shows them."), "{}", student.notes);
+    assert!(student.notes.ends_with("`cargo lab run 1a` to see them."), "{}", student.notes);
 }
 
 #[test]
 fn a_finished_part_shows_its_points_and_warnings_until_its_sources_change() {
     let mut student = after("1a");
-    assert!(
-        student.notes.starts_with("1A is done, with 9/10 points and a warning: late at a.rs:7"),
-        "{}",
-        student.notes
-    );
+    assert!(student.notes.starts_with("1A is done: 9/10 points and a warning: late at a.rs:7"), "{}", student.notes);
     student.round("single", None);
-    assert!(student.notes.starts_with("You may skip 1B"), "{}", student.notes);
+    assert!(student.notes.starts_with("To skip 1B"), "{}", student.notes);
 }
 
 #[test]
@@ -141,7 +137,7 @@ fn parts_that_nothing_needs_are_skipped_by_choice_or_by_beginning_a_later_part()
 fn a_chosen_part_still_needs_its_earlier_parts_but_does_not_grade_them() {
     let mut student = Student::default();
     assert_eq!(student.round("", Some("2b")), "steps 2a Sample, RED 2a");
-    assert_eq!(student.notes, "2B needs 2A, which fails.");
+    assert_eq!(student.notes, "2B depends on 2A, which is failing.");
     student.written = "2a";
     assert_eq!(student.round("raft", Some("2b")), "steps 2a Sample, steps 2b Graded, RED 2b, tests 2a Sample");
 }
@@ -150,8 +146,8 @@ fn a_chosen_part_still_needs_its_earlier_parts_but_does_not_grade_them() {
 fn a_bonus_is_run_only_if_it_is_begun_or_chosen() {
     let mut student = after("2a 2b 3a");
     assert_eq!(student.round("", None), "ALL DONE");
-    let open = "To do 1A too, run `cargo lab watch 1a`. To do 2E too, run `cargo lab watch 2e`.";
-    assert_eq!(student.notes, format!("3A is done, with 9/10 points. {open}"));
+    let open = "To work on 1A, run `cargo lab watch 1a`. To work on 2E, run `cargo lab watch 2e`.";
+    assert_eq!(student.notes, format!("3A is done: 9/10 points. {open}"));
     assert!(student.round("", Some("2e")).ends_with("RED 2e"));
     (student.written, student.failing) = ("2a 2b 2e 3a", "tests 2e Graded");
     assert!(student.round("", None).ends_with("RED 2e"));
@@ -173,7 +169,7 @@ fn a_regression_leads_back_to_its_part() {
     assert_eq!(student.round("raft", None), "steps 2a Sample, RED 2a");
     student.failing = "tests 2a Sample";
     assert!(student.round("raft", None).ends_with("RED 3a, tests 2a Sample, RED 2a"));
-    assert_eq!(student.notes, "2A has passed before: a later change has broken it.");
+    assert_eq!(student.notes, "2A passed earlier, but a later change broke it.");
     student.failing = "";
     assert!(student.round("raft", None).starts_with("steps 2a Graded, seed 17, tests 2a Graded, steps 2b Sample"));
 }
@@ -199,8 +195,8 @@ fn what_is_passed_over_stays_on_the_list_until_all_its_runs_are_free_of_it() {
     student.going_past = "steps 2a, tests 2b";
     assert!(student.round("raft", None).ends_with("RED 3a"));
     assert_eq!(student.states[2..4], [PartState::PassedOver; 2]);
-    assert!(student.notes.starts_with("2B is passed over, with at most 9/10 points."), "{}", student.notes);
-    assert!(student.notes.ends_with("Still to mend in 2A, 2B: `gap`. See `cargo lab run red --seed 3`."));
+    assert!(student.notes.starts_with("2B has skipped violations: at most 9/10 points."), "{}", student.notes);
+    assert!(student.notes.ends_with("Still to fix in 2A, 2B: `gap`. See `cargo lab run red --seed 3`."));
 
     // The steps are run with all seeds at once. A sample of the tests proves nothing.
     student.going_past = "";

@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 
 use crate::report;
 
-const NOTE: &str = "help: `cargo lab watch` shows one failure at a time, with its task in the handout and hints\n";
+const NOTE: &str = "help: run `cargo lab watch` to see one failure at a time, with its task and hints\n";
 
 /// Has the note printed when this process ends, unless the command line names the test `failed` or its part.
 pub(super) fn arrange(failed: &str) {

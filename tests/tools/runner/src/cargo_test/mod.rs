@@ -4,6 +4,7 @@
 
 mod closing_note;
 mod crash_reporter;
+mod stub_notice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -53,10 +54,11 @@ pub fn cargo_test(name: &str) {
         }
         (None, Some(part)) => {
             suites::check_course().unwrap_or_else(|error| panic!("{error}"));
-            panic!("{name} cannot run, since this workspace has no part {part}; remove its #[test]")
+            panic!("{name} cannot run because this workspace has no part {part}; remove its #[test]")
         }
         (None, None) => panic!(
-            "{name} is no test of this workspace; `cargo lab list` shows them, and `cargo lab generate` writes their list anew"
+            "this workspace has no test named {name}; run `cargo lab list` to see the tests, or `cargo lab generate` \
+             to regenerate their #[test] functions"
         ),
     }
 }
@@ -68,7 +70,7 @@ fn warn_of_unlisted_tests() {
     if let Some(test) = Registry::labs().with_steps().find(|test| !list.contains(&format!("fn {}()", test.name))) {
         let name = test.name;
         report::to_stderr(&format!(
-            "warning: {name} does not run, since {LIST_OF_TESTS} lacks it; run `cargo lab generate`\n"
+            "warning: {name} will not run because it is missing from {LIST_OF_TESTS}; run `cargo lab generate`\n"
         ));
     }
 }
@@ -114,7 +116,7 @@ fn first_failure(
         Some(path) => {
             let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
             if !saved.belongs_to(case) {
-                report::to_stderr(&format!("{case} is not run: LAB_RUN is a run of {}\n", saved.file.test));
+                report::to_stderr(&format!("skipped {case}: LAB_RUN is a saved run of {}\n", saved.file.test));
             }
             (vec![Ok(saved)], SeedRange { first: 0, end: 0 })
         }
@@ -139,7 +141,7 @@ fn first_failure(
         if !report.run.process.must_exit() {
             // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
             if !once::printing_works(PRINT_TIMEOUT) {
-                end_process(&format!("test {case} seed {} keeps the lock on what tests print to\n", job.seed));
+                end_process(&format!("test {case} seed {} never released the lock on standard output\n", job.seed));
             }
             print!("{}", report::remarks(&report.run));
         }
@@ -224,15 +226,19 @@ fn reported_by(run: &Run) -> Option<String> {
     (first != own).then_some(first)
 }
 
-fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
+fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
     let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
     let must_exit = failed.run.process.must_exit();
-    let report = match reported_by(&failed.run).filter(|_| !style.is_verbose && !must_exit) {
-        Some(first) => report::repeated(&failed, &first, style),
-        None if failed.saved.is_some() => report::full_report(&failed, style),
-        None => report::full_report(&investigate(failed.run), style),
-    };
-    let report = report + &report::std_use_reminder();
+    let may_be_brief = !style.is_verbose && !must_exit;
+    let notice = if may_be_brief { stub_notice::notice(&failed.run, &mut crash_reporter) } else { None };
+    let report = notice.unwrap_or_else(|| {
+        let report = match reported_by(&failed.run).filter(|_| may_be_brief) {
+            Some(first) => report::repeated(&failed, &first, style),
+            None if failed.saved.is_some() => report::full_report(&failed, style),
+            None => report::full_report(&investigate(failed.run), style),
+        };
+        report + &report::std_use_reminder()
+    });
     drop(crash_reporter);
     if must_exit {
         end_process(&report);
@@ -244,6 +250,6 @@ fn fail(failed: Report, crash_reporter: CrashReporter) -> ! {
 
 /// Prints `why` to standard error, past the test runner's output capture, and exits the process.
 fn end_process(why: &str) -> ! {
-    report::to_stderr(&format!("{why}  it has ended the process: the other tests of it are not run\n"));
+    report::to_stderr(&format!("{why}  this failure ended the test process, so the remaining tests did not run\n"));
     labsim::exit(101)
 }

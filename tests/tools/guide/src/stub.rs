@@ -1,0 +1,54 @@
+//! Recognizes a failure that only means that the student has not implemented a part yet.
+//!
+//! A skeleton's stubs panic, but there is nothing to debug. So one sentence replaces the report.
+
+use std::fmt;
+
+use course_config::layout::is_of_checks;
+
+/// The words that follow the part's name in the message of a stub.
+const MARKER: &str = ": not implemented yet";
+
+/// A stub that a test reached. It is displayed as one sentence.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Stub {
+    /// The part that the stub belongs to, such as `2A`. It may differ from the test's part.
+    pub part: String,
+    /// The file, line and column, if they are in the student's code.
+    place: Option<String>,
+}
+
+impl Stub {
+    /// Returns the stub that caused a failure with this message and source location, if any.
+    pub fn find(message: &str, place: Option<&str>) -> Option<Self> {
+        let part = message.split_once(MARKER)?.0.split_whitespace().next_back()?;
+        let is_part = part.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit());
+        let place = place.filter(|place| !is_of_checks(place)).map(str::to_owned);
+        is_part.then(|| Self { part: part.to_owned(), place })
+    }
+
+    /// Like [`Self::find`], but reads a formatted report.
+    pub(crate) fn in_report(report: &str) -> Option<Self> {
+        let place = report.lines().find_map(|line| line.trim_start().strip_prefix("--> "));
+        Self::find(&Vec::from_iter(report.split_whitespace()).join(" "), place)
+    }
+}
+
+impl fmt::Display for Stub {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let place = self.place.as_ref().map_or(String::new(), |place| format!(" (stub at {place})"));
+        write!(f, "Part {} is not implemented yet{place}.", self.part)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_panics_are_not_stubs() {
+        for message in ["panicked: index out of bounds", "panicked: not implemented yet", ": not implemented yet"] {
+            assert_eq!(Stub::find(message, None), None, "{message}");
+        }
+    }
+}
