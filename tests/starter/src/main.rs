@@ -6,12 +6,15 @@
 //!
 //! Boundary: chooses who carries out a command. Contains no test and no code of a student.
 
+mod last_build;
+
 use std::ffi::OsString;
-use std::path::Path;
+use std::io::Write;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand};
-use plumbing::cargo::{Program, unstarted};
+use plumbing::cargo::{Program, hand_over, unstarted};
 use plumbing::commands;
 use starter::{Sources, StarterArguments, workspace_around};
 
@@ -20,12 +23,9 @@ const COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.tar.gz"))
 /// The exit code for a usage error, as in all commands of the labs.
 const USAGE: u8 = 2;
 
-/// The labs of MIT 6.824 in Rust: make a workspace, and run its tests.
+/// MIT 6.824's labs in Rust: create a workspace and test your solutions.
 #[derive(Parser)]
 #[command(name = "lab", version, arg_required_else_help = true)]
-#[command(
-    after_help = "In a workspace there are more commands, such as watch, run and submit.\nBegin with: lab starter my-raft && cd my-raft && lab watch"
-)]
 struct Arguments {
     #[command(subcommand)]
     verb: Verb,
@@ -40,7 +40,7 @@ enum Verb {
     Grade(Box<grader::GradeArguments>),
     #[cfg(feature = "grader")]
     Report(grader::ReportArguments),
-    /// In a workspace: any command of its own `lab`, such as `watch` or `run 2a`. `lab list --help` says more
+    /// Any command that the workspace provides, such as `watch` or `run 2a`
     #[command(external_subcommand)]
     Other(Vec<OsString>),
 }
@@ -52,7 +52,7 @@ fn main() -> ExitCode {
     }
     let words = Vec::from_iter(std::env::args_os().skip(1));
     let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
-        Some(workspace) if asks_for_help(&words) => print_help(&workspace, &words),
+        workspace if asks_for_help(&words) => print_help(workspace.as_deref(), &words),
         Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
         workspace => execute(Arguments::parse().verb, workspace.as_deref()),
     };
@@ -67,14 +67,17 @@ fn asks_for_help(words: &[OsString]) -> bool {
 }
 
 /// Lists the commands of this program and of the workspace, without building anything, and exits.
-fn print_help(workspace: &Path, words: &[OsString]) -> ! {
-    let available = commands::ALL.iter().filter(|command| command.program.is_in_any_release(workspace));
-    let mut help = Arguments::command().after_help("`lab COMMAND --help` describes the flags of one command.");
-    for command in available {
-        if help.find_subcommand(command.name).is_none() {
-            help = help.subcommand(clap::Command::new(command.name).about(command.summary));
-        }
-    }
+fn print_help(workspace: Option<&Path>, words: &[OsString]) -> ! {
+    let parser = Arguments::command();
+    let template = commands::help_template(|command| match workspace {
+        _ if parser.find_subcommand(command.name).is_some() => true,
+        Some(workspace) => command.program.is_in_any_release(workspace),
+        None => [Program::GUIDE, Program::LAB, Program::SUBMIT].contains(&command.program),
+    });
+    let help = parser.help_template(template).after_help(match workspace {
+        Some(_) => "Run `lab COMMAND --help` to see a command's options.",
+        None => "Most commands need a workspace. To get started:\n  lab starter my-raft && cd my-raft && lab watch",
+    });
     let arguments = std::iter::once("lab".into()).chain(words.iter().cloned());
     help.try_get_matches_from(arguments).expect_err("clap returns help as an error").exit()
 }
@@ -96,7 +99,7 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
     // In a clone of the repository, its own files are the ones to hand out and to grade with.
     let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
     let carried =
-        || Sources::unpack(COURSE).map_err(|error| format!("this program is damaged; install it again: {error}"));
+        || Sources::unpack(COURSE).map_err(|error| format!("this program is corrupted ({error}); reinstall it"));
     let sources = || clone.map_or_else(carried, Sources::read);
     match verb {
         Verb::Starter(starter) => starter.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
@@ -109,26 +112,38 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         Verb::Other(words) => match (&*words[0].to_string_lossy(), workspace) {
             (verb @ ("grade" | "package"), _) => Err(format!(
                 "`lab {verb}` is for instructors, and this `lab` was installed without the grader\n\
-                 to get it, run this in a clone of the repository: cargo install --locked --force --path tests/starter\n\
-                 to see your own points, run `lab run` in your workspace"
+                 to install the grader, run this in a clone of the repository: \
+                 cargo install --locked --force --path tests/starter\n\
+                 to see your own score, run `lab run` in your workspace"
             )),
             (_, Some(workspace)) => start(workspace, &words),
-            (verb, None) => Err(format!(
-                "`lab {verb}` needs a workspace, and this folder is in none; make one: lab starter my-raft"
-            )),
+            (verb, None) => {
+                Err(format!("`lab {verb}` must be run inside a workspace; to create one, run: lab starter my-raft"))
+            }
         },
     }
 }
 
 /// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
 fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
+    if let Some(command) = last_build::help_topic(words).filter(|topic| topic.program.is_in_any_release(workspace)) {
+        return print_command_help(workspace, command);
+    }
+    // Try to build first, so that the answer is up to date whenever it can be.
+    if last_build::can_answer(words)
+        && let Some(executable) = last_build::find(Program::LAB, &target_folder(workspace))
+        && !Program::LAB.build(workspace).output().is_ok_and(|build| build.status.success())
+    {
+        eprintln!("note: the workspace does not compile; using the last successful build");
+        return run(Command::new(executable).args(words));
+    }
     let verb = words.first().and_then(|verb| verb.to_str());
     // Some commands have a program of their own, which starts even if the student's code does not compile.
     let program = match verb {
         Some("watch" | "next" | "hint") if Program::GUIDE.is_in_any_release(workspace) => Program::GUIDE,
         Some("submit") if Program::SUBMIT.is_in_any_release(workspace) => Program::SUBMIT,
         Some("submit") => {
-            return Err("this workspace is older than `lab submit`; in its folder, run: lab starter . --update".into());
+            return Err("this workspace predates `lab submit`; in its root, run: lab starter . --update".into());
         }
         _ => Program::LAB,
     };
@@ -136,4 +151,28 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
         _ => unstarted(error),
     })
+}
+
+/// Prints the help for one of the workspace's commands, without building anything.
+fn print_command_help(workspace: &Path, command: &commands::Subcommand) -> Result<ExitCode, String> {
+    let commands::Subcommand { program, name, summary, .. } = *command;
+    if let Some(executable) = last_build::find(program, &target_folder(workspace)) {
+        return run(Command::new(executable).args([name, "--help"]));
+    }
+    // A reader such as `head` may close the pipe.
+    let _ = writeln!(
+        std::io::stdout(),
+        "{summary}\n\nThis command has not been built yet. To see its options, read\n\
+         tests/docs/commands.md, or run `cargo lab {name} --help`, which builds it first."
+    );
+    Ok(ExitCode::SUCCESS)
+}
+
+fn target_folder(workspace: &Path) -> PathBuf {
+    let chosen = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"].into_iter().find_map(std::env::var_os);
+    chosen.map_or_else(|| workspace.join("target"), PathBuf::from)
+}
+
+fn run(command: &mut Command) -> Result<ExitCode, String> {
+    hand_over(command).map_err(|error| format!("could not start {}: {error}", command.get_program().display()))
 }

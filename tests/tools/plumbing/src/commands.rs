@@ -14,9 +14,9 @@ pub struct Subcommand {
     pub summary: &'static str,
 }
 
-/// All subcommands, in the order in which help lists them.
+/// All subcommands. Each also needs an entry in `GROUPS`.
 pub const ALL: &[Subcommand] = &[
-    row(Program::GUIDE, "watch", "Follow the course: after each save, show the first failing step or test"),
+    row(Program::GUIDE, "watch", "Retest after each save and show the first failing step or test"),
     row(Program::GUIDE, "next", "Print the first failing step or test, with its task"),
     row(Program::GUIDE, "hint", "Like `next`, and also print the first hint"),
     row(Program::LAB, "list", "List the lab parts, their tests and their points"),
@@ -39,8 +39,35 @@ pub const ALL: &[Subcommand] = &[
     row(Program::AUDIT, "mutants", "Mutate a correct Raft, and see which mutants the tests find"),
     row(Program::AUDIT, "starter", "Create a student's workspace, without the solution"),
     row(Program::AUDIT, "package", "Package the `lab` command for students, without the solution"),
+    row(Program::AUDIT, "new", "Create a new lab from a template"),
 ];
 
 const fn row(program: Program, name: &'static str, summary: &'static str) -> Subcommand {
     Subcommand { program, name, summary }
+}
+
+/// The headings in the help, and the subcommands under each.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("Commands for students", &["watch", "next", "hint", "list", "run", "explain", "submit", "starter"]),
+    ("Commands for debugging", &["replay", "why", "debug", "shrink", "diff", "scenario", "history", "report"]),
+    ("Commands for instructors", &["package", "grade"]),
+    ("Commands for lab authors", &["new", "generate", "bugs", "habits", "mutants", "book"]),
+];
+
+/// Returns the subcommand with this name.
+pub fn find(name: &str) -> Option<&'static Subcommand> {
+    ALL.iter().find(|command| command.name == name)
+}
+
+/// Returns a help template for clap that lists the available subcommands by audience. Clap cannot group them itself.
+pub fn help_template(is_available: impl Fn(&Subcommand) -> bool) -> String {
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
+    for (heading, names) in GROUPS {
+        let commands = names.iter().filter_map(|name| find(name)).filter(|command| is_available(command));
+        let rows = String::from_iter(commands.map(|command| format!("  {:<9} {}\n", command.name, command.summary)));
+        if !rows.is_empty() {
+            template += &format!("{heading}:\n{rows}\n");
+        }
+    }
+    template + "Options:\n{options}{after-help}"
 }

@@ -12,19 +12,26 @@ use plumbing::commands::{self, Subcommand};
 /// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. The list lacks
 /// the later subcommands, because a longer array would change its type.
 pub const COURSE_VERBS: [(&str, &str); 2] = [
-    ("bugs", "Put known bugs into a copy of the solution, and see what finds them"),
-    ("starter", "Make a student's workspace: everything except the solution, and places to fill in"),
+    ("bugs", "Inject known bugs into the solution and see which tests catch them"),
+    ("starter", "Create a student workspace without the solution"),
 ];
 
-/// Returns the subcommands that other programs of the workspace at `root` implement. The guide is linked into `lab`.
-fn forwarded(root: &Path) -> impl Iterator<Item = &'static Subcommand> {
-    let others = commands::ALL.iter().filter(|command| ![Program::LAB, Program::GUIDE].contains(&command.program));
-    others.filter(|command| command.program.is_in(root))
+/// Returns true if this program implements the subcommand. The guide is linked into `lab`.
+pub(super) fn is_built_in(command: &Subcommand) -> bool {
+    [Program::LAB, Program::GUIDE].contains(&command.program)
 }
 
-/// Adds the subcommands of the workspace's other programs to the help text.
-pub(super) fn extended(command: clap::Command, root: &Path) -> clap::Command {
-    command.subcommands(forwarded(root).map(|other| clap::Command::new(other.name).about(other.summary)))
+/// Returns the subcommands that other programs of the workspace at `root` implement.
+fn forwarded(root: &Path) -> impl Iterator<Item = &'static Subcommand> {
+    commands::ALL.iter().filter(|command| !is_built_in(command) && command.program.is_in(root))
+}
+
+/// Adds the subcommands of the workspace's other programs to the help text, and groups all subcommands by audience.
+pub(super) fn extended(command: clap::Command, root: Option<&Path>) -> clap::Command {
+    let others = root.into_iter().flat_map(forwarded);
+    let command = command.subcommands(others.map(|other| clap::Command::new(other.name).about(other.summary)));
+    let template = commands::help_template(|listed| command.find_subcommand(listed.name).is_some());
+    command.help_template(template).after_help("Run `cargo lab COMMAND --help` to see a command's options.")
 }
 
 /// Runs another program of the workspace with the arguments of this process, if that program implements the subcommand.
@@ -35,8 +42,7 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
     let is_about_class = verb == "report" && words[1..].iter().any(|word| Path::new(word).is_dir());
     let verb = if is_about_class { "grade" } else { verb };
     let Some(command) = forwarded(root).find(|command| command.name == verb) else {
-        let advice =
-            "a starter has no grader; instructors call their installed command here: `lab grade` or `lab report`";
+        let advice = "a starter does not include the grader; use the installed `lab grade` or `lab report` instead";
         return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
     };
     Some(command.program.run(cargo::command().args(["run", "--quiet"]), root, &words).map_err(cargo::unstarted))

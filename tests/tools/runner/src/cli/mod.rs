@@ -46,7 +46,7 @@ use grading::suites::{Registry, check_course, workspace_around};
 /// The exit code for an invalid command line or unreadable input.
 const USAGE: u8 = 2;
 
-/// Run the tests of the consensus labs, and replay a run by its seed.
+/// Test, debug and submit your solutions to the labs.
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab", version = sources::version(), arg_required_else_help = true)]
 struct Arguments {
@@ -89,9 +89,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     if let Some(done) = root.as_deref().and_then(course_commands::forward) {
         return finish(done);
     }
-    let command = Arguments::command();
-    let command = if let Some(root) = &root { course_commands::extended(command, root) } else { command };
-    let matches = command.try_get_matches();
+    let matches = course_commands::extended(Arguments::command(), root.as_deref()).try_get_matches();
     let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments,
         // Clap suggests the nearest valid flag or verb, prints help on request, and has the exit
@@ -153,7 +151,7 @@ pub fn with_own_code() -> Result<(), String> {
     check_course()?;
     let Some(difference) = sources::difference() else { return Ok(()) };
     if difference.is_of_late() {
-        eprintln!("note: {} changed while this was built: this may run what was there before", difference.files());
+        eprintln!("note: {} changed during the build, so this run may use the old code", difference.files());
         return Ok(());
     }
     let arguments: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
@@ -166,8 +164,8 @@ pub fn with_own_code() -> Result<(), String> {
 ///
 /// If the working folder is in no workspace.
 pub fn workspace() -> Result<PathBuf, String> {
-    let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
-    workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; change into it first".to_owned())
+    let here = std::env::current_dir().map_err(|error| format!("could not read the current folder: {error}"))?;
+    workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
 }
 
 /// Prints to standard output. If the reader has closed it, this process ends.
@@ -175,15 +173,17 @@ pub fn print(text: &str) {
     let mut out = std::io::stdout().lock();
     if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         if error.kind() != ErrorKind::BrokenPipe {
-            eprintln!("error: what there is to say cannot be written: {error}");
+            eprintln!("error: could not write to standard output: {error}");
         }
         std::process::exit(i32::from(USAGE));
     }
 }
 
-/// Returns the number of available processors, which is how many runs can execute at a time.
+/// Returns the number of available processors, which is how many runs can execute at a time. In a process that
+/// `watch`, `next` or `hint` started, their `--jobs` takes precedence.
 pub fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
+    let jobs = std::env::var(guide::JOBS_VARIABLE).ok().and_then(|jobs| jobs.parse().ok());
+    jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from)
 }
 
 /// Makes a progress bar, which is shown if standard error is a terminal.
@@ -195,4 +195,18 @@ pub fn progress_bar(count: u64) -> ProgressBar {
     let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}  {prefix}{wide_msg}");
     bar.set_style(style.expect("the template is right").progress_chars("=> "));
     bar
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The help lists only the commands in the table.
+    #[test]
+    fn every_visible_command_is_in_the_table() {
+        let parser = Arguments::command();
+        let visible = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
+        let listed = plumbing::commands::ALL.iter().filter(|command| course_commands::is_built_in(command));
+        assert_eq!(Vec::from_iter(visible), Vec::from_iter(listed.map(|command| command.name)));
+    }
 }

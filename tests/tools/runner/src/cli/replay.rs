@@ -97,8 +97,9 @@ pub(super) fn page(
 
 /// Shows a page in the user's browser.
 pub(super) fn show(page: &Path) {
-    if let Err(error) = open::that_detached(page) {
-        eprintln!("note: no browser could be started ({error}); open {} in one", page.display());
+    // The library's error is a debug dump of the launcher and its exit status.
+    if open::that_detached(page).is_err() {
+        eprintln!("note: could not start a browser; open {} manually", page.display());
     }
 }
 
