@@ -12,25 +12,25 @@ use crate::update::Update;
 use crate::write::write;
 use crate::{Sources, Starter};
 
-/// Make a student's workspace: everything except the solution, and places to fill in.
+/// Create a student workspace, with skeleton code in place of the solution.
 ///
-/// It is a workspace of its own, with its own README, and a git repository.
+/// The workspace is a standalone Git repository with its own README.
 #[derive(Args, Debug)]
 pub struct StarterArguments {
-    /// The folder to make; it must not exist yet, or be empty
+    /// The folder to create. If it already exists, it must be empty
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The parts that the student writes, such as 2a,2b. A crate that they only depend on, such as Raft, is given
-    /// solved [default: all parts of the course, except for those that show the solutions of others]
+    /// The parts to assign, such as 2a,2b. Other crates that they depend on, such as Raft, are included with their
+    /// solutions [default: all parts, except those that reveal the solutions to other parts]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// Update an existing workspace to the current tests. The student's own files stay
+    /// Update an existing workspace to the current tests, keeping the student's own files
     #[arg(long, conflicts_with = "parts")]
     update: bool,
     /// With --update: the parts to add to the workspace, such as 2c,2d
     #[arg(long, value_name = "PARTS", value_delimiter = ',', requires = "update", conflicts_with = "parts")]
     add: Vec<String>,
-    /// With --update: go on although the new parts show pieces of the solutions of other parts
+    /// With --update: continue even if the new parts reveal solution code for other parts
     #[arg(long, requires = "update", conflicts_with = "parts")]
     yes: bool,
 }
@@ -45,34 +45,32 @@ impl StarterArguments {
         warn_of_untracked(sources, clone);
         let Some(starter) = starter else { return self.bring_up_to_date(sources, &folder) };
         if let Some(trouble) = write(starter.files(), &folder)? {
-            eprintln!("warning: it is no git repository: {trouble}");
+            eprintln!("warning: could not create a Git repository: {trouble}");
         }
         if let spoilers @ [_, ..] = &starter.spoilers()[..] {
             eprintln!(
-                "warning: this starter shows {}, which its student is to write; to keep them back, leave out the parts \
-                 that build on them, and add those later with --update --add",
+                "warning: this starter reveals {}, which students are meant to write. To avoid this, omit the parts \
+                 that depend on that code and add them later with --update --add",
                 shown_by(spoilers)
             );
         }
-        let (shown, count) = (shell_word(&self.folder), starter.files().len());
+        let shown = shell_word(&self.folder);
         let later = Vec::from_iter(sources.part_names()?.into_iter().filter(|name| !names.contains(name))).join(",");
         if self.parts.is_empty() && sources.is_course_package() && !later.is_empty() {
             eprintln!(
-                "note: your course has more parts. When they are due: lab starter {shown} --update --add {later}"
+                "note: your course has more parts. To add them later, run: lab starter {shown} --update --add {later}"
             );
         }
         let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
-        print(&format!(
-            "{shown} is there, {count} files. Begin with its README.md:\n  cd {shown}{then} cargo lab watch\n"
-        ))
+        print(&format!("Created {shown}. Read its README.md, then run:\n  cd {shown}{then} cargo lab watch\n"))
     }
 
     /// Returns the absolute path of the workspace's folder, or an error if it lies inside the repository `clone`.
     fn folder_outside_of(&self, clone: Option<&Path>) -> Result<PathBuf, String> {
-        let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
+        let here = std::env::current_dir().map_err(|error| format!("could not read the current folder: {error}"))?;
         let folder = resolved(&here.join(&self.folder));
         if clone.is_some_and(|clone| folder.starts_with(resolved(clone))) {
-            return Err(format!("{} lies in this workspace; name a folder outside of it", self.folder.display()));
+            return Err(format!("{} is inside this workspace; choose a folder outside it", self.folder.display()));
         }
         Ok(folder)
     }
@@ -81,27 +79,27 @@ impl StarterArguments {
         let update = Update::new(sources, folder, &self.add)?;
         let (shown, version) = (shell_word(&self.folder), env!("CARGO_PKG_VERSION"));
         if update.written.is_empty() && update.removed.is_empty() {
-            return print(&format!("{shown} has the tests of version {version} already\n"));
+            return print(&format!("{shown} is already up to date (version {version})\n"));
         }
         if !update.added_pieces.is_empty() {
             let pieces = shown_by(&update.added_pieces);
             // No question is asked, so a script and a student at a terminal get the same, and no habit answers it.
             if !self.yes {
                 return Err(format!(
-                    "the new parts come with crates that show {pieces}. If you have yet to write one of these parts, do \
-                     that first.\nNothing was changed. To go on, give the same command with --yes"
+                    "the new parts include crates that reveal {pieces}. If you plan to solve those labs, do \
+                     so first.\nNothing was changed. To continue, rerun this command with --yes"
                 ));
             }
-            eprintln!("warning: the new parts come with crates that show {pieces}");
+            eprintln!("warning: the new parts include crates that reveal {pieces}");
         }
         update.apply()?;
         let begin = update.added_parts.first().map(|first| {
             let names = Vec::from_iter(update.added_parts.iter().map(|part| part.name.to_uppercase()));
-            format!("It has {} now. Begin with {}\n", with_and(&names), first.page)
+            format!("Added {}. Start with {}\n", with_and(&names), first.page)
         });
         print(&format!(
-            "{shown} has the tests of version {version} now: {} files are new or replaced, {} removed, and yours are as \
-             they were. `git status` lists the changes, and your last commit has each file that was replaced\n{}",
+            "Updated {shown} to version {version}: {} files added or replaced, {} removed. Your own files were kept.\n\
+             Run `git status` to see the changes. The previous versions are in your last commit.\n{}",
             update.written.len(),
             update.removed.len(),
             begin.unwrap_or_default()
@@ -114,12 +112,12 @@ impl StarterArguments {
 pub(crate) fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     match sources.untracked.as_deref() {
         None if clone.is_some() => {
-            eprintln!("warning: git does not know this workspace, so all that lies in it is handed out");
+            eprintln!("warning: this workspace is not a Git repository, so stray files will be included too");
         }
         None | Some([]) => {}
         Some(untracked) => {
             let names: Vec<String> = untracked.iter().map(|path| path.display().to_string()).collect();
-            eprintln!("warning: not handed out, since git does not know it: {}", names.join(", "));
+            eprintln!("warning: skipped files that Git does not track: {}", names.join(", "));
         }
     }
 }
@@ -128,7 +126,7 @@ pub(crate) fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
 pub(crate) fn print(text: &str) -> Result<(), String> {
     let mut out = std::io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-    written.map_err(|error| format!("what there is to say cannot be written: {error}"))
+    written.map_err(|error| format!("could not write to standard output: {error}"))
 }
 
 /// Quotes the path of a folder so that a shell reads it as one word.

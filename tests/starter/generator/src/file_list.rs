@@ -72,7 +72,7 @@ impl FileList {
     fn parse(text: &str) -> Result<Self, String> {
         let mut lines = text.trim_start_matches('\u{feff}').lines();
         if lines.next() != Some(HEADER) {
-            return Err("its first line is not that of version 1".to_owned());
+            return Err("the first line is not a version 1 header".to_owned());
         }
         let entry = |line: &str| {
             let mut words = line.split('\t');

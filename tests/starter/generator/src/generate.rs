@@ -87,10 +87,11 @@ impl Starter {
         let templates = starter.take(TEMPLATES);
         starter.files.extend(templates.into_iter().chain(rust_files(&course, &parts, &labs)));
         let pieces = starter.pieces.clone();
-        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &subjects, &pieces))?;
+        starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &labs, &subjects, &pieces))?;
         page_index::fit_index(&mut starter.files);
         markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(&starter.absent_folders));
         manifest_trimming::for_students(&mut starter.files, &parts)?;
+        manifest_trimming::add_guide_alias(&mut starter.files)?;
         let list = FileList::text_of(&starter.files)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
         Ok(starter)
@@ -126,7 +127,7 @@ impl Starter {
         let skeleton = self.take(&format!("{package}/skeleton/src"));
         drop(self.take(&format!("{package}/skeleton")));
         if skeleton.is_empty() {
-            return Err(format!("{package}/skeleton/src is not there; add it, or correct `crate` in {COURSE_FILE}"));
+            return Err(format!("{package}/skeleton/src does not exist; add it or correct `crate` in {COURSE_FILE}"));
         }
         if !is_solved {
             let folder = format!("{package}/src");
@@ -146,7 +147,7 @@ impl Starter {
             written.iter().find(|part| !self.files.contains_key(Path::new(&part.page)))
         {
             let file = course.file_with(name, |own| own.page == *page);
-            return Err(format!("{page} is not there; add it, or correct `page` of part {name} in {file}"));
+            return Err(format!("{page} does not exist; add it or correct `page` of part {name} in {file}"));
         }
         for part in &others {
             drop(self.take(&part.page));
@@ -183,8 +184,8 @@ impl Starter {
     }
 
     fn edit(&mut self, path: &str, change: impl FnOnce(&str) -> String) -> Result<(), String> {
-        let bytes = self.files.get_mut(Path::new(path)).ok_or_else(|| format!("{path} is not there"))?;
-        let text = std::str::from_utf8(bytes).map_err(|_| format!("{path} is no text in UTF-8"))?;
+        let bytes = self.files.get_mut(Path::new(path)).ok_or_else(|| format!("{path} does not exist"))?;
+        let text = std::str::from_utf8(bytes).map_err(|_| format!("{path} is not valid UTF-8"))?;
         *bytes = change(text).into_bytes();
         Ok(())
     }
@@ -204,8 +205,8 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
     });
     let Some((path, (number, line))) = marked else { return Ok(()) };
     Err(format!(
-        "{}, line {number}: `{}`: there are no marks in a solution any more; what students begin with is in \
-         each crate's folder `skeleton`, such as raft/skeleton: take the marks out, and change the files there",
+        "{}, line {number}: `{}`: solution markers are no longer supported; remove them and put the starting code in \
+         the crate's `skeleton` folder, such as raft/skeleton",
         path.display(),
         line.trim()
     ))
@@ -216,8 +217,8 @@ fn refuse_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> 
     let offered = sources.part_names()?;
     let Some(part) = parts.iter().find(|part| !offered.contains(&part.name)) else { return Ok(()) };
     Err(format!(
-        "this `lab` is for a course with the parts {}, and lacks part {}; choose among these parts, or ask your \
-         instructor for a package that has it",
+        "this `lab` was packaged with parts {} and does not include part {}; choose from those parts, or ask your \
+         instructor for a package that includes it",
         offered.join(", "),
         part.name
     ))
@@ -228,17 +229,17 @@ fn solved_crates<'a>(sources: &Sources, course: &'a Course, parts: &[&'a Part]) 
     let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
     while let Some(part) = due.pop() {
         for needed in part.needs.iter().filter_map(|name| course.part(name)).filter(|part| !parts.contains(part)) {
-            let lack = format!("part {} needs part {}: name that part too", part.name, needed.name);
+            let lack = format!("part {} needs part {}; include that part too", part.name, needed.name);
             if parts.iter().any(|part| part.package == needed.package) {
                 return Err(lack);
             }
             if !course.starter.given_solved.contains(&needed.package) {
-                return Err(format!("{lack}, since `given_solved` in {COURSE_FILE} lacks {}", needed.package));
+                return Err(format!("{lack}, or add {} to `given_solved` in {COURSE_FILE}", needed.package));
             }
             if !sources.has_solution(&needed.package) {
                 return Err(format!(
-                    "part {} builds on the crate {}, which you write yourself in this course, so this `lab` has no \
-                     solution of it; name its parts too, or leave out --parts to get the whole course",
+                    "part {} builds on the crate {}, which you write yourself in this course, so this `lab` does not \
+                     include its solution; add that crate's parts too, or omit --parts to get the whole course",
                     part.name, needed.package
                 ));
             }

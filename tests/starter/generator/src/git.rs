@@ -38,9 +38,9 @@ pub(crate) fn tracked(workspace: &Path) -> Result<Option<BTreeSet<PathBuf>>, Str
             return Ok(tracked.contains(Path::new("Cargo.toml")).then_some(tracked));
         }
         Ok(Err(trouble)) => trouble,
-        Err(error) => format!("it cannot be started: {error}"),
+        Err(error) => format!("could not start git: {error}"),
     };
-    Err(format!("git does not say which files are the course's, and which only lie there: {trouble}"))
+    Err(format!("could not list the files that Git tracks: {trouble}"))
 }
 
 #[cfg(test)]
@@ -65,7 +65,7 @@ mod tests {
         assert_eq!(tracked(&folder), Ok(Some(BTreeSet::from([PathBuf::from("Cargo.toml")]))));
         fs::write(folder.join(".git/HEAD"), "nowhere").expect("it can be written");
         let error = tracked(&folder).expect_err("git refuses");
-        assert!(error.contains("git does not say which files are the course's"), "{error}");
+        assert!(error.contains("could not list the files that Git tracks"), "{error}");
         fs::remove_dir_all(&folder).expect("it can go");
     }
 }

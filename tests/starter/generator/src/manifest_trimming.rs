@@ -69,7 +69,7 @@ pub(crate) fn unlink(files: &mut Files, path: &Path, name: &str) -> Result<(), S
     write(files, path, &manifest);
 
     let user = name_of(table(&mut manifest, "package")?);
-    let lock = files.get_mut(Path::new("Cargo.lock")).ok_or("Cargo.lock is not there")?;
+    let lock = files.get_mut(Path::new("Cargo.lock")).ok_or("Cargo.lock does not exist")?;
     // Parsing the whole lock file for each dependency would take a quarter of the time of `lab starter`.
     let mut packages = Vec::from_iter(String::from_utf8_lossy(lock).split(LOCKED_PACKAGE).map(str::to_owned));
     for text in packages.iter_mut().filter(|text| text.contains(&format!("name = \"{user}\""))) {
@@ -252,13 +252,22 @@ pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     list
 }
 
+/// Defines `cargo guide`, which unlike `cargo lab` starts even if the student's code does not compile.
+pub(crate) fn add_guide_alias(files: &mut Files) -> Result<(), String> {
+    let path = Path::new(".cargo/config.toml");
+    let mut config = if files.contains_key(path) { read(files, path)? } else { DocumentMut::new() };
+    table(&mut config, "alias")?["guide"] = toml_edit::value("run --package guide --bin lab-guide --");
+    write(files, path, &config);
+    Ok(())
+}
+
 fn table<'a>(parent: &'a mut Table, name: &str) -> Result<&'a mut Table, String> {
     let item = parent.entry(name).or_insert_with(|| Item::Table(Table::new()));
-    item.as_table_mut().ok_or_else(|| format!("{name} is no table"))
+    item.as_table_mut().ok_or_else(|| format!("{name} is not a table"))
 }
 
 pub(crate) fn read(files: &Files, path: &Path) -> Result<DocumentMut, String> {
-    let bytes = files.get(path).ok_or_else(|| format!("{} is not there", path.display()))?;
+    let bytes = files.get(path).ok_or_else(|| format!("{} does not exist", path.display()))?;
     let text = String::from_utf8_lossy(bytes);
     text.parse().map_err(|error| format!("{}: {error}", path.display()))
 }
@@ -276,7 +285,7 @@ mod tests {
         for (metadata, error) in [("metadata", "metadata"), ("metadata.raftlab", "raftlab")] {
             let manifest = format!("[workspace]\n{metadata} = 1");
             let mut files = Files::from([("Cargo.toml".into(), manifest.into_bytes())]);
-            assert_eq!(for_students(&mut files, &[]), Err(format!("Cargo.toml: {error} is no table")));
+            assert_eq!(for_students(&mut files, &[]), Err(format!("Cargo.toml: {error} is not a table")));
         }
     }
 }

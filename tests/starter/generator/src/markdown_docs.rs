@@ -4,22 +4,23 @@
 
 use std::path::{Path, PathBuf};
 
-use course_config::Part;
+use course_config::layout::CHECKS;
+use course_config::{Lab, Part};
 
 use crate::manifest_trimming::{read, within};
 use crate::optional_crates::setting;
 use crate::{Files, SolutionPiece};
 
 /// The headings of the README sections that are kept for a crate that the student does not write.
-const SECTIONS_FOR_ALL: [&str; 1] = ["Where to read on"];
+const SECTIONS_FOR_ALL: [&str; 2] = ["Further reading", "Where to read on"];
 
 /// Returns the README for a crate that is given solved, without the sections about implementing it.
 pub(crate) fn of_solved_crate(page: &str, parts: &[&Part]) -> String {
     let introduction = format!(
         "{}
 
-This crate is given, with {} solved, and your parts are built on it. [Its interface](docs/interface.md) says what it has
-for you, and what it [promises](docs/interface.md#what-you-may-rely-on-and-what-is-asked). To read the solution, begin with `src/lib.rs`.
+This crate is provided with {} solved, and your code builds on it. See its [interface](docs/interface.md)
+for the API and its guarantees. To read the implementation, start with `src/lib.rs`.
 ",
         page.lines().next().unwrap_or_default(),
         in_words(parts)
@@ -37,9 +38,9 @@ fn with_sections_for_all(introduction: &str, page: &str) -> String {
 /// Returns the short README for a crate that the student neither writes nor needs.
 pub(crate) fn of_unused_crate(page: &str, parts: &[&Part]) -> String {
     let title = page.lines().next().unwrap_or_default();
-    let purpose = if parts.is_empty() { String::new() } else { format!("is for {}, and ", in_words(parts)) };
+    let purpose = if parts.is_empty() { String::new() } else { format!("belongs to {} and ", in_words(parts)) };
     let introduction = format!(
-        "{title}\n\nThis crate {purpose}is not in your course. Leave it as it is: the tests are built with it.\n"
+        "{title}\n\nThis crate {purpose}is not part of your course. Keep it, because the tests need it to compile.\n"
     );
     with_sections_for_all(&introduction, page)
 }
@@ -100,9 +101,17 @@ impl Subject {
 
 /// The mark at the end of each line of the main README that a workspace without Raft lacks.
 const OF_RAFT: &str = " <!-- raft -->";
+/// The mark at the end of each line that explains how to add the sharded store.
+const OF_LAB_4: &str = " <!-- lab 4 -->";
 
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
-pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[SolutionPiece]) -> String {
+pub(crate) fn fill(
+    page: &str,
+    parts: &[&Part],
+    labs: &[&Lab],
+    subjects: &[Subject],
+    pieces: &[SolutionPiece],
+) -> String {
     let parts_in = |folder: &str| Vec::from_iter(parts.iter().copied().filter(|part| part.package == folder));
     let mut own = Vec::from_iter(subjects.iter().filter(|subject| !parts_in(&subject.folder).is_empty()));
     own.sort_by_key(|subject| parts.iter().position(|part| part.package == subject.folder));
@@ -111,15 +120,20 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[
         let last = items.pop().unwrap_or_default();
         if items.is_empty() { last } else { format!("{}{before_last}{last}", items.join(between)) }
     };
-    let given = if subjects.iter().any(|subject| subject.is_solved) { ", which is given" } else { "" };
+    let solved = subjects.iter().filter(|subject| subject.is_solved);
+    let given = String::from_iter(solved.map(|subject| format!(" A working `{}` crate is provided.", subject.folder)));
+    // A lab is optional only in comparison with a required one.
+    let has_required_part = parts.iter().any(|part| !part.optional);
     let mut rows = String::new();
     let others = subjects.iter().filter(|subject| parts_in(&subject.folder).is_empty());
     for Subject { folder, is_solved, .. } in own.iter().copied().chain(others) {
         let owner = match &parts_in(folder)[..] {
-            [] if *is_solved => "given, solved".to_owned(),
-            [] => "not in your course; the tests are built with it".to_owned(),
-            parts if parts.iter().all(|part| part.optional) => format!("yours, and optional: {}", in_words(parts)),
-            parts => format!("yours: {}", in_words(parts)),
+            [] if *is_solved => "A complete implementation for you to build on.".to_owned(),
+            [] => "Not part of your course, but the tests need it to compile.".to_owned(),
+            parts if has_required_part && parts.iter().all(|part| part.optional) => {
+                format!("**Your code** for {} (optional).", in_words(parts))
+            }
+            parts => format!("**Your code** for {}.", in_words(parts)),
         };
         rows += &format!("| [{folder}]({folder}/README.md) | {owner} |\n");
     }
@@ -127,13 +141,20 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[
         let folder = crate::sources::with_slashes(folder);
         let part = part.to_uppercase();
         rows += &format!(
-            "| [{folder}]({folder}/src/lib.rs) | given: {description}. It shows some of the solution of {part} |\n"
+            "| [{folder}]({folder}/src/lib.rs) | {description}. Provided; reveals part of the {part} solution. |\n"
         );
+    }
+    let mut checks = String::new();
+    for lab in labs {
+        let folder = format!("{}/{CHECKS}", lab.folder);
+        let tested = Vec::from_iter(parts.iter().copied().filter(|part| lab.part(&part.name).is_some()));
+        checks += &format!("| [{folder}]({folder}/src/lib.rs) | The tests for {}. |\n", in_words(&tested));
     }
     let optional = Vec::from_iter(parts.iter().copied().take_while(|part| part.optional));
     let skip = parts.get(optional.len()).filter(|_| !optional.is_empty()).map_or(String::new(), |next| {
         format!(
-            "\nYou may skip {}, and begin with [{}]({}): no later part needs the warm-up, and its points are not in the total.",
+            "\nYou can skip {} and go straight to [{}]({}). Later parts do not depend on the warm-up,\n\
+             and it does not count toward your total score.",
             in_words(&optional),
             next.name.to_uppercase(),
             next.page
@@ -142,12 +163,14 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[
     let test = own.first().and_then(|subject| subject.example.as_deref()).unwrap_or(&parts[0].name);
     let word = test.rsplit_once('_').map_or(test, |(word, _)| word);
     let filled = [
-        ("{build}", list(&|subject| subject.product.clone(), ["; then ", "; and then "]) + given),
+        ("{build}", list(&|subject| subject.product.clone(), [", then ", ", and then "])),
+        ("{given}", given),
+        ("{checks}\n", checks),
         (
             "{read}",
             list(
                 &|Subject { folder, .. }| format!("[{folder}/README.md]({folder}/README.md)"),
-                [", then ", ", and later "],
+                [", then ", ", and then "],
             ),
         ),
         ("{write}", list(&|subject| format!("`{}/src`", subject.folder), [", ", " and "])),
@@ -162,7 +185,9 @@ pub(crate) fn fill(page: &str, parts: &[&Part], subjects: &[Subject], pieces: &[
     let has_raft =
         subjects.iter().any(|subject| subject.folder == "raft" && (subject.is_solved || !parts_in("raft").is_empty()));
     let lines = page.split_inclusive('\n').filter(|line| has_raft || !line.contains(OF_RAFT));
-    let page = String::from_iter(lines).replace(OF_RAFT, "");
+    let offers_lab_4 = has_raft && parts_in("kvraft/shards").is_empty();
+    let lines = lines.filter(|line| offers_lab_4 || !line.contains(OF_LAB_4));
+    let page = String::from_iter(lines).replace(OF_RAFT, "").replace(OF_LAB_4, "");
     let page = page.replace("{topic}", if has_raft { "Raft" } else { "Distributed systems" });
     filled.iter().fold(page, |page, (place, what)| page.replace(place, what))
 }
@@ -209,7 +234,7 @@ mod tests {
     #[test]
     fn a_given_raft_has_no_task() {
         let page = of_solved_crate("# Raft\n\na\n\n## A first run\n\nb\n\n## Where to read on\n\nc\n\n### d\n", &[]);
-        assert!(page.starts_with("# Raft\n\nThis crate is given"), "{page}");
+        assert!(page.starts_with("# Raft\n\nThis crate is provided"), "{page}");
         assert!(page.ends_with("`src/lib.rs`.\n\n## Where to read on\n\nc\n\n### d\n"), "{page}");
     }
 

@@ -60,7 +60,7 @@ pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
     parts.dedup();
     let folders = Vec::from_iter(pieces.iter().map(|piece| piece.folder.display().to_string()));
     let solutions = if parts.len() == 1 { "solution" } else { "solutions" };
-    format!("parts of the {solutions} of {} (in {})", with_and(&parts), with_and(&folders))
+    format!("parts of the {solutions} to {} (in {})", with_and(&parts), with_and(&folders))
 }
 
 /// Returns a text from `[package.metadata.raftlab]`.

@@ -82,7 +82,7 @@ impl Package {
     /// Assembles the program from `sources`, and gives it the `carried` sources to make starters from.
     fn new(sources: &Sources, carried: &Sources, has_grader: bool) -> Result<Self, String> {
         if !sources.files.contains_key(&Path::new(PROGRAM).join("Cargo.toml")) {
-            return Err("this `lab` is from a course package, and makes no packages; use the instructor's `lab`".into());
+            return Err("this `lab` is for students and cannot create packages; use the instructor's `lab`".into());
         }
         let place = |path: &Path| -> Option<PathBuf> {
             let is_in = |folder: &str| path.starts_with(folder);

@@ -15,19 +15,19 @@ const ARCHIVES: [&str; 3] = [".tar.gz", ".tgz", ".crate"];
 /// The endings of other archives. A folder of such a name would be a surprise.
 const OTHER_ARCHIVES: [&str; 7] = [".zip", ".tar", ".gz", ".xz", ".bz2", ".zst", ".7z"];
 
-/// Make the package of `lab` that the students of a course install: without the grader, and without the solution.
+/// Package the `lab` command for your students, without the grader or the solution.
 ///
-/// Its `lab starter` makes and updates the workspaces of that course.
+/// Students install the package and use `lab starter` to create and update their workspaces.
 #[derive(Args, Debug)]
 pub struct PackageArguments {
-    /// The archive to write, such as raftlab.tar.gz, or a folder that does not exist yet or is empty
+    /// The archive to write, such as raftlab.tar.gz, or a new or empty folder
     #[arg(value_name = "FILE_OR_DIR")]
     place: PathBuf,
-    /// The parts of the course, such as 2a,2b. A crate that they only depend on, such as Raft, is given solved
-    /// [default: those of `lab starter`]
+    /// The parts to assign, such as 2a,2b. Other crates that they depend on, such as Raft, are included with their
+    /// solutions [default: the same parts as `lab starter`]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// Make the instructor's package instead, which has the grader and the solved Raft
+    /// Create the instructor package instead, which includes the grader and the Raft solution
     #[arg(long, conflicts_with = "parts")]
     instructor: bool,
 }
@@ -43,23 +43,25 @@ impl PackageArguments {
         let (package, purpose) = if self.instructor {
             (
                 Package::for_instructor(sources)?,
-                "the instructor's package, with the grader. Keep it from students".into(),
+                "the instructor package, which includes the grader. Do not share it with students".into(),
             )
         } else {
             let names = Vec::from_iter(sources.course()?.select(&parts)?.iter().map(|part| part.name.clone()));
-            (Package::for_course(sources, &parts)?, format!("the package for students of parts {}", names.join(", ")))
+            (Package::for_course(sources, &parts)?, format!("the student package for parts {}", names.join(", ")))
         };
         warn_of_untracked(sources, clone);
         let steps = self.write(&package)?;
         let crates = Some(package.solved_crates()).filter(|crates| !crates.is_empty());
         let pieces = Some(&package.pieces[..]).filter(|pieces| !pieces.is_empty());
-        let carried = crates.map(|crates| format!("the solution of {}", crates.join(" and ")));
+        let carried = crates.map(|crates| format!("the solution to {}", crates.join(" and ")));
         let solution = match &Vec::from_iter(carried.into_iter().chain(pieces.map(shown_by)))[..] {
-            [] => "It carries no solution.".to_owned(),
-            carried => format!("It carries {}, which whoever has it can read.", carried.join(", and ")),
+            [] => "It contains no solutions.".to_owned(),
+            carried => format!("Anyone who has this package can read {}.", carried.join(", and ")),
         };
         let shown = shell_word(&self.place);
-        print(&format!("{shown} is {purpose}.\n{solution}\nTo install it and begin:\n{steps}\n  lab starter my-raft\n"))
+        print(&format!(
+            "Created {shown}, {purpose}.\n{solution}\nTo install it and get started:\n{steps}\n  lab starter my-raft\n"
+        ))
     }
 
     /// Writes the package, and returns the commands that install it.
@@ -70,12 +72,12 @@ impl PackageArguments {
         if ends_with(&ARCHIVES) {
             let folder = self.place.parent().map_or(Ok(()), fs::create_dir_all);
             let written = folder.and_then(|()| fs::write(&self.place, package.archive()));
-            written.map_err(|error| format!("{shown} cannot be written: {error}"))?;
+            written.map_err(|error| format!("could not write {shown}: {error}"))?;
             Ok(format!("  tar -xf {shown}\n  {install} {}", Package::NAME))
         } else if ends_with(&OTHER_ARCHIVES) {
-            Err(format!("{shown}: a package is a gzipped tar archive or a folder; end the name with .tar.gz"))
+            Err(format!("{shown}: a package must be a gzipped tar archive or a folder; end the name with .tar.gz"))
         } else {
-            write_new(package.files(), &self.place, "or a file that ends with .tar.gz")?;
+            write_new(package.files(), &self.place, "or a file name that ends in .tar.gz")?;
             Ok(format!("  {install} {shown}"))
         }
     }

@@ -43,7 +43,7 @@ impl Sources {
     pub fn read(root: &Path) -> Result<Self, String> {
         let course = Course::read(root)?;
         if !course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
-            return Err("there is no solution here to take out; this workspace may be a starter itself".to_owned());
+            return Err("no skeleton folders were found; this workspace may be a starter itself".to_owned());
         }
         manifest_names::check(root, &course)?;
         let (copied, left_out) = (&course.starter.copied, &course.starter.left_out);
@@ -53,13 +53,15 @@ impl Sources {
             && course.starter != Course::default().starter
         {
             return Err(format!(
-                "{COURSE_FILE}: `left_out` names {name}, which is not there; correct or remove the name"
+                "{COURSE_FILE}: `left_out` names {name}, which does not exist; correct or remove the name"
             ));
         }
         let of_labs = course.labs.iter().flat_map(|lab| lab.left_out.iter().map(move |name| (lab, name)));
         if let Some((lab, name)) = of_labs.clone().find(|(_, name)| !root.join(name).exists()) {
             let manifest = format!("{}/{}", lab.folder, layout::LAB_FILE);
-            return Err(format!("{manifest}: `left_out` names {name}, which is not there; correct or remove the name"));
+            return Err(format!(
+                "{manifest}: `left_out` names {name}, which does not exist; correct or remove the name"
+            ));
         }
         let left_out = Vec::from_iter(left_out.iter().chain(of_labs.map(|(_, name)| name)));
         let copied = copied.iter().map(String::as_str).filter(|name| *name != LABS || root.join(LABS).is_dir());
@@ -77,7 +79,7 @@ impl Sources {
             course.labs.iter().find(|lab| !files.contains_key(&Path::new(&lab.folder).join(layout::LAB_FILE)))
         {
             return Err(format!(
-                "{folder}/{} would not be handed out; let git know the lab with `git add {folder}`, and check `copied` and \
+                "{folder}/{} would be missing from starters; run `git add {folder}` and check `copied` and \
                  `left_out` in {COURSE_FILE}",
                 layout::LAB_FILE
             ));

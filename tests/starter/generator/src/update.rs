@@ -68,7 +68,7 @@ impl Update {
         };
         let is_students = |path: &Path| {
             own_folders.iter().any(|own| path.starts_with(own) && folder.join(own).exists())
-                || path.starts_with(".vscode") && folder.join(path).exists()
+                || (path.starts_with(".vscode") || path == Path::new(".ignore")) && folder.join(path).exists()
                 || is_editable(path) && is_edited(path)
         };
 
@@ -89,7 +89,7 @@ impl Update {
             let keys = handed_out.get(path);
             let may_be_unlisted = [FILE_LIST, ".gitattributes"].map(Path::new).contains(&path.as_path());
             if is_listed_exactly && keys.is_none() && older != *newer && !may_be_unlisted {
-                return Err(in_file("this file is yours, and the update has one of that name; rename yours first"));
+                return Err(in_file("the update would overwrite a file that you created; rename it first"));
             }
             // The student's code may use any dependency that its crates, the crate `tests` or the workspace once had.
             let package = path.parent().unwrap_or(Path::new(""));
@@ -116,7 +116,7 @@ impl Update {
             [first, others @ ..] => {
                 let more = if others.is_empty() { String::new() } else { format!(" and {} more files", others.len()) };
                 Err(format!(
-                    "{}{more} would be replaced, and git does not have them as they are now; nothing was changed. \
+                    "{}{more} would be replaced, and uncommitted changes would be lost. Nothing was updated. \
                      Commit first: git add --all && git commit -m \"before the update\"",
                     first.display()
                 ))
@@ -167,14 +167,14 @@ fn check_owners(before: &Starter, after: &Starter, folder: &Path) -> Result<(), 
     };
     if let Some(package) = changed(after, before) {
         return Err(format!(
-            "these parts build on {package}, and an update never replaces {package}/src; add the parts of that crate \
+            "these parts build on {package}, but an update never replaces {package}/src; add that crate's parts \
              too, or move {package}/src out of the workspace to get its solution"
         ));
     }
     changed(before, after).map_or(Ok(()), |package| {
         Err(format!(
-            "{package} was given solved, and an update never replaces {package}/src; to write that crate yourself, move \
-             {package}/src out of the workspace first"
+            "{package} came with its solution, and an update never replaces {package}/src; to write that crate \
+             yourself, move {package}/src out of the workspace first"
         ))
     })
 }
@@ -189,7 +189,7 @@ fn joined(
     is_ours: &dyn Fn(&str) -> bool,
     has: &dyn Fn(&Path) -> bool,
 ) -> Result<Vec<u8>, String> {
-    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|_| "it is no text in UTF-8".to_owned());
+    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|_| "the file is not valid UTF-8".to_owned());
     Ok(match path.file_name().and_then(OsStr::to_str) {
         Some("Cargo.toml" | "Cargo.lock") => {
             manifest_merge::merged(&text(newer)?, &text(older)?, is_ours, has)?.into_bytes()
@@ -207,14 +207,14 @@ fn joined(
 fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     let shown = folder.display();
     if folder.join("raft/skeleton").exists() || folder.join("tests/bugs").exists() {
-        return Err(format!("{shown} has the solution; `git pull` brings it up to date"));
+        return Err(format!("{shown} is a clone of the repository, not a starter; update it with `git pull`"));
     }
     if let Some(parts) = Metadata::read(folder)?.parts {
         return Ok(parts);
     }
     let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
     let text =
-        text.ok_or_else(|| format!("{shown} is no workspace of the labs: it has no {}", FORMER_PARTS_FILES[2]))?;
+        text.ok_or_else(|| format!("{shown} is not a Raftlab workspace: {} is missing", FORMER_PARTS_FILES[2]))?;
     // Without such a line the workspace has all parts, as it has for its tests. It is older than the other kinds of parts.
     let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
     let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));

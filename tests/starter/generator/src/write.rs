@@ -14,7 +14,7 @@ use crate::git::git;
 ///
 /// If the folder is not empty, or cannot be written. Then no new files are left in it.
 pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, String> {
-    write_new(files, folder, "or add --update if it is a workspace of the labs")?;
+    write_new(files, folder, "or add --update to update an existing workspace")?;
     Ok(make_repository(folder).err())
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn write_new(files: &Files, folder: &Path, advice: &str) -> Result<()
         Err(error) => return Err(failed(folder, error)),
     };
     if !is_free {
-        return Err(format!("{} is not empty; name a folder that does not exist yet, {advice}", folder.display()));
+        return Err(format!("{} is not empty; choose a new folder, {advice}", folder.display()));
     }
     let was_there = folder.exists();
     if let Err(error) = write_over(files, folder) {
@@ -62,7 +62,7 @@ fn make_repository(folder: &Path) -> Result<(), String> {
         &[&commit[..], &["--no-verify", "--no-gpg-sign", "--message", "the starter"]].concat(),
     ];
     for step in steps {
-        let done = git(folder, step).map_err(|error| format!("git cannot be started: {error}"))?;
+        let done = git(folder, step).map_err(|error| format!("could not start git: {error}"))?;
         done.map_err(|trouble| format!("git {}: {trouble}", step[0]))?;
     }
     Ok(())

@@ -1,7 +1,7 @@
-# Grades each push on Linux, and shows the report card on the summary page of the workflow's run.
+# Grades each push on Linux and shows the report card on the workflow's summary page.
 #
-# A test that fails does not make the workflow red, since most parts are unsolved for most of a course. Code that does
-# not compile does, and so does a part that you have listed in FINISHED. `lab starter --update` keeps your edits.
+# Failing tests do not fail the workflow, because most parts are unfinished for most of the course. It fails only if
+# your code does not compile or a part listed in FINISHED fails. `lab starter --update` keeps your edits to this file.
 name: labs
 
 on:
@@ -9,12 +9,12 @@ on:
   workflow_dispatch:
     inputs:
       system:
-        description: The system to run on
+        description: The operating system to run on
         type: choice
         options: [ubuntu-latest, macos-latest, windows-latest]
 
 env:
-  FINISHED: "" # The parts that have to pass, such as "2a 2b".
+  FINISHED: "" # The parts that must pass, such as "2a 2b".
 
 permissions:
   contents: read

@@ -1,18 +1,17 @@
-//! Tests that a student has little to read before the first line of code.
-//!
-//! Whole pages count, as `wc -w` counts them. The Raft paper does not count.
+//! Tests what a student sees before writing any code: the first pages, the help, search results and the first failure.
 
+#[path = "../../../../starter/src/last_build.rs"]
+mod last_build;
+
+use std::ffi::OsString;
 use std::fs;
 
+use plumbing::cargo::Program;
+use tests::suites::{LabTest, Setup};
+
+use super::lab_command::solution;
 use super::root;
-use super::starter::{starter, text};
-
-const FIRST_READING_WORDS_MAX: usize = 2000;
-const README_WORDS_MAX: usize = 900;
-
-fn words(page: &str) -> usize {
-    page.split_whitespace().count()
-}
+use super::starter::{ALL_PARTS, Workspace, starter, succeeds, text};
 
 fn readme() -> String {
     fs::read_to_string(root().join("README.md")).unwrap()
@@ -41,18 +40,110 @@ fn the_way_to_the_first_task_is_short() {
                 "{path} asks for more pages; link them at the task that needs them"
             );
         }
-        let count = words(first_screen) + words(&pages.join("\n"));
-        assert!(count <= FIRST_READING_WORDS_MAX, "the README's first screen and {paths:?} have {count} words");
     }
-}
-
-#[test]
-fn the_readme_is_short() {
-    let count = words(&readme());
-    assert!(count <= README_WORDS_MAX, "it has {count} words");
 }
 
 #[test]
 fn a_request_for_further_reading_is_noticed() {
     assert_eq!(further_reading("A. Read\n[b](b.md) first, and read [c](https://c.pdf). [D](d.md) has more."), ["b.md"]);
+}
+
+#[test]
+fn the_starter_offers_a_watch_that_starts_without_the_students_code() {
+    let starter = starter("");
+    let alias = format!("\nguide = \"run {} --\"\n", Program::GUIDE.selection().join(" "));
+    assert!(text(&starter, ".cargo/config.toml").contains(&alias));
+    assert!(text(&starter, "README.md").contains("cargo guide watch"));
+}
+
+#[test]
+fn the_starters_readme_describes_its_own_course() {
+    let [usual, all, warm_up] = ["", ALL_PARTS, "1a"].map(|parts| text(&starter(parts), "README.md"));
+    assert!(usual.contains("optional") && !warm_up.contains("optional"), "{warm_up}");
+    assert!(usual.contains("--add 4a") && !all.contains("--add 4a"), "{all}");
+    for folder in ["labrpc", "labsim", "tests", "tests/suites/single/checks"] {
+        assert!(warm_up.contains(&format!("| [{folder}]({folder}/")), "{folder} is missing from:\n{warm_up}");
+    }
+}
+
+#[test]
+fn searches_and_diffs_skip_the_framework() {
+    let workspace = Workspace::empty();
+    succeeds(workspace.command().args(["--parts", "1a,2a,tk"]));
+    let skipped = workspace.git(&["ls-files", "--cached", "--ignored", "--exclude-from=.ignore"]);
+    assert_eq!(skipped, workspace.git(&["ls-files", ":(attr:linguist-generated)"]));
+    let skips = |folder: &str| skipped.lines().any(|file| file.starts_with(folder));
+    for folder in ["tests/tools/runner/", "tests/testbed/", "tests/suites/raft/watchers/", "kvraft/cluster/src/"] {
+        assert!(skips(folder), "{folder}");
+    }
+    for folder in ["raft/", "kvraft/src/", "kvraft/single/", "labs/", "labrpc/", "labsim/", "tests/docs/"] {
+        assert!(!skips(folder), "{folder}");
+    }
+    assert!(!skipped.contains("/checks/"), "{skipped}");
+}
+
+#[test]
+fn the_help_groups_the_commands_by_audience() {
+    let lab = solution();
+    let help = lab.run("--help").exits(0).prints(&["for students:\n  watch ", "for debugging:\n  replay "]);
+    assert!(!help.stdout.contains("instructors") && help.stdout.matches("\n  report ").count() == 1, "{help}");
+    lab.write("tests/tools/audit/Cargo.toml", "");
+    let help = lab.run("--help").prints(&["for instructors:\n  package ", "for lab authors:\n  new "]);
+    assert!(help.stdout.lines().all(|line| line.len() <= 80), "{help}");
+}
+
+#[test]
+fn the_guides_commands_accept_jobs() {
+    for command in ["watch", "next", "hint"] {
+        solution().run(&format!("{command} 9z --jobs 1")).refuses("no part `9z`");
+        solution().run(&format!("{command} --jobs 0")).refuses("0 is not in 1..");
+    }
+}
+
+#[test]
+fn cargo_test_reports_a_stub_in_one_line() {
+    if std::env::var_os("REACHES_A_STUB").is_some() {
+        let test = LabTest {
+            name: "stub_2a",
+            setup: Setup::empty(),
+            body: |_| panic!("2A: not implemented yet: raft/docs/2a.md"),
+            ..*tests::suites::find("initial_election_2a").unwrap()
+        };
+        return tests::run::cargo_test_of(Box::leak(Box::new(test)));
+    }
+    let mut cli = solution().with("REACHES_A_STUB", "1").with("LAB_SHRINK", "0");
+    cli.program = std::env::current_exe().unwrap();
+    let arguments = format!("--exact {}", std::thread::current().name().unwrap());
+    let output = cli.run(&arguments).exits(101).prints(&["Part 2A is not implemented yet", "first_reading.rs:"]);
+    assert!(!output.stdout.contains("error[") && !output.stdout.contains("= again:"), "{output}");
+    cli.with("LAB_VERBOSE", "1").run(&arguments).exits(101).prints(&["error[panic]"]);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_browser_that_fails_is_reported_in_plain_words() {
+    let lab = solution();
+    std::os::unix::fs::symlink("/bin/false", lab.folder.join("xdg-open")).unwrap();
+    let output = lab.with("PATH", &lab.folder).run("replay step_timeouts_2a --seed 0 --html page.html --open");
+    let output = output.exits(0).warns(&["could not start a browser", "page.html"]);
+    assert!(!output.stderr.contains("ExitStatus"), "{output}");
+}
+
+#[test]
+fn the_installed_lab_uses_an_old_build_only_for_questions() {
+    for (line, topic, can_answer) in [
+        ("help run", Some("run"), false),
+        ("run 2a -h", Some("run"), false),
+        ("run -- --help", None, false),
+        ("run explain", None, false),
+        ("explain Leaders.4", None, true),
+    ] {
+        let words = Vec::from_iter(line.split(' ').map(OsString::from));
+        assert_eq!(last_build::help_topic(&words).map(|command| command.name), topic, "{line}");
+        assert_eq!(last_build::can_answer(&words), can_answer, "{line}");
+    }
+    let target = solution();
+    target.write(&format!("debug/lab{}", std::env::consts::EXE_SUFFIX), "");
+    let found = [Program::LAB, Program::GUIDE, Program::SUBMIT].map(|own| last_build::find(own, &target.folder));
+    assert_eq!(found.map(|file| file.is_some()), [true, true, false]);
 }

@@ -140,7 +140,7 @@ fn a_course_package_has_no_passage_of_any_solution() {
     let (sources, folder) = (sources(), TempDir::new().expect("there is room"));
     let all = secrets(&[&RAFTS[..], &SERVICES, &PIECES].concat());
     let file = folder.path().join("new/raftlab.tar.gz");
-    assert!(succeeds(&mut lab_package(&file)).contains("It carries no solution."));
+    assert!(succeeds(&mut lab_package(&file)).contains("It contains no solutions."));
     let grading = Package::for_grading(&sources, &["2a", "2b"]).unwrap();
     let mut clean = BTreeSet::new();
     for archive in [fs::read(&file).expect("it was written"), grading.archive()] {
@@ -148,7 +148,7 @@ fn a_course_package_has_no_passage_of_any_solution() {
     }
 
     // A course on services gets Raft, and nothing else. This also shows that the search finds a solution.
-    assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("It carries the solution of raft,"));
+    assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("can read the solution to raft."));
     let found = leaks(fs::read(&file).expect("it was written"), &all, &mut clean);
     let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| leak.contains("course.tar.gz/raft/src/"));
     assert!(raft.len() > 1000 && others.is_empty(), "{} passages of Raft, and {others:#?}", raft.len());
@@ -168,7 +168,9 @@ fn a_course_package_has_only_what_its_starter_has() {
         // The generator fits these files to the parts.
         let fitted =
             ["Cargo.toml", "Cargo.lock", "README.md", "labs.rs", "linked_labs.rs", "parts.rs", "course-parts.txt"];
-        let others = others.filter(|path| !fitted.iter().chain([&starter::INDEX]).any(|name| path.ends_with(name)));
+        let others = others.filter(|path| {
+            !fitted.iter().chain(&[starter::INDEX, ".cargo/config.toml"]).any(|name| path.ends_with(name))
+        });
         let others = Vec::from_iter(others.filter(|path| !path.starts_with("raft/skeleton")));
         assert!(others.is_empty(), "the package of {parts} has more than its starter: {others:?}");
         assert!(
@@ -185,7 +187,9 @@ fn a_course_package_makes_starters_of_its_own_parts_only() {
     let parts = ["2a", "2b", "2c", "2d", "3a"];
     let carried = carried(&Package::for_course(&sources(), &parts).unwrap());
     assert!(Starter::new(&carried, &["2a"]).unwrap().files() == starter("2a").files());
-    for (part, reason) in [("3a", "which you write yourself in this course"), ("1a", "2d, 3a, and lacks part 1a")] {
+    for (part, reason) in
+        [("3a", "which you write yourself in this course"), ("1a", "2d, 3a and does not include part 1a")]
+    {
         let error = Starter::new(&carried, &[part]).expect_err("it is refused");
         assert!(error.contains(reason), "{error}");
     }
@@ -200,7 +204,7 @@ fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store()
     let without = of_course(&usual);
     assert_eq!(of_lab_4(&without.files), [""; 0]);
     let error = Starter::new(&without, &Vec::from_iter(ALL_PARTS.split(','))).expect_err("it is refused");
-    assert!(error.contains("lacks part 4a") && error.contains("ask your instructor"), "{error}");
+    assert!(error.contains("does not include part 4a") && error.contains("ask your instructor"), "{error}");
 
     // A student who names no parts sees no solution of a part that is still to be written.
     for (parts, default) in [("4a,4b", "4a,4b"), ("2a,2b,2c,2d,4a", "2a,2b,2c,2d,4a"), (ALL_PARTS, &usual)] {
@@ -211,7 +215,7 @@ fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store()
     }
     let folder = TempDir::new().expect("there is room");
     let told = succeeds(lab_package(folder.path()).args(["--parts", "4a"]));
-    assert!(told.contains("the solution of raft, and parts of the solutions of 3A and 1A"), "{told}");
+    assert!(told.contains("the solution to raft, and parts of the solutions to 3A and 1A"), "{told}");
 }
 
 #[test]
@@ -252,6 +256,6 @@ fn each_package_has_the_lock_file_that_it_needs_and_students_get_no_grader() {
     }
     refuses(&mut lab_package(&folder.path().join("course")), "is not empty");
     refuses(&mut lab_package(&folder.path().join("course.zip")), "end the name with .tar.gz");
-    refuses(lab_package(&folder.path().join("other")).args(["--parts", "2b"]), "name that part too");
+    refuses(lab_package(&folder.path().join("other")).args(["--parts", "2b"]), "include that part too");
     assert_eq!(fs::read_dir(&folder).expect("it is there").count(), 2);
 }

@@ -134,14 +134,14 @@ fn a_starter_of_some_parts_is_about_them() {
     assert!(whole.contains("| [2C](docs/2c.md) |") && all.files().contains_key(Path::new("raft/docs/2c.md")));
     assert!(cut.contains("| [2B](docs/2b.md) |") && !cut.contains("docs/2c.md"), "{cut}");
     assert!(!first.files().contains_key(Path::new("raft/docs/2c.md")));
-    assert!(text(&first, "README.md").contains("You write `raft/src`, and nothing else"));
-    assert!(text(&first, "kvraft/README.md").contains("not in your course"));
+    assert!(text(&first, "README.md").contains("You only need to edit `raft/src`."));
+    assert!(text(&first, "kvraft/README.md").contains("not part of your course"));
     let has_tests = |starter: &Starter| starter.files().keys().any(|path| path.starts_with("kvraft/tests"));
     assert!(has_tests(&all) && has_tests(&service) && !has_tests(&first));
 
     let given = text(&service, "raft/README.md");
     assert!(given.contains("with labs 2A to 2E solved") && !given.contains("2A]"), "{given}");
-    assert!(text(&service, "README.md").contains("Begin with [kvraft/README.md](kvraft/README.md):"));
+    assert!(text(&service, "README.md").contains("Start with [kvraft/README.md](kvraft/README.md)."));
 }
 
 #[test]
@@ -156,10 +156,10 @@ fn the_warm_up_is_there_only_with_one_of_its_parts() {
     };
     let [all, first, raft] = ["", "1a", "2a,2b,2c,2d,2e,3a,3b"].map(starter);
     assert_eq!([&all, &first, &raft].map(has_warm_up), [true, true, false]);
-    assert!(text(&all, "README.md").contains("You may skip labs 1A and 1B, and begin with [2A](raft/docs/2a.md)"));
+    assert!(text(&all, "README.md").contains("skip labs 1A and 1B and go straight to [2A](raft/docs/2a.md)"));
     assert!(text(&first, "kvraft/single/src/clerk.rs").contains("1A: not implemented yet"));
     assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
-    assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | not in your course"));
+    assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | Not part of your course"));
 
     // An instructor's file that has never heard of the warm-up hands out neither its skeleton nor its solution.
     let mut sources = sources();
@@ -200,8 +200,11 @@ fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
     assert!(!depends("kvraft", "replica") && !depends("kvraft/single", "versioned."));
     assert!(!own.files().contains_key(Path::new("kvraft/shards/docs/4b.md")));
     let readme = text(&given, "README.md");
-    assert!(readme.contains("You build a sharded store on several groups of Raft, which is given."), "{readme}");
-    assert!(readme.contains("| [kvraft/shards](kvraft/shards/README.md) | yours: labs 4A to 4C |"), "{readme}");
+    assert!(readme.contains("will build a sharded ") && readme.contains("`raft` crate is provided"), "{readme}");
+    assert!(
+        readme.contains("| [kvraft/shards](kvraft/shards/README.md) | **Your code** for labs 4A to 4C. |"),
+        "{readme}"
+    );
 
     // An instructor's file that has never heard of the pieces hands out none.
     let mut sources = sources();
@@ -224,7 +227,7 @@ fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
 
 #[test]
 fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
-    for (parts, warning) in [("4a,4b,4c", None), ("3a,4a", Some("parts of the solution of 3A (in kvraft/replica),"))] {
+    for (parts, warning) in [("4a,4b,4c", None), ("3a,4a", Some("parts of the solution to 3A (in kvraft/replica),"))] {
         let workspace = Workspace::empty();
         let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
         let told = stderr(&output);
@@ -242,7 +245,7 @@ fn marks_are_refused_with_their_line() {
         text.splice(0..0, format!("first\n{mark}\n").into_bytes());
         let error = Starter::new(&sources, &["2a"]).expect_err("it has a mark");
         let begin = format!("{file}, line 2: `{}`", mark.trim());
-        assert!(error.starts_with(&begin) && error.contains("change the files there"), "{error}");
+        assert!(error.starts_with(&begin) && error.contains("`skeleton` folder"), "{error}");
     }
 }
 
@@ -356,7 +359,7 @@ fn a_starter_is_a_repository_of_its_own() {
     // The lock has a package too many if a crate that is left out turns on an optional dependency of a crate that stays.
     succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
-    refuses(&mut workspace.command(), "is not empty; name a folder that does not exist yet");
+    refuses(&mut workspace.command(), "is not empty; choose a new folder");
     assert_eq!(workspace.git(&["status", "--short"]), "");
     refuses(lab_starter(workspace.0.path()).arg(&copy), "this workspace may be a starter itself");
     assert!(!copy.exists());
@@ -368,12 +371,12 @@ fn a_wrong_folder_is_refused() {
     let file = NamedTempFile::new().expect("there is room");
     for (arguments, message) in [
         (&[][..], "<DIR>"),
-        (&["target/inside"], "name a folder outside of it"),
-        (&[&format!("../{name}/target/inside")], "name a folder outside of it"),
+        (&["target/inside"], "choose a folder outside it"),
+        (&[&format!("../{name}/target/inside")], "choose a folder outside it"),
         (&[&file.path().to_string_lossy()], "Not a directory"),
         (&["/proc/nothing/here"], "/proc/nothing"),
-        (&["x", "--parts", "2f"], "there are 1a, 1b, 2a, 2b, "),
-        (&["x", "--parts", "2b"], "name that part too"),
+        (&["x", "--parts", "2f"], "are 1a, 1b, 2a, 2b, "),
+        (&["x", "--parts", "2b"], "include that part too"),
         (&["x", "--add", "4a"], "--update"),
     ] {
         refuses(lab_starter(root()).args(arguments), message);

@@ -87,7 +87,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.git(&["rm", "--force", ".vscode/launch.json"]);
     workspace.commit();
 
-    assert!(succeeds(&mut workspace.update()).contains("has the tests of version"));
+    assert!(succeeds(&mut workspace.update()).contains("files added or replaced"));
 
     theirs.iter().for_each(|(file, text)| assert_eq!(workspace.read(file), *text, "{file}"));
     assert!(workspace.read("raft/Cargo.toml").contains("itertools = \"0.14\" # for windows\n"));
@@ -177,7 +177,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     // The oldest workspaces name no parts, and have all parts of their time.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     workspace.commit();
-    let (add, warning) = (["--add", "4a,4B,4c"], "show parts of the solutions of 3A and 1A");
+    let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 3A and 1A");
     refuses(workspace.update().args(add), warning);
     assert_eq!(workspace.git(&["status", "--short"]), "");
     succeeds(workspace.update().arg("--yes"));
@@ -216,11 +216,11 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
         command
     };
     let raft = with("2a,2b");
-    refuses(&mut adding(&raft, "4a"), "part 4a needs part 2d: name that part too");
+    refuses(&mut adding(&raft, "4a"), "part 4a needs part 2d; include that part too");
     refuses(&mut adding(&raft, "4z"), "has no part `4z`");
-    assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("It has 2C now. Begin with raft/docs/2c.md\n"));
+    assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("Added 2C. Start with raft/docs/2c.md\n"));
 
-    refuses(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft was given solved");
+    refuses(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft came with its solution");
     let warm_up = with("1a");
     refuses(&mut adding(&warm_up, "4a"), "an update never replaces raft/src");
     warm_up.git(&["mv", "raft/src", "raft/mine"]);
@@ -250,9 +250,9 @@ fn changes_that_are_not_committed_stop_an_update() {
 #[test]
 fn only_a_students_workspace_is_updated() {
     let workspace = Workspace::empty();
-    refuses(&mut workspace.update(), "is no workspace of the labs");
+    refuses(&mut workspace.update(), "is not a Raftlab workspace");
     workspace.write("raft/skeleton/src/lib.rs", "");
-    refuses(&mut workspace.update(), "`git pull` brings it up to date");
+    refuses(&mut workspace.update(), "update it with `git pull`");
 }
 
 #[test]
@@ -275,7 +275,7 @@ fn an_update_removes_only_what_the_workspace_was_given() {
     let list = workspace.read(FILE_LIST);
     workspace.write("raft/docs/go.md", "mine");
     for (list, refusal) in [
-        (list.replace("raft/docs/go.md\n", ""), "raft/docs/go.md: this file is yours"),
+        (list.replace("raft/docs/go.md\n", ""), "raft/docs/go.md: the update would overwrite"),
         (list.replace("Version 1", "Version 2"), "use a newer `lab`"),
         (list + "../beside\n", "not a path inside the workspace"),
     ] {
@@ -317,7 +317,7 @@ fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
     workspace.write(".gitattributes", "*.pdf binary\n");
     update();
     assert!(workspace.read(workflow) == "mine" && workspace.has(container));
-    assert!(workspace.read(".gitattributes").ends_with("eol=lf\n*.pdf binary\n"));
+    assert_eq!(workspace.read(".gitattributes"), text(&starter(""), ".gitattributes") + "*.pdf binary\n");
 }
 
 #[test]
@@ -327,4 +327,20 @@ fn the_line_ends_of_windows_are_no_reason_for_an_update() {
         workspace.write(file, &workspace.read(file).replace('\n', "\r\n"));
     }
     assert!(succeeds(&mut workspace.update()).contains("already"));
+}
+
+#[test]
+fn an_update_adds_missing_editor_files_and_keeps_existing_ones() {
+    let workspace = Workspace::new();
+    // An earlier release had no such file, and the student wrote one.
+    workspace.replace(FILE_LIST, "\n.ignore\n", "\n");
+    let files = [".ignore", ".vscode/settings.json"];
+    files.iter().for_each(|file| workspace.write(file, "mine"));
+    workspace.commit();
+    succeeds(&mut workspace.update());
+    assert_eq!(files.map(|file| workspace.read(file)), ["mine"; 2]);
+
+    files.iter().for_each(|file| workspace.remove(file));
+    succeeds(&mut workspace.update());
+    assert_eq!(files.map(|file| workspace.read(file)), files.map(|file| text(&starter(""), file)));
 }
