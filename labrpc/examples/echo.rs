@@ -1,20 +1,18 @@
 //! An example in which a client calls an echo server over an unreliable network.
 //!
-//! The client asks until it is answered; the server sends back what it hears. Three acts, shown by
-//! the notes that the two leave:
+//! The client retries until it gets a reply. The log shows three acts:
 //!
-//! 1. *Lossy*: both links lose, delay and duplicate, and on top of that the network is an
-//!    unreliable one of the classic kind. If a try gets no reply, the client cannot know whether
-//!    the request was lost or the reply.
+//! 1. *Lossy*: both links lose, delay and duplicate messages, and the network is also in unreliable mode. When an
+//!    attempt fails, the client cannot tell whether the request or the reply was lost.
 //! 2. *Cut and heal*: calls fail for as long as the link is down.
-//! 3. *Hold and release*: nothing fails, it only takes longer.
+//! 3. *Hold and release*: calls take longer, but none fails.
 //!
-//! Then the counts of the first act, for this seed, for others, and for this one again: the two
-//! runs are equal, even in their hash.
+//! The program then prints statistics for the first act under several seeds. It runs the first seed twice to show that
+//! both runs are identical, including their hashes.
 //!
-//! Try: `-- --seed N`. `-- --real`, the same on OS threads in real time.
-//! `duplicate: 1.0`: everything runs twice, and no client notices. The cut in
-//! the other direction: then the server hears what fails.
+//! Things to try: pass `-- --seed N`, or `-- --real` to run on OS threads in real time. Set `duplicate: 1.0`, so that
+//! every request runs twice without the client noticing. Cut the return link instead, so that the server receives the
+//! calls that fail.
 
 use std::process::ExitCode;
 
@@ -126,7 +124,7 @@ fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
             }
         }
     }
-    panic!("`{question}` was asked {TRIES_MAX} times in vain");
+    panic!("`{question}` got no reply in {TRIES_MAX} attempts");
 }
 
 /// Statistics of the client's RPC attempts over lossy links: how many it made, how many lost their request or their
@@ -171,7 +169,7 @@ fn main() -> ExitCode {
                 Some(Ok(number)) => seed = number,
                 _ => return usage("--seed needs a whole number below 2^64"),
             },
-            _ => return usage(&format!("`{arg}` is not understood here")),
+            _ => return usage(&format!("unexpected argument `{arg}`")),
         }
     }
 

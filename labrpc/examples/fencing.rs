@@ -1,20 +1,20 @@
 //! An example of fencing tokens, which stop a client from writing after its lease on a lock has expired.
 //!
-//! Clients add 1 to the number of a `store`. A client first gets a lease from a `lock` server, then
-//! reads the number, and writes the sum. Leases run out, so that a crashed client blocks no other.
-//! But a client that checks the clock and is paused before it writes, or that has to repeat a
-//! write, does not know that its lease is over. So each lease has a token, greater than those
-//! before it, and the store refuses a token smaller than one it has seen. With `--careless` it does
-//! not check.
+//! Clients increment a number held by a `store`. A client gets a lease from a `lock` server, reads the number, and
+//! writes the new value. Leases expire so that a crashed client cannot block the others. However, a client may not
+//! notice that its lease has expired if it is paused just before writing, or if it has to retry a write. Each lease
+//! therefore carries an increasing token, and the store rejects any token lower than one it has already seen.
+//! `--careless` turns this check off.
 //!
-//! Meanwhile the network loses a message in ten, servers crash and come back with
-//! their disks, clients crash and are paused. An add is lost when the number is
-//! less than the writes that were executed: the store asserts that it is not.
+//! Meanwhile, the network loses one message in ten, servers crash and restart from their disks, and clients crash and
+//! pause. The store asserts that no increment is lost, meaning that the number equals the count of executed writes.
 //!
-//! Try: `-- --careless`. Then, in the careful version, record the token in `write` and not in
-//! `read`: 5 seeds are red. Let a new lock server grant leases at once: no seed is red, so the
-//! tokens protect, and the wait only avoids refused writes. Do not `save` the token: no seed is red
-//! either, but there are fewer adds. Why?
+//! First try `-- --careless`. Then try these changes to the careful version:
+//!
+//! - Record the token in `write` instead of `read`. Five seeds fail.
+//! - Let a restarted lock server grant leases immediately. No seed fails: the tokens provide safety, and the wait only
+//!   avoids rejected writes.
+//! - Do not `save` the token. Again no seed fails, but fewer increments complete. Why?
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -94,7 +94,7 @@ fn store_service(disk: Disk, careless: bool) -> Service {
             note!("writes", "{number} under lease {token}");
             store.number = number;
             let writes = store.written.len() as u64;
-            assert!(number == writes, "an add is lost: after {writes} writes the number is {number}");
+            assert!(number == writes, "an increment was lost: after {writes} writes the number is {number}");
             save(disk, "store", store);
         }
         Some(())
@@ -170,7 +170,10 @@ fn sweep(careless: bool) -> Option<Outcome<u64>> {
         (0..SEEDS).map(|seed| run(seed, careless)).partition(|run| run.result.is_err());
     let adds: u64 = green.iter().flat_map(|run| &run.result).sum();
     let way = if careless { "careless" } else { "careful" };
-    println!("The {way} store: {} of {SEEDS} seeds lose an add. {adds} adds in the others.", red.len());
+    println!(
+        "The {way} store: {} of {SEEDS} seeds lost an increment. The others completed {adds} increments.",
+        red.len()
+    );
     red.into_iter().next()
 }
 

@@ -1,15 +1,13 @@
 //! An example that prints the events of one RPC over each of five faulty links. Four links lose, delay, duplicate or
 //! hold back the request, and the fifth combines these faults.
 //!
-//! The moments of each call in order, as the record of the run has them: what
-//! the client sees on the left, what the server sees on the right. The link to
-//! the server is the one that loses, delays, duplicates or holds; the way back
-//! is perfect. What is held is released after 10 ms.
+//! Events appear in order, with the client on the left and the server on the right. Only the link to the server is
+//! faulty. A held request is released after 10 ms.
 //!
-//! Try: `-- --seed N`. The link in the other direction. A `reorder` of 1.0, with a
-//! `reorder_delay`. `up = false` after 3 ms, in place of `held = false` after 10.
+//! Things to try: pass `-- --seed N`; make the return link faulty instead; set `reorder` to 1.0 and add a
+//! `reorder_delay`; set `up = false` after 3 ms instead of `held = false` after 10 ms.
 //!
-//! The example `echo` shows a client that retries until it gets a reply.
+//! The `echo` example shows a client that retries until it gets a reply.
 
 use std::process::ExitCode;
 
