@@ -14,16 +14,18 @@ use labsim::time::Duration;
 use mapreduce::Coordinator;
 use testbed::{CodeDefinition, Finding, Group, Testbed};
 
-use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY};
+use crate::codes::{DONE_TOO_EARLY, EXIT_TOO_EARLY, WORKER_FAILS};
 use crate::faults::{PAUSE_MAX, Wake};
 use crate::ledger::{Ledger, SharedLedger, Worker, WorkerState};
 use crate::machine::{FAULTS_END, Machine, exit_fields};
 use crate::network;
 use crate::progress::PATIENCE;
-use crate::scenario::{Goal, Scenario};
+use crate::scenario::{Demand, Goal, Scenario};
 
 /// How long the coordinator goes on answering after `done` has returned true.
 const GRACE: Duration = Duration::from_secs(2);
+/// The same for [`Demand::CleanExit`]. Even a worker that polls slowly hears from the coordinator in this time.
+const LONG_GRACE: Duration = Duration::from_secs(15);
 /// The interval at which `done` is called, and at which the director looks after the workers.
 const TICK: Duration = Duration::from_millis(200);
 /// The longest time for which a request waits for other requests, and for which a thread stalls. The handout states it.
@@ -42,6 +44,7 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
     let mut numbers = 1..;
     scenario.faults.iter_mut().for_each(|fault| fault.number(&mut numbers));
     let goal = scenario.goal;
+    let grace = if scenario.demand == Some(Demand::CleanExit) { LONG_GRACE } else { GRACE };
     let director = Director::start(testbed, scenario);
     // These delays hide a worker that polls without a pause, so some runs omit them.
     if testbed.chance(0.75) {
@@ -53,7 +56,7 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
         return;
     }
 
-    let stop = labsim::elapsed() + GRACE;
+    let stop = labsim::elapsed() + grace;
     director.wait_until(|_| labsim::elapsed() >= stop, |_| unreachable!("the grace is shorter than the patience"));
     let stopped_at = testbed::narrate_as("remark", || "The test stops the coordinator".to_owned(), exit_fields);
     director.coordinator.stop(0);
@@ -193,10 +196,18 @@ fn run_worker(coordinator: labrpc::ClientEnd, machine: &Arc<Machine>, number: us
         }
         Err(error) => {
             let finding = machine.ledger.lock().note_error(number, &error);
+            let finding = finding.or_else(|| check_clean_exit(&machine.ledger.lock(), number));
             finding.into_iter().for_each(testbed::report);
         }
     }
     machine.node.crash();
+}
+
+/// Reports a worker that has just returned an error, if the job is done and the scenario requires `Ok`.
+fn check_clean_exit(ledger: &Ledger, number: usize) -> Option<Finding> {
+    let done_at = ledger.done_at.filter(|_| ledger.scenario.demand == Some(Demand::CleanExit))?;
+    let message = format!("W{number} returned an error instead of `Ok` after the job was done");
+    Some(WORKER_FAILS.finding(message).evidence([done_at, labsim::elapsed()]))
 }
 
 fn judge_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) -> Duration {

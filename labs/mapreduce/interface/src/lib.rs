@@ -1,4 +1,4 @@
-//! What a coordinator and a worker are given: the shared [`Files`], the user's [`Job`], and a format for pairs.
+//! The interfaces provided to the coordinator and the workers: the shared [`Files`], the user's [`Job`], and a format for pairs.
 //!
 //! The tests implement both traits in a simulation, and the program `wordcount` implements them with a real folder.
 //!
@@ -25,14 +25,14 @@ pub trait Job: Send + Sync {
 }
 
 /// One folder that the coordinator and all workers share, as they share GFS in the paper. It has no subfolders, so a
-/// name must not contain a slash. What is written survives every crash. The methods may be called under a lock.
+/// name must not contain a slash. Written data survives every crash. The methods may be called under a lock.
 ///
 /// # Errors
 ///
 /// `read`, `rename` and `remove` return [`io::ErrorKind::NotFound`] if the file is missing. A real folder may fail in
-/// further ways.
+/// other ways too.
 pub trait Files: Send + Sync {
-    /// Creates an empty file. If the file exists, this empties it.
+    /// Creates an empty file. If the file exists, it is truncated.
     #[track_caller]
     fn create(&self, name: &str) -> io::Result<()>;
 
@@ -55,7 +55,7 @@ pub trait Files: Send + Sync {
         String::from_utf8(self.read(name)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
     }
 
-    /// Gives a file another name. If a file with that name exists, it is replaced atomically.
+    /// Renames a file. If the destination exists, it is replaced atomically.
     #[track_caller]
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
@@ -63,7 +63,7 @@ pub trait Files: Send + Sync {
     #[track_caller]
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Returns the names of all files, sorted. The inputs are among them.
+    /// Returns the names of all files, sorted. The list includes the inputs.
     #[track_caller]
     fn list(&self) -> io::Result<Vec<String>>;
 }
@@ -84,10 +84,10 @@ pub fn output_name(reduce: usize) -> String {
 #[doc(hidden)]
 pub fn check_name(name: &str) -> io::Result<()> {
     if name.len() > 255 {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name of a file may have at most 255 bytes"));
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "a file name cannot be longer than 255 bytes"));
     }
     if ["", ".", ".."].contains(&name) || name.contains(['/', '\\', '\0']) {
-        let message = format!("{name:?} is no name for a file: the shared folder has no subfolders");
+        let message = format!("{name:?} is not a valid file name: the shared folder has no subfolders");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! The format of the outputs, which also suits intermediate files.
 //!
-//! Each pair is one line: the key, a tab, and the value. A backslash, a tab and a line break inside of a key or a value
+//! Each pair is one line: the key, a tab, and the value. A backslash, a tab and a line break inside a key or a value
 //! are written as `\\`, `\t` and `\n`. So two encoded lists can be appended to each other.
 
 use std::io;
@@ -24,14 +24,14 @@ pub fn encode(pairs: &[Pair]) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// Returns [`io::ErrorKind::InvalidData`] if a line is cut off or is no pair. A file that is cut off between two lines
+/// Returns [`io::ErrorKind::InvalidData`] if a line is cut off or is not a pair. A file that is cut off between two lines
 /// looks like a whole file.
 pub fn decode(bytes: &[u8]) -> io::Result<Vec<Pair>> {
     let mut pairs = Vec::new();
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
         let error = |flaw| io::Error::new(io::ErrorKind::InvalidData, format!("line {} {flaw}", pairs.len() + 1));
         let line = line.strip_suffix(b"\n").ok_or_else(|| error("is cut off"))?;
-        let pair = decode_line(line).ok_or_else(|| error("is no pair that `encode` has written"))?;
+        let pair = decode_line(line).ok_or_else(|| error("is not in the format that `encode` writes"))?;
         pairs.push(pair);
     }
     Ok(pairs)

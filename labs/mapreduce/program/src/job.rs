@@ -23,14 +23,14 @@ const STANDSTILL_MAX: Duration = Duration::from_secs(120);
 const GRACE: Duration = Duration::from_secs(2);
 /// The most reduce tasks. The number of intermediate files is the product of the numbers of both kinds of tasks.
 const REDUCES_MAX: usize = 64;
-const ADVICE: &str = "`cargo lab run mr` tests your code";
+const ADVICE: &str = "test your code with `cargo lab run mr`";
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
     /// The text files, in UTF-8
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
-    /// How many workers to start; with 0 you start the workers yourself
+    /// How many workers to start; use 0 to start the workers yourself
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(..=64))]
     workers: u8,
     /// Kill the first worker in the middle of its first task
@@ -40,7 +40,7 @@ pub(crate) struct Options {
 
 /// Runs the job on another thread, so that a signal removes the job's folder whatever that thread waits for.
 pub(crate) fn run(options: Options) -> Result<ExitCode> {
-    ensure!(options.workers > 0 || !options.kill, "--kill needs a worker; leave out `--workers 0`");
+    ensure!(options.workers > 0 || !options.kill, "--kill needs a worker; remove `--workers 0`");
     let signals = Arc::new(Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?);
     let folder = tempfile::Builder::new().prefix("wordcount-").tempdir();
     let folder = folder.context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
@@ -60,7 +60,7 @@ pub(crate) fn run(options: Options) -> Result<ExitCode> {
         let _ = std::fs::rename(&shared, folder.path().join("abandoned"));
         return Ok(code.into());
     }
-    job.join().map_err(|_| anyhow!("the coordinator has panicked; {ADVICE}"))?.map(|()| ExitCode::SUCCESS)
+    job.join().map_err(|_| anyhow!("the coordinator panicked; {ADVICE}"))?.map(|()| ExitCode::SUCCESS)
 }
 
 fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()> {
@@ -102,7 +102,7 @@ fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path
     // The polls are added up, so that the time in which this process is suspended does not count.
     let mut standstill = Duration::ZERO;
     loop {
-        ensure!(signals.exit_code().is_none(), "the job is interrupted");
+        ensure!(signals.exit_code().is_none(), "the job was interrupted");
         workers.tend()?;
         if coordinator.done() {
             return Ok(());
@@ -113,7 +113,7 @@ fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path
             standstill = Duration::ZERO;
         }
         standstill += POLL;
-        ensure!(standstill < STANDSTILL_MAX, "no file has changed for two minutes, and `done` is false");
+        ensure!(standstill < STANDSTILL_MAX, "no file has changed for two minutes, but `done` still returns false");
         thread::sleep(POLL);
     }
 }

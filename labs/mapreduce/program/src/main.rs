@@ -28,12 +28,12 @@ use std::process::ExitCode;
 use clap::Parser;
 use workspace_features as _;
 
-/// Count the words of text files with the MapReduce of this workspace
+/// Count the words in text files using this workspace's MapReduce
 #[derive(Parser)]
 enum Command {
-    /// Run a whole job with workers of its own, and print each word with its count
+    /// Start a coordinator and its workers, then print each word with its count
     Coordinator(job::Options),
-    /// Run one more worker for a coordinator on this machine
+    /// Start an additional worker for a coordinator on this machine
     Worker(workers::Options),
 }
 

@@ -15,7 +15,7 @@ use crate::word_count::{is_space, words};
 const SPLIT_BYTES: usize = 2 << 20;
 const WORD_BYTES_MAX: usize = 1 << 20;
 const TOTAL_BYTES_MAX: u64 = 4 << 30;
-const TOO_LARGE: &str = "the inputs have more than 4 GiB; count them in several jobs";
+const TOO_LARGE: &str = "the inputs exceed 4 GiB; divide them among several jobs";
 
 /// The inputs of the map tasks. There is at least one split.
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
     let mut known_bytes = 0;
     for path in paths {
         let metadata = fs::metadata(path).map_err(|error| unreadable(path, error))?;
-        ensure!(!metadata.is_dir(), "{} is a folder; name the files in it", path.display());
+        ensure!(!metadata.is_dir(), "{} is a folder; pass the files inside it instead", path.display());
         known_bytes += metadata.len();
         ensure!(known_bytes <= TOTAL_BYTES_MAX, TOO_LARGE);
     }
@@ -45,7 +45,8 @@ pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
             if split.len() >= SPLIT_BYTES {
                 splits.add(&std::mem::take(&mut split), files)?;
             }
-            split.push_str(piece);
+            // A file that was concatenated from others has their byte order marks in the middle.
+            split.extend(piece.split('\u{feff}'));
             Ok(())
         };
         read_pieces(file, SPLIT_BYTES / 32, take_piece).with_context(|| path.display().to_string())?;
@@ -58,7 +59,7 @@ pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
 fn unreadable(path: &Path, error: io::Error) -> anyhow::Error {
     let advice = match error.kind() {
         io::ErrorKind::PermissionDenied => "check its permissions",
-        _ if path == Path::new("-") => "the standard input has the name /dev/stdin",
+        _ if path == Path::new("-") => "use /dev/stdin to read standard input",
         _ => "check the path",
     };
     anyhow!("cannot read {}: {error}; {advice}", path.display())
@@ -67,7 +68,9 @@ fn unreadable(path: &Path, error: io::Error) -> anyhow::Error {
 impl Splits {
     fn add(&mut self, text: &str, files: &dyn Files) -> Result<()> {
         let name = format!("in-{}", self.names.len());
-        files.append(&name, text.as_bytes()).context("cannot write a split; set TMPDIR to a folder with room")?;
+        files
+            .append(&name, text.as_bytes())
+            .context("cannot write a split; set TMPDIR to a folder with enough free space")?;
         self.names.push(name);
         self.words += words(text).count() as u64;
         Ok(())
@@ -88,11 +91,14 @@ fn read_pieces(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&
         let is_at_end = reader.by_ref().take(block_bytes as u64).read_to_end(&mut rest)? == 0;
         let line_of = |offset: usize| line + rest[..offset].iter().filter(|byte| **byte == b'\n').count();
         if let Some(offset) = rest.iter().position(|byte| *byte == 0) {
-            bail!("line {} has a zero byte, as binary files and UTF-16 do; give text in UTF-8", line_of(offset));
+            bail!("line {} contains a NUL byte; the input must be UTF-8 text, not binary or UTF-16", line_of(offset));
         }
         let is_gap = |byte: &u8| is_space(char::from(*byte));
         let first_word_bytes = rest.iter().position(is_gap).unwrap_or(rest.len());
-        ensure!(first_word_bytes <= WORD_BYTES_MAX, "line {line} has a word of more than 1 MiB; give text with spaces");
+        ensure!(
+            first_word_bytes <= WORD_BYTES_MAX,
+            "line {line} contains a word longer than 1 MiB; split it with spaces"
+        );
         let end = if is_at_end { rest.len() } else { rest.iter().rposition(is_gap).map_or(0, |gap| gap + 1) };
         let piece = str::from_utf8(&rest[..end]).map_err(|error| {
             let line = line_of(error.valid_up_to());

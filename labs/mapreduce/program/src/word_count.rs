@@ -31,7 +31,7 @@ impl Job for WordCount {
         let parse = |value: &String| {
             value
                 .parse::<u64>()
-                .unwrap_or_else(|_| panic!("reduce gets {value:?} for {key:?}, and map returns numbers"))
+                .unwrap_or_else(|_| panic!("reduce received {value:?} for {key:?}, but map only emits numbers"))
         };
         values.iter().map(parse).sum::<u64>().to_string()
     }
@@ -46,15 +46,15 @@ pub(crate) fn read_counts(files: &dyn Files, reduces: usize, words: u64) -> Resu
             other => other?,
         };
         for (word, count) in decode(&bytes).with_context(|| name.clone())? {
-            counts.push((word, count.parse().with_context(|| format!("{name} has the count {count:?}"))?));
+            counts.push((word, count.parse().with_context(|| format!("{name} contains the invalid count {count:?}"))?));
         }
     }
     counts.sort();
     if let Some(pair) = counts.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-        bail!("the word {:?} has two counts", pair[0].0);
+        bail!("the word {:?} appears twice", pair[0].0);
     }
     let sum = counts.iter().map(|(_, count)| *count).fold(0, u64::saturating_add);
-    ensure!(sum == words, "the counts add up to {sum}, and the inputs have {words} words");
+    ensure!(sum == words, "the counts add up to {sum}, but the inputs contain {words} words");
     Ok(counts)
 }
 
@@ -66,10 +66,10 @@ mod tests {
     #[test]
     fn wrong_outputs_are_refused() {
         for (output, reason) in [
-            ("a\t1\na\t2\n", "\"a\" has two counts"),
-            ("a\t2\n", "add up to 2, and the inputs have 3"),
+            ("a\t1\na\t2\n", "\"a\" appears twice"),
+            ("a\t2\n", "add up to 2, but the inputs contain 3"),
             ("a\t3", "out-1: line 1 is cut off"),
-            ("a\tmany\n", "out-1 has the count \"many\""),
+            ("a\tmany\n", "out-1 contains the invalid count \"many\""),
         ] {
             let folder = tempfile::tempdir().unwrap();
             let files = Folder(folder.path().to_owned());

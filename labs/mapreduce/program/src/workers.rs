@@ -35,7 +35,7 @@ pub(crate) struct Options {
 /// Runs one worker in this process.
 pub(crate) fn run(options: &Options) -> Result<()> {
     let folder = &options.folder;
-    ensure!(folder.is_dir(), "{} is no folder; use the command that the coordinator has printed", folder.display());
+    ensure!(folder.is_dir(), "{} is not a folder; use the command that the coordinator printed", folder.display());
     if options.child {
         thread::spawn(|| {
             let _ = io::copy(&mut io::stdin(), &mut io::sink());
@@ -92,7 +92,7 @@ impl Workers {
         if let Some(victim) = self.victim.take_if(|victim| victim.is_finished())
             && victim.join().unwrap_or_default()
         {
-            log!("killing worker {} inside of map", self.running[0].id());
+            log!("killing worker {} during map", self.running[0].id());
             self.running[0].kill()?;
         }
         if self.victim.is_some() {
@@ -102,12 +102,12 @@ impl Workers {
             let Some(status) = self.running[index].try_wait()? else { continue };
             let id = self.running.remove(index).id();
             if !status.success() {
-                log!("worker {id} has ended ({status})");
+                log!("worker {id} exited ({status})");
                 self.failures += 1;
                 self.missing += 1;
             }
         }
-        ensure!(self.failures <= REPLACEMENTS_MAX, "{} workers have failed, as the lines above say", self.failures);
+        ensure!(self.failures <= REPLACEMENTS_MAX, "{} workers failed; see the errors above", self.failures);
         while self.missing > 0 {
             self.start(false)?;
         }
@@ -121,7 +121,7 @@ impl Workers {
         // What a student's worker prints must not get among the counts.
         command.stdin(Stdio::piped()).stdout(if is_victim { Stdio::piped() } else { io::stderr().into() });
         let child = command.spawn().context("cannot start a worker")?;
-        log!("worker {} has started", child.id());
+        log!("worker {} started", child.id());
         self.missing -= 1;
         self.running.push(child);
         Ok(self.running.last_mut().expect("a worker was just added"))

@@ -27,18 +27,20 @@ fn three_workers_give_the_sequential_counts() {
 #[ignore = "waits for a real timeout of 10 s"]
 fn three_workers_give_the_sequential_counts_although_a_worker_is_killed() {
     let log = count_words(&["--kill"]);
-    assert!(log.contains("has ended"), "{log}");
+    assert!(log.contains("exited"), "{log}");
 }
 
 /// Runs a job with these flags, checks its counts, and returns its log.
 fn count_words(flags: &[&str]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let long = String::from_iter((0..400_000_u64).map(|number| format!("wörd\\{}\r\n", number * number % 9973)));
-    let texts = [("a book", "\u{feff}first last"), ("empty", ""), ("long", &long)];
-    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    let texts = [("a book", "\u{feff}first last\n\u{feff}first la\u{feff}st \u{feff}"), ("empty", ""), ("long", &long)];
+    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for (name, text) in texts {
         fs::write(folder.path().join(name), text).unwrap();
-        text.trim_start_matches('\u{feff}').split_whitespace().for_each(|word| *counts.entry(word).or_default() += 1);
+        for word in text.replace('\u{feff}', "").split_whitespace() {
+            *counts.entry(word.to_owned()).or_default() += 1;
+        }
     }
 
     let output = coordinator(folder.path()).args(flags).args(texts.map(|(name, _)| name)).output().unwrap();
@@ -79,8 +81,8 @@ fn a_bad_input_is_refused_with_its_name_before_a_worker_starts() {
         ("tmp", "tmp is a folder"),
         ("latin", "latin: line 2 is not UTF-8; convert"),
         ("wide", "wide: it is UTF-16; convert"),
-        ("binary", "binary: line 1 has a zero byte"),
-        ("endless", "endless: line 1 has a word of more than 1 MiB"),
+        ("binary", "binary: line 1 contains a NUL byte"),
+        ("endless", "endless: line 1 contains a word longer than 1 MiB"),
     ] {
         let output = coordinator(folder.path()).args(["good", name]).output().unwrap();
         let log = String::from_utf8_lossy(&output.stderr);

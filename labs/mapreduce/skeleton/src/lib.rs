@@ -1,14 +1,14 @@
-//! MapReduce, which you write in lab MR. Begin with `README.md` beside this folder.
+//! MapReduce, which you write in lab MR. Start with the lab's `README.md`.
 //!
-//! | file | is |
+//! | File | Contents |
 //! |---|---|
 //! | `message.rs` | the requests and replies, which you design |
-//! | `coordinator.rs` | the coordinator, which hands out tasks |
+//! | `coordinator.rs` | the coordinator, which assigns tasks |
 //! | `worker.rs` | the worker, which runs them |
 //!
-//! The shared files, the job and the format of pairs are given, in `labs/mapreduce/interface/src/lib.rs`.
+//! The shared files, the job and the encoding of pairs are provided in `labs/mapreduce/interface/src/lib.rs`.
 
-#![allow(dead_code, unused_imports, unused_variables)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code, unused_imports, unused_variables)] // Remove this line once you have implemented the stubs.
 
 mod coordinator;
 mod message;

@@ -1,4 +1,4 @@
-//! The worker. Each worker has a machine of its own, so it shares no memory with other workers or with the coordinator.
+//! The worker. Each worker runs on its own machine and shares no memory with other workers or with the coordinator.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use crate::message::{AskArgs, AskReply};
 ///
 /// # Errors
 ///
-/// If the worker cannot go on. It then counts as crashed, and another worker takes its place.
+/// If the worker cannot continue. It then counts as crashed, and another worker takes its place.
 pub fn worker(coordinator: ClientEnd, files: Arc<dyn Files>, job: Arc<dyn Job>) -> WorkerResult {
     panic!("MR: not implemented yet: labs/mapreduce/docs/mr.md")
 }
 
-/// Sends one request to the coordinator's method "Ask", and waits for the reply. The two types are those of the handler's
+/// Sends one request to the coordinator's method "Ask" and waits for the reply. The two types match the handler's
 /// argument and result. An error means that the request or its reply was lost, or that the coordinator is gone.
 fn send_ask(coordinator: &ClientEnd) -> Result<AskReply, CallError> {
     coordinator.call::<AskArgs, AskReply>("Ask", &AskArgs {})

@@ -1,0 +1,33 @@
+//! Tests what a student sees on reaching task 5 of the MapReduce handout.
+
+use tests::harness::Lab;
+use tests::run::{Job, Mode, Run};
+use tests::suites::{LabTest, handout_steps};
+use tests::watch::Strictness;
+
+/// The indexes of two variants of the reference solution's `Assignment`.
+const WAIT: u32 = 2;
+const EXIT: u32 = 3;
+
+fn step() -> LabTest {
+    handout_steps().find(|step| step.test.name == "step_exits_mr").unwrap().test
+}
+
+/// Runs the step with a coordinator that never dismisses its workers, as at the end of task 4.
+fn without_exit_reply(lab: &Lab) {
+    lab.network().add_fault(|arrival| {
+        if arrival.is_reply && arrival.bytes() == labrpc::encode(&EXIT) {
+            *arrival.bytes_mut() = labrpc::encode(&WAIT);
+        }
+    });
+    (step().body)(lab);
+}
+
+#[test]
+fn task_5_begins_with_a_finding_about_the_workers_result() {
+    let test = Box::leak(Box::new(LabTest { body: without_exit_reply, ..step() }));
+    let run = Run::once(Job { test, seed: 0 }, Mode::Simulated, Strictness::Strict);
+    let violation = run.result.broken.expect("the step fails until task 5 is done");
+    assert_eq!(violation.rule, Some("JobEnds"));
+    assert!(violation.message.contains("instead of `Ok`"), "{}", violation.message);
+}
