@@ -12,6 +12,7 @@ mod command;
 mod file_list;
 mod generate;
 mod git;
+mod lab_registration;
 mod manifest_merge;
 mod manifest_names;
 mod manifest_trimming;
@@ -29,6 +30,7 @@ pub use course_config::workspace_around;
 
 pub use self::command::StarterArguments;
 pub use self::generate::Starter;
+pub use self::lab_registration::add_lab;
 pub use self::optional_crates::SolutionPiece;
 pub use self::package::Package;
 pub use self::package_command::PackageArguments;

@@ -1,5 +1,5 @@
-//! The `lab` command plus the maintainers' subcommands `book`, `bugs`, `generate`, `habits`, `mutants`, `package` and
-//! `starter`. `cargo lab bugs` starts it.
+//! The `lab` command plus the maintainers' subcommands `book`, `bugs`, `generate`, `habits`, `mutants`, `new`,
+//! `package` and `starter`. `cargo lab bugs` starts it.
 //!
 //! Boundary: arguments in, an exit code out.
 
@@ -7,6 +7,7 @@ mod book_command;
 mod bugs_command;
 mod habits_command;
 mod mutants_command;
+mod new_command;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -20,6 +21,7 @@ use self::book_command::Book;
 use self::bugs_command::Bugs;
 use self::habits_command::Habits;
 use self::mutants_command::Mutants;
+use self::new_command::New;
 
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab")]
@@ -32,11 +34,13 @@ struct Arguments {
 enum Verb {
     Book(Book),
     Bugs(Bugs),
-    /// Write the files that follow from the manifests of the labs: the lists of labs, parts and tests, and the copies of
-    /// given files
+    /// Regenerate files from the lab manifests
+    ///
+    /// Updates the lists of labs, parts and tests, and copies provided files into the skeletons.
     Generate,
     Habits(Habits),
     Mutants(Mutants),
+    New(New),
     Package(PackageArguments),
     Starter(StarterArguments),
 }
@@ -52,6 +56,7 @@ fn main() -> ExitCode {
         Verb::Generate => cli::finish(generate()),
         Verb::Habits(habits) => cli::finish(habits.execute()),
         Verb::Mutants(mutants) => cli::finish(mutants.execute()),
+        Verb::New(new) => cli::finish(new.execute()),
         Verb::Package(package) => hand_out(|sources, root| package.execute(sources, Some(root))),
         Verb::Starter(starter) => hand_out(|sources, root| starter.execute(sources, Some(root))),
     }
@@ -73,10 +78,7 @@ fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCo
         let sources = Sources::read(&root)?;
         // The lists in `tests` are written anew for each starter.
         for copy in starter::outdated_files(&root)?.keys().filter(|path| !path.starts_with("tests")) {
-            eprintln!(
-                "warning: students get {}, which differs from its original; run `cargo lab generate`",
-                copy.display()
-            );
+            eprintln!("warning: students will get an outdated copy of {}; run `cargo lab generate`", copy.display());
         }
         write(&sources, &root)?;
         Ok(ExitCode::SUCCESS)

@@ -19,7 +19,7 @@ fn text(path: impl Into<PathBuf>) -> String {
 }
 
 /// Returns each code block of `page` that follows a comment `<!-- mark: ARGUMENT -->`, paired with that argument.
-fn blocks<'a>(page: &'a str, mark: &str) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn blocks<'a>(page: &'a str, mark: &str) -> Vec<(&'a str, &'a str)> {
     let begin = format!("<!-- {mark}: ");
     let block = |part: &'a str| {
         let (says, rest) = part.split_once(" -->\n```").expect("a block follows the mark");
@@ -38,24 +38,10 @@ fn the_code_of_the_page_is_compiled_and_run() {
         assert!(source.contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
     }
     let rust = page.matches("```rust\n").count();
-    assert_eq!((shown.len(), rust), (4, 4), "a block of code has no mark, or a mark was lost");
-    for (file, block) in [shown[0], shown[3]] {
-        assert_eq!(
-            format!("{block}\n"),
-            text(Path::new("tools/audit/tests/project").join(file)),
-            "it is saved as it stands"
-        );
-    }
-}
-
-#[test]
-fn the_page_for_authors_quotes_the_smallest_lab() {
-    let page = text("docs/write-a-lab.md");
-    let shown = blocks(&page, "is");
-    for (file, block) in &shown {
-        assert!(text(Path::new("..").join(file)).contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
-    }
-    assert!(shown.len() >= 6, "a mark was lost");
+    assert_eq!((shown.len(), rust), (3, 3), "a block of code has no mark, or a mark was lost");
+    let (file, block) = shown[0];
+    let source = text(Path::new("tools/audit/tests/project").join(file));
+    assert_eq!(format!("{block}\n"), source, "it is saved as it stands");
 }
 
 #[test]
