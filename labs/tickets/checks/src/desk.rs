@@ -53,7 +53,7 @@ fn check_reply(handed_out: &mut BTreeMap<Ticket, Duration>, message: &ObservedMe
     let ticket: Ticket = *message.value.downcast_ref().filter(|_| Leg::leaving(message) == Some(Leg::Reply))?;
     let now = testbed::narrate(|| format!("S0 hands out ticket {ticket} to {}", message.caller.name()));
     let first = handed_out.insert(ticket, now)?;
-    Some(STALE_TICKET.finding(format!("S0 hands out ticket {ticket} for the second time")).evidence([first, now]))
+    Some(STALE_TICKET.finding(format!("S0 handed out ticket {ticket} twice")).evidence([first, now]))
 }
 
 /// A model of a correct server. It may skip tickets, since replies get lost.

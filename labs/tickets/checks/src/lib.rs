@@ -15,17 +15,18 @@ const PART: Part = Part::named("tk");
 
 const STALE_TICKET: CodeDefinition =
     CodeDefinition::safety("stale-ticket", "RisingTickets", "Two clients may get the same ticket.");
-const TAKE_STUCK: CodeDefinition = CodeDefinition::failure("take-stuck", "Served", "The test's goal is missed.");
+const TAKE_STUCK: CodeDefinition = CodeDefinition::failure("take-stuck", "Served", "A client may wait forever.");
 
 const TESTS: &[LabTest] = &[
-    lab_test!(PART, lossy_tk).shows("clients get their tickets although messages are lost"),
+    lab_test!(PART, lossy_tk).shows("clients get their tickets even when messages are lost"),
     lab_test!(PART, crashes_tk).shows("no ticket is handed out again after a crash"),
 ];
 
-const STEPS: &[HandoutStep] = &[lab_step!(PART, task 1, step_first_tk).shows("a client gets rising tickets").hints(&[
-    "`Service::new().method(TAKE, handler)` offers a method. The handler is a closure that takes `()`.",
-    "Keep the last ticket in a `labsim::sync::Mutex` that the closure owns. `take` calls `server.call(TAKE, &())`.",
-])];
+const STEPS: &[HandoutStep] =
+    &[lab_step!(PART, task 1, step_first_tk).shows("a client gets increasing tickets").hints(&[
+        "`Service::new().method(TAKE, handler)` registers a method. The handler is a closure that takes `()`.",
+        "Keep the last ticket in a `labsim::sync::Mutex` that the closure owns. `take` calls `server.call(TAKE, &())`.",
+    ])];
 
 register_lab! {
     tests: [TESTS],

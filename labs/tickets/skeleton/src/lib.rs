@@ -1,7 +1,7 @@
-//! A server that hands out numbered tickets, and a clerk that fetches them. You write both; begin with `README.md` beside
-//! this folder.
+//! A server that hands out numbered tickets, and a clerk that fetches them. You write both; start with the lab's
+//! `README.md`.
 
-#![allow(unused_variables)] // The stubs use none of their arguments. Take this out when they do.
+#![allow(unused_variables)] // Remove this line once you have implemented the stubs.
 
 mod interface;
 
@@ -10,7 +10,7 @@ use labsim::disk::Disk;
 
 pub use self::interface::{TAKE, Ticket};
 
-/// Starts a server from its disk, and returns its methods. The tests call this function again after each crash.
+/// Starts a server from its disk and returns its methods. The tests call this function again after each crash.
 pub fn server(disk: Disk) -> Service {
     panic!("TK: not implemented yet: labs/tickets/docs/tk.md")
 }

@@ -46,7 +46,7 @@ pub fn forward(package: &str) -> ExitCode {
         });
     if code == ExitCode::SUCCESS && package == LABS && request.is_listed_as_ignored(&tests) {
         eprintln!(
-            "note: the results above count. Their part is not finished, so cargo now lists these tests as ignored\n"
+            "note: the results above are valid. Cargo also lists these tests as ignored because the part is unfinished\n"
         );
     }
     code

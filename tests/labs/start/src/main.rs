@@ -7,10 +7,10 @@
 use std::process::ExitCode;
 
 const WELCOME: &str = "\
-Your code compiles. It is a library, which the tests of the labs run:
+Your code compiles. It is a library, so you run it through the lab tests:
 
-  cargo lab watch     shows your next task, and after each save what is still wrong
-  cargo lab run       runs the graded tests, and prints your points
+  cargo lab watch     shows your next task and checks your code whenever you save
+  cargo lab run       runs the graded tests and prints your points
   cargo lab --help    lists all commands
 ";
 

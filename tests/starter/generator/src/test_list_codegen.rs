@@ -61,7 +61,7 @@ fn test_function(name: &str, part: &Part) -> String {
             own.to_uppercase(),
             other.to_uppercase()
         ),
-        None => format!("unwritten = {own:?}, ignore = \"not written yet; `cargo test {own}` runs it\""),
+        None => format!("unwritten = {own:?}, ignore = \"not implemented yet; `cargo test {own}` runs it\""),
     };
     format!(
         "\n#[test]\n#[cfg(has_part = {own:?})]\n#[cfg_attr({ignore})]\nfn {name}() {{\n    cargo_test({name:?});\n}}\n"
@@ -111,7 +111,7 @@ pub fn outdated_files(root: &Path) -> Result<Files, String> {
     for lab in &course.labs {
         if let Some(Part { name, page, .. }) = lab.parts.iter().find(|part| !root.join(&part.page).is_file()) {
             return Err(format!(
-                "{page} is not there; add it, or correct `page` of part {name} in {}/{LAB_FILE}",
+                "{page} does not exist; create it, or correct `page` of part {name} in {}/{LAB_FILE}",
                 lab.folder
             ));
         }

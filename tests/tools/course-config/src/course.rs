@@ -159,7 +159,7 @@ fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, S
     let mut dropped = Vec::new();
     for change in overrides {
         let Some(part) = parts.iter_mut().find(|part| part.name == change.name) else {
-            return Err(format!("no {LAB_FILE} has a part `{}`; there are {all}", change.name));
+            return Err(format!("no {LAB_FILE} has a part `{}`; the parts are {all}", change.name));
         };
         if change.dropped {
             dropped.push(change.name.clone());
@@ -183,7 +183,7 @@ fn check_labs_differ(labs: &[Lab]) -> Result<(), String> {
             let part = lab.parts.iter().find(|part| earlier.part(&part.name).is_some());
             let shared = match part {
                 Some(part) => format!("have a part `{}`", part.name),
-                None if lab.name() == earlier.name() => format!("are of a lab `{}`", lab.name()),
+                None if lab.name() == earlier.name() => format!("define a lab named `{}`", lab.name()),
                 None if lab.linked == earlier.linked => format!("link the package `{}`", lab.linked),
                 None => continue,
             };
@@ -242,9 +242,7 @@ impl Course {
         let file = TomlFile::parse(bytes.unwrap_or_default())?;
         let version = file.version()?;
         if let Some(version) = version.filter(|version| !(1..=VERSION).contains(version)) {
-            return Err(format!(
-                "it has version {version}, and these tests read versions up to {VERSION}; update them"
-            ));
+            return Err(format!("unsupported version {version} (expected 1 to {VERSION}); update Raftlab"));
         }
         // A file without a version may have foreign tables beside `[points]`.
         let is_strict = version.is_some() || file.keys().all(|key| key != "points");
@@ -293,8 +291,8 @@ impl Course {
         let names: Vec<String> = names.iter().map(|name| name.as_ref().to_lowercase()).collect();
         let all = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(", ");
         match names.iter().find(|name| self.part(name).is_none()) {
-            Some(name) => Err(format!("{COURSE_FILE} has no part `{name}`; there are {all}")),
-            None if names.is_empty() => Err(format!("name at least one part; there are {all}")),
+            Some(name) => Err(format!("{COURSE_FILE} has no part `{name}`; the parts are {all}")),
+            None if names.is_empty() => Err(format!("name at least one part; the parts are {all}")),
             None => Ok(self.parts.iter().filter(|part| names.contains(&part.name)).collect()),
         }
     }
@@ -309,7 +307,7 @@ impl Course {
             ("violations_percent", self.weights.violations_percent),
         ];
         if let Some((key, _)) = weights.iter().find(|(_, percent)| !(0.0..=100.0).contains(percent)) {
-            return Err(format!("`{key}` has to be a number from 0 to 100"));
+            return Err(format!("`{key}` must be a number from 0 to 100"));
         }
         let paths = self.starter.copied.iter().chain(&self.starter.left_out);
         crate::check_paths(paths.chain(self.parts.iter().map(|part| &part.package)))?;
@@ -324,7 +322,7 @@ impl Course {
             if let Some(needed) = needs.iter().find(|needed| !is_earlier(needed)) {
                 let file = self.file_with(name, |own| own.needs.contains(needed));
                 return Err(format!(
-                    "part {name} needs `{needed}`, which is not a part above it; correct `needs` in {file}"
+                    "part {name} needs `{needed}`, which is not an earlier part; correct `needs` in {file}"
                 ));
             }
         }
@@ -422,7 +420,7 @@ mod tests {
             ("[points", "line 1"),
             ("[point]", "unknown key `point`"),
             ("version = 1\n[points]\n[seed]", "unknown key `seed`"),
-            ("version = 3\npart = 1", "it has version 3"),
+            ("version = 3\npart = 1", "unsupported version 3"),
             ("version = 2\n[[part]]\nname = '9z'", "no lab.toml has a part `9z`"),
             ("[points]\nwarning = 2", "unknown field `warning`"),
             ("[points]\nwarning_percent = \"2\"", "line 2"),
@@ -435,7 +433,7 @@ mod tests {
             (&PART.replace('4', "1.5"), "line 6"),
             (&PART.replace('4', "-1"), "line 6"),
             (&PART.repeat(2), "two parts are called `2a`"),
-            (&format!("{PART}needs = [\"2a\"]"), "not a part above it"),
+            (&format!("{PART}needs = [\"2a\"]"), "not an earlier part"),
             ("[\0p\0]\0", "save it as UTF-8"),
         ] {
             let error = parse(text).unwrap_err();

@@ -31,7 +31,7 @@ impl HandInRules {
 
     fn advice(&self, path: &str, name: &str) -> String {
         format!(
-            "{path}: the grader does not have the crate `{name}`; do without it, or move it to [dev-dependencies] if \
+            "{path}: the grader does not have the crate `{name}`; remove it, or move it to [dev-dependencies] if \
              only your tests use it. Besides the starter's crates, you may use: {}",
             self.dependencies.join(", ")
         )

@@ -106,8 +106,8 @@ impl Lab {
         let file = TomlFile::parse(bytes)?;
         match file.version()? {
             Some(VERSION) => {}
-            Some(other) => return Err(format!("it has version {other}, and these tests read {VERSION}; update them")),
-            None => return Err(format!("it has no version; begin it with `version = {VERSION}`")),
+            Some(other) => return Err(format!("unsupported version {other} (expected {VERSION}); update Raftlab")),
+            None => return Err(format!("the file has no version; begin it with `version = {VERSION}`")),
         }
         let lab = Self { folder: folder.to_owned(), ..file.get()? };
         lab.check().map(|()| lab)
@@ -140,16 +140,16 @@ impl Lab {
                 return Err(format!("`{key}` of part {name} names `{test}`, which is not one of its tests"));
             }
             if !is_word(name, "") {
-                return Err(format!("`{name}` is no name for a part; use the letters a to z, and digits"));
+                return Err(format!("`{name}` is not a valid part name; use only lowercase letters and digits"));
             }
             // `cargo test NAME` finds the tests of a part by their names alone.
             for test in tests.keys().chain(steps) {
                 let is_function = is_word(test, "_") && !test.starts_with(|char: char| char.is_ascii_digit());
                 if !is_function || !test.ends_with(&format!("_{name}")) {
-                    return Err(format!("name `{test}` as a function in lower case, and end the name with `_{name}`"));
+                    return Err(format!("`{test}` must be a lowercase function name that ends in `_{name}`"));
                 }
                 if !names.insert(test) {
-                    return Err(format!("`{test}` is listed twice; remove one of the two"));
+                    return Err(format!("`{test}` is listed twice; remove the duplicate"));
                 }
             }
         }
@@ -170,11 +170,11 @@ mod tests {
         assert_eq!((lab.name(), lab.parts[0].tests["count_mr"]), ("mr", 4));
         for (right, wrong, reason) in [
             ("version = 1", "", "begin it with `version = 1`"),
-            ("version = 1", "version = 2\nnew = 1", "it has version 2"),
+            ("version = 1", "version = 2\nnew = 1", "unsupported version 2"),
             ("linked", "link", "unknown field `link`"),
-            ("'mr'", "'M R'", "no name for a part"),
-            ("count_mr", "count", "end the name with `_mr`"),
-            ("count_mr", "2count_mr", "as a function"),
+            ("'mr'", "'M R'", "not a valid part name"),
+            ("count_mr", "count", "ends in `_mr`"),
+            ("count_mr", "2count_mr", "function name"),
             ("step_one_mr", "count_mr", "listed twice"),
             ("'labs/mr'", "'../mr'", "without `.` or `..`"),
         ] {

@@ -36,7 +36,7 @@ fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T
         Err(error) => Err(error.to_string()),
     };
     parsed.map_err(|error| {
-        format!("{}: {}\ncorrect that file; `git diff` shows what was changed in it", path.display(), error.trim_end())
+        format!("{}: {}\ncorrect that file; `git diff` shows your changes", path.display(), error.trim_end())
     })
 }
 
@@ -46,7 +46,7 @@ fn check_paths<'a>(mut paths: impl Iterator<Item = &'a String>) -> Result<(), St
     use std::path::{Component, Path};
     let is_plain = |path: &&String| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
     match paths.find(|path| !is_plain(path)) {
-        Some(path) => Err(format!("write the path `{path}` from the root of the workspace, without `.` or `..`")),
+        Some(path) => Err(format!("write the path `{path}` relative to the workspace root, without `.` or `..`")),
         None => Ok(()),
     }
 }

@@ -45,9 +45,9 @@ impl std::str::FromStr for Shard {
     fn from_str(text: &str) -> Result<Self, String> {
         let numbers = text.split_once('/').and_then(|(number, count)| number.parse().ok().zip(count.parse().ok()));
         match numbers {
-            Some((_, count)) if count > COUNT_MAX => Err(format!("there may be at most {COUNT_MAX} shards")),
+            Some((_, count)) if count > COUNT_MAX => Err(format!("the number of shards cannot exceed {COUNT_MAX}")),
             Some((number, count)) if (1..=count).contains(&number) => Ok(Self { number, count }),
-            _ => Err("write I/N, where I counts from 1 to N, such as 2/4".to_owned()),
+            _ => Err("expected I/N with I between 1 and N, such as 2/4".to_owned()),
         }
     }
 }

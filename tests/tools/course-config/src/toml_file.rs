@@ -11,7 +11,7 @@ impl<'a> TomlFile<'a> {
     pub(crate) fn parse(bytes: &'a [u8]) -> Result<Self, String> {
         // UTF-16 without a byte order mark is valid UTF-8, with a zero after each letter.
         let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-        let text = text.ok_or("its encoding is not UTF-8 (it may be UTF-16); save it as UTF-8")?;
+        let text = text.ok_or("the file is not UTF-8 (it may be UTF-16); save it as UTF-8")?;
         Document::parse(text).map(Self).map_err(|error| error.to_string())
     }
 

@@ -108,9 +108,11 @@ fn a_handout_that_is_not_there_is_refused_with_its_manifest() {
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
     files.remove(Path::new("labs/tickets/docs/tk.md"));
     starter::write_over(&files, clone.path()).unwrap();
-    let refusal = "labs/tickets/docs/tk.md is not there; add it, or correct `page` of part tk in labs/tickets/lab.toml";
-    assert_eq!(starter::outdated_files(clone.path()).err().as_deref(), Some(refusal));
-    assert_eq!(Starter::new(&Sources::read(clone.path()).unwrap(), &["tk"]).err().as_deref(), Some(refusal));
+    let sources = Sources::read(clone.path()).unwrap();
+    for error in [starter::outdated_files(clone.path()).unwrap_err(), Starter::new(&sources, &["tk"]).unwrap_err()] {
+        let facts = ["labs/tickets/docs/tk.md", "`page`", "part tk", "labs/tickets/lab.toml"];
+        assert!(facts.iter().all(|fact| error.contains(fact)), "{error}");
+    }
 }
 
 #[test]
