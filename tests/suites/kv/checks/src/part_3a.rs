@@ -18,32 +18,30 @@ const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
 /// The tests of lab part 3A (key-value service).
 pub(crate) const TESTS: &[LabTest] = &[
-    test(PART_3A, "basic_3a", RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads what it has written"),
+    test(PART_3A, "basic_3a", RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads its own writes"),
     test(PART_3A, "speed_3a", Setup::reliable(3).key_value(None), speed)
         .shows("a call does not wait for the next heartbeat"),
-    test(PART_3A, "concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[]))
-        .shows("many clients, each with a key of its own"),
-    test(PART_3A, "unreliable_3a", UNRELIABLE, |lab| workload(lab, 5, &[]))
-        .shows("many clients over a network that loses messages"),
+    test(PART_3A, "concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[])).shows("many clients, each with its own key"),
+    test(PART_3A, "unreliable_3a", UNRELIABLE, |lab| workload(lab, 5, &[])).shows("many clients on a lossy network"),
     test(PART_3A, "unreliable_one_key_3a", Setup::unreliable(3).key_value(None), unreliable_one_key)
-        .shows("many clients append to one key, and each append is there once"),
+        .shows("concurrent appends to one key each take effect exactly once"),
     test(PART_3A, "one_partition_3a", Setup::reliable(5).key_value(None), one_partition)
-        .shows("a minority answers no client, and a majority goes on"),
+        .shows("only the majority side of a partition serves clients"),
     test(PART_3A, "many_partitions_one_client_3a", RELIABLE, |lab| workload(lab, 1, &[Partitions]))
-        .shows("the servers are split again and again"),
+        .shows("repeated partitions, with one client"),
     test(PART_3A, "many_partitions_many_clients_3a", RELIABLE, |lab| workload(lab, 5, &[Partitions]))
-        .shows("the servers are split again and again, with many clients"),
+        .shows("repeated partitions, with many clients"),
     test(PART_3A, "persist_one_client_3a", RELIABLE, |lab| workload(lab, 1, &[Crashes]))
-        .shows("all servers crash, and nothing is forgotten"),
+        .shows("no data is lost when all servers crash"),
     test(PART_3A, "persist_concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[Crashes]))
-        .shows("all servers crash, and nothing is forgotten, with many clients"),
+        .shows("no data is lost when all servers crash, with many clients"),
     test(PART_3A, "persist_concurrent_unreliable_3a", UNRELIABLE, |lab| workload(lab, 5, &[Crashes]))
-        .shows("all servers crash, and messages are lost"),
+        .shows("all servers crash, on a lossy network"),
     test(PART_3A, "persist_partition_3a", RELIABLE, crashes_and_partitions).shows("crashes and partitions"),
     test(PART_3A, "persist_partition_unreliable_3a", UNRELIABLE, crashes_and_partitions)
         .shows("crashes, partitions and lost messages"),
     test(PART_3A, "persist_partition_unreliable_linearizable_3a", Setup { servers: 7, ..UNRELIABLE }, shared_keys)
-        .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
+        .shows("crashes, partitions and lost messages, with clients that share keys"),
 ];
 
 /// Shows that successive appends are fast, because each waits only for a majority and not for the next heartbeat.
@@ -71,7 +69,7 @@ pub(crate) fn speed(lab: &Lab) {
                 .actual(made)
                 .expected(APPENDS)
                 .subject(SPEED_LIMIT.as_millis())
-                .detail(": each waits for something else than a majority"),
+                .detail(": each call should wait only for a majority"),
         );
     }
 }
@@ -128,7 +126,10 @@ fn one_partition(lab: &Lab) {
     let returned = lab.calls_returned() - before;
     lab.judge_history(); // If an answer is wrong, that says more.
     lab.require(returned == 0, Code::MinorityAnswers, || {
-        format!("{returned} of two calls have returned, and their clients can reach {minority:?} of five servers only")
+        format!(
+            "{returned} of two calls returned, although their clients could reach only servers {minority:?} out of \
+             five"
+        )
     });
 
     let goes_on = lab.client(&majority, |client| {

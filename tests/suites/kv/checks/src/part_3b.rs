@@ -19,21 +19,21 @@ const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
 /// The tests of lab part 3B (key-value service with snapshots).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_3B, "snapshot_rpc_3b", THREE, snapshot_rpc)
-        .shows("a server that was cut off receives a snapshot, and serves clients"),
-    test(PART_3B, "snapshot_size_3b", THREE, snapshot_size).shows("snapshots are as small as the store"),
+        .shows("a reconnected server receives a snapshot and serves clients"),
+    test(PART_3B, "snapshot_size_3b", THREE, snapshot_size).shows("a small store produces small snapshots"),
     test(PART_3B, "speed_3b", THREE, speed_with_snapshots).shows("snapshots do not keep a client waiting"),
     test(PART_3B, "snapshot_recover_3b", RELIABLE, |lab| workload(lab, 1, &[Crashes]))
-        .shows("all crash, and go on from their snapshots"),
+        .shows("all servers crash and recover from snapshots"),
     test(PART_3B, "snapshot_recover_many_clients_3b", RELIABLE, |lab| workload(lab, 20, &[Crashes]))
-        .shows("all crash, and go on from their snapshots, with many clients"),
+        .shows("all servers crash and recover from snapshots, with many clients"),
     test(PART_3B, "snapshot_unreliable_3b", UNRELIABLE, |lab| workload(lab, 5, &[]))
-        .shows("snapshots over a network that loses messages"),
+        .shows("snapshots on a lossy network"),
     test(PART_3B, "snapshot_unreliable_recover_3b", UNRELIABLE, |lab| workload(lab, 5, &[Crashes]))
-        .shows("snapshots and crashes over a network that loses messages"),
+        .shows("snapshots and crashes on a lossy network"),
     test(PART_3B, "snapshot_unreliable_recover_concurrent_partition_3b", UNRELIABLE, crashes_and_partitions)
         .shows("crashes, partitions and lost messages"),
     test(PART_3B, "snapshot_unreliable_recover_concurrent_partition_linearizable_3b", SEVEN, shared_keys)
-        .shows("crashes, partitions, lost messages, and clients that write each other's keys"),
+        .shows("crashes, partitions and lost messages, with clients that share keys"),
 ];
 
 /// Shows that a lagging server is sent a snapshot and restores the store from it. The server is then made the leader,

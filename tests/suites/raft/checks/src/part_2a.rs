@@ -8,13 +8,13 @@ use labsim::time::Duration;
 /// The tests of lab part 2A (leader election).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2A, "initial_election_2a", Setup::reliable(3).volatile(), initial_election)
-        .shows("a leader is elected, and stays while nothing fails")
+        .shows("a leader is elected and remains leader if nothing fails")
         .must_see(&[Goal::Election]),
     test(PART_2A, "reelection_2a", Setup::reliable(3).volatile(), reelection)
-        .shows("a new leader follows a lost one, and none without a majority")
+        .shows("a lost leader is replaced, but only by a majority")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
     test(PART_2A, "many_elections_2a", Setup::reliable(7).volatile().flexible(7), many_elections)
-        .shows("elections go on while servers come and go")
+        .shows("elections succeed as servers disconnect and reconnect")
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];
 
@@ -30,7 +30,7 @@ fn initial_election(lab: &Lab) {
     lab.run_for(Duration::from_millis(50));
     let term = lab.check_terms();
     lab.expect(term >= 1, "Candidates.1", || {
-        format!("the term is {term} although a leader was elected, and should be at least 1")
+        format!("the term should be at least 1 after an election, but it is {term}")
     });
 
     // No server is cut off and no message is lost, so there is no reason for another election, and
@@ -40,7 +40,10 @@ fn initial_election(lab: &Lab) {
     lab.soft_limit(Some(begun), lab.requests() - before, 2 * IDLE_CALLS_MAX, "calls in two idle seconds");
     let later = lab.check_terms();
     if later != term {
-        lab.warn(format!("the term changed from {term} to {later} although nothing failed; no rule forbids it, and heartbeats should prevent it"));
+        lab.warn(format!(
+            "the term changed from {term} to {later} although nothing failed; this is allowed, but heartbeats should \
+             prevent it"
+        ));
     }
     lab.check_one_leader();
 }
@@ -58,7 +61,10 @@ fn reelection(lab: &Lab) {
     lab.connect(first);
     let still = lab.check_one_leader();
     if still != second {
-        lab.warn(format!("S{first} returned, and S{still} leads in place of S{second}; no rule forbids it, and a server that returns should start no election"));
+        lab.warn(format!(
+            "S{still} replaced S{second} as leader after S{first} reconnected; this is allowed, but a returning \
+             server should not start an election"
+        ));
     }
 
     // One of three is no majority.

@@ -14,29 +14,32 @@ const FIVE: Setup = Setup::reliable(5).volatile();
 /// The tests of lab part 2B (log agreement).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2B, "basic_agree_2b", THREE, basic_agree).shows("commands are committed in order"),
-    test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command crosses the network about once for each peer"),
+    test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command is sent to each peer about once"),
     test(PART_2B, "follower_failure_2b", THREE, follower_failure)
-        .shows("a majority goes on without a follower, and one server alone does not"),
-    test(PART_2B, "leader_failure_2b", THREE, leader_failure).shows("a majority goes on without its leader"),
-    test(PART_2B, "fail_agree_2b", THREE, fail_agree).shows("a follower that was away catches up"),
+        .shows("commands commit after one follower fails, but not after both fail"),
+    test(PART_2B, "leader_failure_2b", THREE, leader_failure).shows("a majority continues after its leader fails"),
+    test(PART_2B, "fail_agree_2b", THREE, fail_agree).shows("a reconnected follower catches up"),
     test(PART_2B, "fail_no_agree_2b", FIVE, fail_no_agree)
         .shows("nothing is committed without a majority")
         .must_see(&[Goal::Conflict]),
     test(PART_2B, "concurrent_starts_2b", THREE, concurrent_starts)
-        .shows("commands that are offered at once are all committed"),
+        .shows("concurrently submitted commands are all committed"),
     test(PART_2B, "rejoin_2b", THREE, rejoin)
-        .shows("commands that a leader accepted alone are replaced when it returns")
+        .shows("an isolated leader's uncommitted entries are replaced when it rejoins")
         .must_see(&[Goal::Conflict]),
     test(PART_2B, "backup_2b", FIVE, backup)
-        .shows("long logs that disagree are brought together in time")
+        .shows("long, conflicting logs are repaired quickly")
         .must_see(&[Goal::Conflict]),
-    test(PART_2B, "count_2b", THREE, count).shows("no more calls than agreement needs"),
+    test(PART_2B, "count_2b", THREE, count).shows("agreement does not take too many RPCs"),
 ];
 
 /// Fails unless `index`, where a command was committed, is the expected index `due`.
 fn expect_index(lab: &Lab, index: u64, due: u64) {
     lab.expect(index == due, "Leaders.2", || {
-        format!("a command was committed at index {index}, and {due} comes next{}", lab.explain_index(due))
+        format!(
+            "a command was committed at index {index}, but the next index should be {due}{}",
+            lab.explain_index(due)
+        )
     });
 }
 
@@ -86,7 +89,7 @@ fn follower_failure(lab: &Lab) {
     lab.disconnect(after(lab, leader, 2));
     let taken = lab.start(leader, command(104));
     lab.expect(taken.is_some_and(|(index, _)| index == 4), "Leaders.2", || {
-        format!("S{leader} leads and is offered its fourth command; it answers {taken:?}")
+        format!("the leader, S{leader}, should accept its fourth command at index 4, but `start` returned {taken:?}")
     });
     lab.run_for(2 * ELECTION_TIME);
     lab.check_not_committed(4);
@@ -139,7 +142,7 @@ fn fail_no_agree(lab: &Lab) {
     }
     let taken = lab.start(leader, command(20));
     lab.expect(taken.is_some_and(|(index, _)| index == 2), "Leaders.2", || {
-        format!("S{leader} leads and is offered its second command; it answers {taken:?}")
+        format!("the leader, S{leader}, should accept its second command at index 2, but `start` returned {taken:?}")
     });
     lab.run_for(2 * ELECTION_TIME);
     lab.check_not_committed(2);
@@ -151,7 +154,7 @@ fn fail_no_agree(lab: &Lab) {
     let leader = lab.check_one_leader();
     let taken = lab.start(leader, command(30));
     lab.expect(taken.is_some_and(|(index, _)| (2..=3).contains(&index)), "Leaders.2", || {
-        format!("S{leader} leads with one or two entries and is offered another; it answers {taken:?}")
+        format!("the leader, S{leader}, should accept the next command at index 2 or 3, but `start` returned {taken:?}")
     });
     lab.one(command(1000), 5, Retry::Yes);
 }
@@ -173,7 +176,7 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     // Nothing has failed, and yet no leader lasts.
     let all: Vec<usize> = (0..lab.count()).collect();
     let message = format!(
-        "in each of {TRIES} tries the term was soon another one than `start` or `status` had said, though nothing failed"
+        "in all {TRIES} attempts, the term changed soon after `start` or `status` reported it, although nothing failed"
     );
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }
@@ -198,7 +201,7 @@ fn concurrent_starts(lab: &Lab) {
             indexes.iter().map(|index| lab.wait(*index, 3, Some(term))).collect::<Option<_>>()?;
         for n in 0..THREADS {
             lab.expect(committed.contains(&command(100 + n)), "Leaders.2", || {
-                format!("the command {} is missing at indexes {indexes:?}: there are {committed:?}", 100 + n)
+                format!("the command {} is missing from indexes {indexes:?}, which contain {committed:?}", 100 + n)
             });
         }
         Some(())
@@ -287,7 +290,7 @@ fn count(lab: &Lab) {
 
     lab.check_one_leader();
     let calls = lab.requests();
-    lab.expect(calls >= 1, "Candidates.1", || "a leader was elected without a single call".to_owned());
+    lab.expect(calls >= 1, "Candidates.1", || "a leader was elected without a single RPC".to_owned());
     lab.economy_since(Duration::ZERO, calls, ELECTION_MAX, "calls for the first election");
 
     in_one_term(lab, |leader| {
@@ -301,7 +304,10 @@ fn count(lab: &Lab) {
         for (index, offered) in (first + 1..first + 1 + COMMANDS).zip(&commands) {
             let applied = lab.wait(index, 3, Some(term))?;
             lab.expect(applied == *offered, "Leaders.2", || {
-                format!("{applied:?} was applied at index {index}, where {offered:?} was taken in the same term")
+                format!(
+                    "{applied:?} was applied at index {index}, but {offered:?} was accepted at that index in the \
+                     same term"
+                )
             });
         }
         let is_undisturbed = |server| lab.status(server).is_some_and(|(now, _)| now == term);

@@ -21,23 +21,23 @@ const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).fl
 /// The tests of lab part 2C (persistence).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2C, "persist1_2c", Setup::reliable(3), persist1)
-        .shows("committed commands survive crashes of one server and of all"),
+        .shows("committed commands survive when one or all servers crash"),
     test(PART_2C, "persist2_2c", Setup::reliable(5).flexible(5), persist2)
-        .shows("the log survives while the majority that is up changes")
+        .shows("the log survives as different servers crash and restart")
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_2C, "persist3_2c", Setup::reliable(3).flexible(3), persist3)
         .shows("a leader and a follower crash while the third is cut off"),
     test(PART_2C, "figure8_2c", Setup::reliable(5).flexible(3), figure8).shows("leaders crash at the worst moments"),
     test(PART_2C, "unreliable_agree_2c", Setup::unreliable(5).flexible(3), unreliable_agree)
-        .shows("agreement over a network that loses messages"),
+        .shows("agreement on a lossy network"),
     test(PART_2C, "figure8_unreliable_2c", LONG_MESSAGES, figure8_unreliable)
-        .shows("leaders are cut off while messages are lost and late")
+        .shows("leaders are cut off while messages are lost and delayed")
         .must_see(&[Goal::Conflict]),
     test(PART_2C, "reliable_churn_2c", Setup::reliable(5).flexible(3), churn)
-        .shows("clients lose nothing while servers come and go")
+        .shows("no committed command is lost as servers fail and recover")
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_2C, "unreliable_churn_2c", Setup::unreliable(5).flexible(3), churn)
-        .shows("clients lose nothing while servers come and go, and messages are lost")
+        .shows("no committed command is lost as servers fail on a lossy network")
         .must_see(&[Goal::LeaderDeposed]),
 ];
 
@@ -259,7 +259,7 @@ fn churn(lab: &Lab) {
     let log: BTreeSet<Bytes> = lab.all_committed().into_iter().collect();
     for value in seen.lock().iter() {
         lab.require(log.contains(value), Code::CommittedCommandLost, || {
-            format!("a client saw {value:?} committed, and it is not in the log")
+            format!("a client saw {value:?} committed, but it is not in the log")
         });
     }
 }

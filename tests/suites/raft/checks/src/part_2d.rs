@@ -23,23 +23,22 @@ const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).fl
 /// The tests of lab part 2D (log compaction).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2D, "snapshot_basic_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::None))
-        .shows("a log with snapshots stays short"),
+        .shows("snapshots keep the log short"),
     test(PART_2D, "snapshot_install_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Cut))
-        .shows("a server that was cut off receives a snapshot")
+        .shows("a reconnected server receives a snapshot")
         .must_see(&[Goal::SnapshotInstalled]),
     test(PART_2D, "snapshot_install_unreliable_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Cut))
-        .shows("a server that was cut off receives a snapshot, though messages are lost")
+        .shows("a reconnected server receives a snapshot on a lossy network")
         .must_see(&[Goal::SnapshotInstalled]),
     test(PART_2D, "snapshot_install_crash_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::Crash))
-        .shows("a server that was down receives a snapshot")
+        .shows("a restarted server receives a snapshot")
         .must_see(&[Goal::SnapshotInstalled]),
     test(PART_2D, "snapshot_install_uncrash_2d", UNRELIABLE, |lab| snapshots(lab, Fault::Crash))
-        .shows("a server that was down receives a snapshot, though messages are lost")
+        .shows("a restarted server receives a snapshot on a lossy network")
         .must_see(&[Goal::SnapshotInstalled]),
     test(PART_2D, "snapshot_all_crash_2d", SNAPSHOTS, snapshot_all_crash)
-        .shows("all crash, and go on from their snapshots"),
-    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init)
-        .shows("a restart does not forget the snapshot of the one before"),
+        .shows("all servers crash and recover from snapshots"),
+    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init).shows("a snapshot survives repeated restarts"),
 ];
 
 /// What happens to one server in each round of a snapshot test, while the others continue.
@@ -116,7 +115,10 @@ fn snapshot_all_crash(lab: &Lab) {
         lab.restart_all();
         let after = lab.one(lab.any_command(), 3, Retry::Yes);
         lab.require(after > before, Code::IndexReused, || {
-            format!("a command was committed at index {after} after a crash of all, and one at {before} before it")
+            format!(
+                "after all servers crashed, a command was committed at index {after}, but the log had already \
+                 reached index {before}"
+            )
         });
     }
 }

@@ -17,17 +17,17 @@ const SNAPSHOT_EVERY: u64 = 10;
 /// The tests of lab part 2E (membership changes).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2E, "add_servers_2e", Setup::reliable(5), add_servers)
-        .shows("three servers become five, which survive two crashes"),
+        .shows("a cluster grows from three servers to five and survives two crashes"),
     test(PART_2E, "catch_up_2e", Setup::reliable(6), catch_up)
-        .shows("new servers neither count nor hinder until they have caught up"),
+        .shows("new servers do not affect the quorum until they have caught up"),
     test(PART_2E, "both_majorities_2e", Setup::reliable(6), both_majorities)
-        .shows("in the joint configuration neither the old servers nor the new decide alone"),
+        .shows("a joint configuration needs both an old and a new majority"),
     test(PART_2E, "remove_leader_2e", Setup::reliable(4), remove_leader)
-        .shows("a leader removes itself, until one server is left"),
+        .shows("leaders remove themselves until one server is left"),
     test(PART_2E, "removed_server_2e", Setup::reliable(3), removed_server)
         .shows("a removed server does not depose the leader"),
     test(PART_2E, "replace_all_2e", Setup::unreliable(6).snapshot_every(SNAPSHOT_EVERY), replace_all)
-        .shows("all servers are replaced, and snapshots remember it")
+        .shows("all servers are replaced, and snapshots record the change")
         .must_see(&[Goal::SnapshotInstalled]),
 ];
 
@@ -172,8 +172,10 @@ fn removed_server(lab: &Lab) {
     for _ in 0..300 {
         lab.run_for(Duration::from_millis(10));
         if lab.status(leader) != before {
-            let message =
-                format!("S{leader} is deposed when S{removed} is back; S{removed} is not in {}", lab.configuration());
+            let message = format!(
+                "S{leader} was deposed when S{removed} reconnected, although S{removed} is not in {}",
+                lab.configuration()
+            );
             lab.end(Finding::quoting(Code::RemovedServerDisrupts, message));
         }
     }

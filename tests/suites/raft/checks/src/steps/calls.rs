@@ -158,11 +158,11 @@ impl Call {
         let Self { route: Route { rpc, from, to }, term, entry: EntryId { index, term: of_term }, .. } = *self;
         let entry = format!("entry {index} of term {of_term}");
         let contents = match (rpc, self.commands.len()) {
-            (Rpc::RequestVote, _) => format!("and `last` is {entry}"),
-            (Rpc::InstallSnapshot, _) => format!("and `last_included` is {entry}"),
+            (Rpc::RequestVote, _) => format!("`last` = {entry}"),
+            (Rpc::InstallSnapshot, _) => format!("`last_included` = {entry}"),
             (Rpc::AppendEntries, count) => {
                 let entries = if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") };
-                format!("{entries} and `leader_commit` {}, and `prev` is {entry}", self.leader_commit)
+                format!("{entries}, `leader_commit` {}, `prev` = {entry}", self.leader_commit)
             }
         };
         let answer = self.replies.first().map_or(String::new(), |reply| {
@@ -170,11 +170,11 @@ impl Call {
                 (Rpc::InstallSnapshot, _) => "answered",
                 (Rpc::RequestVote, true) => "granted",
                 (_, true) => "accepted",
-                (_, false) => "refused",
+                (_, false) => "rejected",
             };
             format!("; S{to} {verb} it in term {}", reply.term)
         });
-        format!("the {rpc:?} of S{from} at {} has term {term}, {contents}{answer}", at(self.sent_at))
+        format!("S{from} sent {rpc:?} at {} (term {term}, {contents}){answer}", at(self.sent_at))
     }
 }
 

@@ -132,7 +132,7 @@ impl<'a> Cluster<'a> {
     }
 
     pub(super) fn connect(&self, server: usize) {
-        note!("step", "S{server} is connected again");
+        note!("step", "S{server} is reconnected");
         self.state.lock().cut_off.retain(|other| *other != server);
         self.set_links(server);
     }
@@ -158,7 +158,7 @@ impl<'a> Cluster<'a> {
         if state.favourite != Some(server) {
             state.former_favourite = state.favourite.replace(server);
             drop(state);
-            note!("step", "only S{server} may be elected: its clock runs fast until then");
+            note!("step", "only S{server} can be elected; its clock runs fast until it wins");
             self.lab.disturb();
             self.set_clocks();
         }
@@ -183,7 +183,7 @@ impl<'a> Cluster<'a> {
     /// Gives the leader a new command.
     pub(super) fn offer(&self, leader: usize) -> Offer {
         let command = self.lab.any_command();
-        let what = format!("`start` to take a command at the leader, S{leader}");
+        let what = format!("the leader, S{leader}, to accept a command in `start`");
         let (index, term) = self.expect(&what, None, || self.lab.start(leader, command.clone()));
         Offer { id: EntryId { term, index }, command }
     }
@@ -256,14 +256,14 @@ impl Cluster<'_> {
     pub(super) fn expect<T>(&self, what: &str, route: Option<Route>, found: impl FnMut() -> Option<T>) -> T {
         let (since, patience) = (labsim::elapsed(), timeouts(10).max(PATIENCE_MIN));
         let Some(result) = self.wait(patience, found) else {
-            let mut seen = vec![format!("the step has waited for that since {}", at(since))];
+            let mut seen = vec![format!("the step started waiting at {}", at(since))];
             let calls = route.map(|route| self.calls(route)).unwrap_or_default();
             let shown = calls.iter().rfind(|call| call.is_answered() && call.sent_at >= since).or(calls.last());
             let count = calls.iter().filter(|call| call.sent_at >= since).count();
             seen.extend(route.map(|route| match count {
-                0 => format!("no {route} was sent in that time"),
-                1 => format!("one {route} was sent in that time"),
-                _ => format!("{count} calls of {route} were made in that time"),
+                0 => format!("no {route} has been sent since"),
+                1 => format!("one {route} has been sent since"),
+                _ => format!("{route} has been sent {count} times since"),
             }));
             fail(self.lab, missed(what, &seen.join(", and "), shown).waited_since(since));
         };
@@ -294,7 +294,7 @@ impl Cluster<'_> {
     pub(super) fn elect(&self, leader: usize) {
         self.wins(leader);
         let since = labsim::elapsed();
-        let what = format!("the followers to accept the heartbeats of their leader, S{leader}");
+        let what = format!("the followers to accept heartbeats from their leader, S{leader}");
         self.expect(&what, Some(appends(leader, ANY)), || self.is_followed(leader, since).then_some(()));
     }
 
@@ -316,7 +316,7 @@ impl Cluster<'_> {
     /// Waits until `follower` has told `leader` that it has the log up to the entry of `offer`.
     pub(super) fn stores(&self, leader: usize, follower: usize, offer: &Offer) -> Call {
         let EntryId { term, index } = offer.id;
-        let what = format!("S{follower} to accept the log of S{leader} up to entry {index}");
+        let what = format!("S{follower} to accept S{leader}'s log up to entry {index}");
         self.expect_call(&what, appends(leader, follower), |call| {
             call.term >= term && call.reach() >= index && call.is_accepted()
         })
@@ -326,12 +326,12 @@ impl Cluster<'_> {
     pub(super) fn applies(&self, servers: &[usize], offer: &Offer) {
         let index = offer.id.index;
         for server in servers {
-            let what = format!("the service of S{server} to receive the commands up to index {index}");
+            let what = format!("S{server}'s service to receive the commands up to index {index}");
             let route = (!self.leads(*server)).then_some(appends(ANY, *server));
             self.expect(&what, route, || (self.lab.applied(*server) >= index).then_some(()));
         }
-        let what = format!("the command that `start` has put at index {index} to be applied there");
-        check(self.lab, self.lab.is_agreed(index, &offer.command), &what, "the services have received another command");
+        let what = format!("the command to be applied at index {index}, which `start` returned");
+        check(self.lab, self.lab.is_agreed(index, &offer.command), &what, "the services received a different command");
     }
 }
 

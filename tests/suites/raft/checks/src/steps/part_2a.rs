@@ -19,141 +19,157 @@ const TRAVEL_MAX: Duration = Duration::from_millis(27);
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2A, 1, "step_timeouts_2a", Setup::empty(), constants)
-        .shows("has timeouts that fit together")
-        .situation("No server runs. The step reads `ELECTION_TIMEOUT` and `HEARTBEAT_INTERVAL` in raft/src/peer.rs.")
+        .shows("uses suitable timeouts")
+        .situation(
+            "This step starts no servers. It checks `ELECTION_TIMEOUT` and `HEARTBEAT_INTERVAL` in raft/src/peer.rs.",
+        )
         .hints(&[
-            "A follower cannot tell a dead leader from a lost heartbeat. How many heartbeats should it miss before it \
-             starts an election?",
-            "Two servers that time out together split the votes. The wider the range of timeouts is, the less often that \
-             happens; but several of the longest timeouts have to fit into three seconds.",
-            "Ten heartbeats a second are usual. Let the range begin at about three heartbeat intervals, and end at about \
-             twice its beginning.",
+            "A follower cannot tell a dead leader from a lost heartbeat. How many heartbeats should it miss before \
+             it starts an election?",
+            "Two servers that time out together can split the vote. A wider timeout range makes that less likely, \
+             but keep the longest timeout short enough for several elections to fit into three seconds.",
+            "Ten heartbeats per second is typical. Make the shortest election timeout about three heartbeat \
+             intervals, and the longest about twice the shortest.",
         ]),
     step(PART_2A, 2, "step_asks_for_votes_2a", THREE, asks_for_votes)
         .shows("times out and asks for votes")
-        .situation("Three servers start. No RequestVote arrives, and no such call returns.")
+        .situation("Three servers start. RequestVote calls are never delivered and never return.")
         .hints(&[
             "The rules for candidates in Figure 2 list four things that happen when an election starts.",
-            "`run_elections` is a loop like that of the watchdog in raft/docs/working.md: it waits until the deadline, and \
-             looks again. Somebody has to set the first deadline.",
-            "Under the lock: raise the term, change the role, vote for yourself, set a new deadline, and build the request. \
-             Then release the lock, and start one thread for each other server, which makes the call.",
+            "`run_elections` is a loop like the watchdog in raft/docs/working.md: it waits until the deadline and \
+             then checks the state again. Remember to set the first deadline.",
+            "While holding the lock, increment the term, become a candidate, vote for yourself, set a new deadline, \
+             and build the request. Then release the lock and spawn one thread per peer to send the request.",
         ]),
     step(PART_2A, 2, "step_asks_again_2a", THREE, asks_again)
         .shows("starts a new election after each random timeout")
         .situation("Every RequestVote is lost, so no election has a winner.")
         .hints(&[
             "The last rule for candidates in Figure 2 says what happens if an election has no winner.",
-            "A candidate has an election timer too. It starts when the election starts, and the election thread does not \
-             wait for the replies.",
-            "Draw a new timeout with `rand::between` each time that you set the deadline, and not once for each server.",
+            "A candidate needs an election timer too. Reset it when the election starts, and do not let the election \
+             thread block waiting for replies.",
+            "Choose a new timeout with `rand::between` every time you set the deadline, not just once at startup.",
         ]),
     step(PART_2A, 3, "step_grants_vote_2a", THREE, grants_vote)
-        .shows("grants its vote, and adopts the candidate's term")
-        .situation("S0 times out first, and only its RequestVotes to S1 arrive. Every AppendEntries is lost.")
+        .shows("grants its vote and adopts the candidate's term")
+        .situation("S0 times out first, and its RequestVotes reach only S1. Every AppendEntries is lost.")
         .hints(&[
-            "The candidate is in a higher term than the voter. Which rule for all servers in Figure 2 comes before the \
-             rules of the box \"RequestVote RPC\"?",
-            "A vote belongs to a term. Write one method that adopts a higher term, clears the vote and becomes a follower: \
-             you will call it for every request and every reply.",
-            "In the handler, first adopt the term. Then grant the vote if you have given none in this term, note to whom, \
-             and restart the election timer.",
+            "The candidate's term is higher than the voter's. Which of Figure 2's rules for all servers applies \
+             before the rules in the \"RequestVote RPC\" box?",
+            "A vote is valid for only one term. Write a method that adopts a higher term, clears the vote and makes \
+             the server a follower. You will call it for every request and every reply.",
+            "In the handler, adopt the term first. Then, if you have not voted in this term, grant the vote, record \
+             the candidate, and reset the election timer.",
         ]),
     step(PART_2A, 3, "step_one_vote_2a", THREE, one_vote_per_term)
-        .shows("votes once in each term")
-        .situation("S2 votes for S0. Then S1, which has not heard of that election, asks S2 for its vote. \
-             S2 must refuse in this term, and grant its vote in a later one.")
+        .shows("votes only once per term")
+        .situation(
+            "S2 votes for S0. Then S1, which missed that election, asks S2 for its vote. S2 must refuse in this term \
+             but grant its vote in a later one.",
+        )
         .hints(&[
-            "Two majorities share a server. What does that server have to do, so that a term has only one leader?",
-            "Note the candidate in `voted_for` when you grant a vote. Clear it whenever the term rises, but not for a \
-             request of the same term.",
+            "Any two majorities have at least one server in common. What must that server do to ensure that a term \
+             has only one leader?",
+            "Record the candidate in `voted_for` when you grant a vote. Clear the field whenever the term increases, \
+             but not when a request arrives from the current term.",
         ]),
     step(PART_2A, 3, "step_old_candidate_2a", THREE, old_candidate)
-        .shows("refuses a request for votes of an earlier term")
-        .situation("The first RequestVotes of S0 are late. They arrive when S1 has voted for S0 in a later term.")
+        .shows("rejects a RequestVote from an earlier term")
+        .situation("S0's first RequestVotes are delayed until S1 has voted for S0 in a later term.")
         .hints(&[
-            "Read rule 1 of the box \"RequestVote RPC\" in Figure 2.",
-            "Your vote is that of your current term. It says nothing about an earlier term, even for the same candidate: \
-             refuse, and put your own term into the reply.",
+            "Read rule 1 in the \"RequestVote RPC\" box of Figure 2.",
+            "Your vote applies only to your current term. Reject a request from an earlier term even if it comes \
+             from the candidate you voted for, and include your own term in the reply.",
         ]),
     step(PART_2A, 4, "step_leads_2a", THREE, leads)
-        .shows("leads with the votes of a majority")
-        .situation("S2 is cut off. S0 times out first, and asks S1. Every AppendEntries is lost.")
+        .shows("becomes leader with a majority of the votes")
+        .situation("S2 is cut off. S0 times out first and asks S1 for its vote. Every AppendEntries is lost.")
         .hints(&[
-            "How many votes does a candidate need among three servers, and whose vote does it have from the start?",
-            "Do not wait for all replies: one server never answers. Let each thread that asks count its own reply.",
-            "After the call, take the lock again, and add the vote to those of this election. With more than half of all \
-             servers, change the role to leader, and switch the election timer off.",
+            "How many votes does a candidate need in a three-server cluster, and whose vote does it start with?",
+            "Do not wait for all the replies, because one server never answers. Each thread that sends a request \
+             should count its own reply.",
+            "When the call returns, reacquire the lock and add the vote to this election's count. Once more than \
+             half of all servers have voted for you, become the leader and stop the election timer.",
         ]),
     step(PART_2A, 4, "step_needs_majority_2a", Setup::reliable(4).volatile(), needs_majority)
-        .shows("does not lead with half of the votes")
-        .situation("Of four servers, S2 and S3 are cut off. S0 asks S1 in several elections. Then S2 returns.")
+        .shows("does not win with only half of the votes")
+        .situation(
+            "Two of four servers, S2 and S3, are cut off. S0 asks for S1's vote in several elections. Then S2 \
+             reconnects.",
+        )
         .hints(&[
-            "Two halves share no server, so each could elect a leader. A majority is more than half of all servers.",
-            "Each election begins with one vote, your own. Do the votes of the election before still count in your code?",
+            "If half of the votes were enough, each half of the cluster could elect its own leader. A majority is \
+             more than half of all servers.",
+            "Each election begins with one vote: your own. Does your code still count votes from the previous \
+             election?",
         ]),
     step(PART_2A, 4, "step_old_votes_2a", THREE, old_votes)
-        .shows("ignores the votes of an earlier election")
-        .situation("The votes for S0 are late. They arrive when S0 is a candidate in a later term.")
+        .shows("ignores votes from an earlier election")
+        .situation("The votes for S0 are delayed until S0 is a candidate in a later term.")
         .hints(&[
-            "The lock is open while a call is on its way. What can have changed when the reply comes?",
-            "Keep the request with its reply. Count the vote only if you are still a candidate, and your term is still \
-             that of the request.",
+            "You do not hold the lock while a call is in flight. What might have changed by the time the reply \
+             arrives?",
+            "Keep the request until you have handled its reply. Count the vote only if you are still a candidate and \
+             your current term equals the request's term.",
         ]),
     step(PART_2A, 5, "step_heartbeats_2a", THREE, sends_heartbeats)
         .shows("sends heartbeats without waiting for replies")
-        .situation("S0 is elected. No AppendEntries arrives, and no such call returns.")
+        .situation("S0 is elected. AppendEntries calls are never delivered and never return.")
         .hints(&[
             "The first rule for leaders in Figure 2 says what a leader sends, and when.",
-            "One thread waits until this server leads, and then wakes once in each interval. Notify it where the server \
-             becomes the leader.",
-            "That thread makes no call itself. It builds the request under the lock, and starts a new thread for each \
-             peer in each round.",
+            "Use a heartbeat thread that waits until this server is the leader and then wakes once per interval. \
+             Notify it when the server wins an election.",
+            "The heartbeat thread should not make calls itself. In each round, it builds the request while holding \
+             the lock and spawns one thread per peer to send it.",
         ]),
     step(PART_2A, 5, "step_follows_2a", THREE, follows)
-        .shows("follows a leader, and starts no election")
-        .situation("Three servers run, and nothing is lost.")
+        .shows("follows a leader without starting an election")
+        .situation("Three servers run on a reliable network.")
         .hints(&[
             "What keeps a follower from starting an election, according to the rules for followers in Figure 2?",
-            "A heartbeat may bring a higher term, and it may reach a candidate of its own term. In both cases the server \
-             follows. A leader has no election timer.",
-            "In `answer_append_entries`: adopt a higher term, become a follower, set a new deadline, and reply with success \
-             and your term.",
+            "A server becomes a follower when a heartbeat carries a higher term. So does a candidate that receives a \
+             heartbeat from its own term. Remember that a leader has no election timer.",
+            "In `answer_append_entries`, adopt the term if it is higher, become a follower, set a new deadline, and \
+             reply with success and your term.",
         ]),
     step(PART_2A, 5, "step_old_leader_2a", THREE, old_leader)
-        .shows("refuses the heartbeats of an earlier term")
-        .situation("The leader is cut off, and another server is elected. Then the old leader's heartbeats arrive again.")
+        .shows("rejects heartbeats from an earlier term")
+        .situation(
+            "The leader is cut off, and another server is elected. Then the old leader's heartbeats get through again.",
+        )
         .hints(&[
-            "Read rule 1 of the box \"AppendEntries RPC\" in Figure 2.",
-            "Compare the terms before you change anything. A request of an earlier term changes neither your role nor your \
-             timer, and your reply has your own term.",
+            "Read rule 1 in the \"AppendEntries RPC\" box of Figure 2.",
+            "Compare the terms before you change any state. A request from an earlier term must not affect your role \
+             or your timer. Include your own term in the reply.",
         ]),
     step(PART_2A, 6, "step_steps_down_2a", THREE, steps_down)
         .shows("steps down when a reply has a higher term")
         .situation(
-            "The leader is cut off, and another server is elected. Then the old leader gets replies to its heartbeats, \
-             and no requests.",
+            "The leader is cut off, and another server is elected. Then the old leader receives replies to its \
+             heartbeats, but no requests.",
         )
         .hints(&[
-            "The second rule for all servers in Figure 2 is about requests and about replies.",
-            "The thread that sends a heartbeat takes the lock after its call, and looks at the term of the reply.",
-            "A leader that becomes a follower needs an election timer again. Set a deadline, and notify the election \
-             thread, which waits without a deadline while the server leads.",
+            "The second rule for all servers in Figure 2 applies to replies as well as requests.",
+            "When a heartbeat call returns, the sending thread should reacquire the lock and check the reply's term.",
+            "A leader that steps down needs an election timer again. Set a deadline and notify the election thread, \
+             which waits indefinitely while the server is the leader.",
         ]),
     step(PART_2A, 6, "step_candidate_learns_2a", THREE, candidate_learns)
-        .shows("gives up an election when a reply has a higher term")
-        .situation("S2 is cut off while the others reach a later term. It returns, asks for votes, and is refused.")
+        .shows("abandons an election when a reply has a higher term")
+        .situation(
+            "S2 is cut off while the others reach a later term. It reconnects and asks for votes, but they refuse.",
+        )
         .hints(&[
-            "A refusal is no vote, but it has a term. What does the candidate learn from that term?",
-            "Look at the term of each reply to a RequestVote before you look at `granted`.",
+            "Even a reply that denies the vote carries a term. What can the candidate learn from that term?",
+            "Check the term of every RequestVote reply before you check `granted`.",
         ]),
     step(PART_2A, 7, "step_kill_2a", THREE, kill)
-        .shows("ends its threads when it is killed")
-        .situation("A leader is elected. Then the step calls `kill` on all servers, and waits for eight seconds.")
+        .shows("stops its threads when it is killed")
+        .situation("A leader is elected. Then the step calls `kill` on all servers and waits for eight seconds.")
         .hints(&[
-            "`kill` only sets `State::killed`. Which of your threads run in a loop, and does each look at that flag?",
-            "Each loop ends when it finds the flag set. A thread that waits on a Condvar has the flag in its condition, and \
-             `kill` has to notify it.",
+            "`kill` only sets `State::killed`. Which of your threads run in a loop, and do they all check that flag?",
+            "Every loop should exit once the flag is set. If a thread waits on a Condvar, include the flag in its \
+             wait condition and make sure that `kill` notifies it.",
         ]),
 ];
 
@@ -161,11 +177,12 @@ fn constants(lab: &Lab) {
     let (timeout, heartbeat) = (student().election_timeout(), student().heartbeat_interval());
     let seen = format!("`ELECTION_TIMEOUT` is {timeout:?}, and `HEARTBEAT_INTERVAL` is {heartbeat:?}");
     let check = |holds, what: &str| check(lab, holds, what, &seen);
-    check(!timeout.is_empty(), "`ELECTION_TIMEOUT` to be a range that ends after it begins");
+    check(!timeout.is_empty(), "`ELECTION_TIMEOUT` to be a non-empty range");
     check(timeout.end <= TIMEOUT_MAX, &format!("election timeouts of at most {TIMEOUT_MAX:?}"));
     let shortest = Duration::from_millis(u64::from(1000 / HEARTBEATS_MAX));
     check(heartbeat >= shortest, &format!("a `HEARTBEAT_INTERVAL` of at least {shortest:?}"));
-    let what = format!("the shortest election timeout to outlast a heartbeat interval and {TRAVEL_MAX:?} of travel");
+    let what =
+        format!("the shortest election timeout to cover a heartbeat interval plus {TRAVEL_MAX:?} of network delay");
     check(heartbeat.saturating_add(TRAVEL_MAX) <= timeout.start, &what);
 }
 
@@ -174,13 +191,13 @@ fn asks_for_votes(lab: &Lab) {
     let what = "a server to time out and ask for votes";
     let first = cluster.expect(what, Some(votes(ANY, ANY)), || cluster.calls(votes(ANY, ANY)).into_iter().next());
     let (candidate, shortest) = (first.route.from, student().election_timeout().start);
-    let what = format!("S{candidate} to wait for an election timeout, at least {shortest:?}, before it asks for votes");
+    let what = format!("S{candidate} to wait for an election timeout (at least {shortest:?}) before asking for votes");
     cluster.check_call(&first, first.sent_at >= shortest, &what);
-    cluster.check_call(&first, first.term > 0, &format!("S{candidate} to raise its term before it asks for votes"));
-    let what = format!("S{candidate} to name itself as the candidate, and not S{}", first.sender);
+    cluster.check_call(&first, first.term > 0, &format!("S{candidate} to increment its term before asking for votes"));
+    let what = format!("S{candidate} to name itself as the candidate, not S{}", first.sender);
     cluster.check_call(&first, first.sender == candidate, &what);
     for peer in cluster.peers(candidate) {
-        let what = format!("S{candidate} to ask S{peer} too, without waiting for another server's reply");
+        let what = format!("S{candidate} to ask for S{peer}'s vote without waiting for another server's reply");
         cluster.expect_call(&what, votes(candidate, peer), |call| call.term == first.term);
     }
 }
@@ -204,16 +221,21 @@ fn asks_again(lab: &Lab) {
         elections.dedup_by(|call, latest| call.term <= latest.term);
         let gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
         for (gap, call) in gaps.iter().zip(elections.iter().skip(1)) {
-            let what = format!("S{server} to wait for a timeout between two elections, and not for {gap:.0?}");
+            let what = format!("S{server} to wait for a timeout between elections, but it waited only {gap:.0?}");
             cluster.check_call(call, *gap >= range.start / 2, &what);
         }
         count += gaps.len();
         is_constant &= gaps.iter().all(|gap| gap.abs_diff(gaps[0]) < Duration::from_millis(1));
     }
     let last = cluster.find(votes(ANY, ANY), |_| true).unwrap_or(first);
-    cluster.check_call(&last, count > 0, "a candidate to start an election in a new term when its timeout has passed");
+    cluster.check_call(&last, count > 0, "a candidate to start an election in a new term when its timer expires");
     let is_random = !is_constant || count < ELECTIONS_MIN || range.end - range.start < RANGE_MIN;
-    check(lab, is_random, "a new random timeout for each election", "each server always waits for the same time");
+    check(
+        lab,
+        is_random,
+        "a new random timeout for each election",
+        "each server used the same timeout in every election",
+    );
 }
 
 /// Lets `candidate` ask until `voter` has voted for it. It must reach no other voter, or it may win and ask no more.
@@ -252,7 +274,7 @@ fn old_candidate(lab: &Lab) {
     let late = cluster.expect_call("S0 to ask S1 for its vote", votes(S0, S1), |_| true);
     // Without replies S0 goes on to later terms.
     cluster.set(votes(S0, ANY), Fate::ReplyLost);
-    let what = "S1 to answer the late request";
+    let what = "S1 to answer the delayed request";
     cluster.expect_call(what, votes(S0, S1), |call| call.number == late.number && call.is_answered());
 }
 
@@ -268,7 +290,12 @@ fn needs_majority(lab: &Lab) {
     cluster.cut_off(S3);
     cluster.favour(S0);
     cluster.run_for(timeouts(2));
-    check(lab, !cluster.leads(S0), "no leader with two votes of four", "`status` says that S0 leads");
+    check(
+        lab,
+        !cluster.leads(S0),
+        "S0 not to win with only two of four votes",
+        "`status` reported that S0 is the leader",
+    );
     cluster.connect(S2);
     cluster.wins(S0);
 }
@@ -290,9 +317,9 @@ fn sends_heartbeats(lab: &Lab) {
     for peer in [S1, S2] {
         let route = appends(S0, peer);
         let first = cluster.expect_call(&format!("the leader, S0, to send S{peer} a heartbeat"), route, |_| true);
-        let what = format!("S0 to name itself as the leader, and not S{}", first.sender);
+        let what = format!("S0 to name itself as the leader, not S{}", first.sender);
         cluster.check_call(&first, first.sender == S0, &what);
-        let what = format!("S0 to send S{peer} the next heartbeat, although the last call has not returned");
+        let what = format!("S0 to send S{peer} the next heartbeat without waiting for the previous call to return");
         cluster.expect_call(&what, route, |call| call.number != first.number);
     }
 }
@@ -306,14 +333,14 @@ fn follows(lab: &Lab) {
         let what = format!("S{leader} to remain the leader of term {term}, since nothing has failed");
         let election = cluster.find(votes(ANY, ANY), |call| call.term > term);
         election.iter().for_each(|call| cluster.check_call(call, false, &what));
-        check(lab, false, &what, &format!("S{server} has changed its role or its term"));
+        check(lab, false, &what, &format!("S{server} changed its role or its term"));
     }
     let lasted = labsim::elapsed() - since;
     for peer in cluster.peers(leader) {
         let sent = cluster.calls(appends(leader, peer)).iter().filter(|call| call.sent_at >= since).count();
         let is_few = sent as f64 <= f64::from(HEARTBEATS_MAX) * lasted.as_secs_f64() + 3.0;
-        let what = format!("at most {HEARTBEATS_MAX} heartbeats a second to each peer");
-        check(lab, is_few, &what, &format!("S{leader} has sent S{peer} {sent} in {lasted:.1?}"));
+        let what = format!("at most {HEARTBEATS_MAX} heartbeats per second to each peer");
+        check(lab, is_few, &what, &format!("S{leader} sent {sent} heartbeats to S{peer} in {lasted:.1?}"));
     }
 }
 
@@ -333,12 +360,13 @@ fn old_leader(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     let old = replace_leader(&cluster, Fate::ReplyLost);
     let (route, since) = (appends(old, ANY), labsim::elapsed());
-    let answered = cluster.expect(&format!("an answer to a heartbeat of the old leader, S{old}"), Some(route), || {
+    let answered = cluster.expect(&format!("a reply to a heartbeat from the old leader, S{old}"), Some(route), || {
         let call = cluster.find(route, |call| call.sent_at >= since && call.is_answered());
         (call.is_some() || !cluster.leads(old)).then_some(call)
     });
     if let Some(call) = answered {
-        let what = format!("S{} to refuse the old leader, and to reply with its own, higher term", call.route.to);
+        let what =
+            format!("S{} to reject the old leader's heartbeat and reply with its own higher term", call.route.to);
         cluster.check_call(&call, !call.is_accepted() && call.is_outdated(), &what);
     }
 }
@@ -349,7 +377,7 @@ fn steps_down(lab: &Lab) {
     let what = format!("the old leader, S{old}, to step down when a reply has a higher term");
     cluster.expect(&what, Some(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
     let since = labsim::elapsed() + heartbeats(0);
-    let what = format!("S{old}, which is a follower now and hears no leader, to start an election");
+    let what = format!("S{old} to start an election, since it has stepped down and receives no heartbeats");
     cluster.expect(&what, Some(votes(old, ANY)), || cluster.last_request(old).filter(|at| *at > since));
 }
 
@@ -376,7 +404,7 @@ fn kill(lab: &Lab) {
     lab.kill_all();
     for server in cluster.connected() {
         let last = cluster.last_request(server).unwrap_or_default();
-        let seen = format!("it was killed at {}, and still makes calls at {}", at(killed), at(last));
-        check(lab, last + TIMEOUT_MAX < labsim::elapsed(), &format!("the threads of S{server} to end"), &seen);
+        let seen = format!("it was killed at {} but was still making calls at {}", at(killed), at(last));
+        check(lab, last + TIMEOUT_MAX < labsim::elapsed(), &format!("S{server}'s threads to exit"), &seen);
     }
 }

@@ -12,138 +12,159 @@ const THREE: Setup = Setup::reliable(3).volatile();
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 1, "step_start_2b", THREE, start)
-        .shows("takes commands if it leads")
-        .situation("S0 leads, and its AppendEntries are lost. The step calls `start` twice at S0, and once at S1.")
+        .shows("accepts commands only as the leader")
+        .situation(
+            "S0 is the leader, but its AppendEntries are lost. The step calls `start` twice on S0 and once on S1.",
+        )
         .hints(&[
-            "The second rule for leaders in Figure 2 has two halves. `start` is only the first half: it waits for nothing.",
-            "The first entry has index 1, and `State::log` is counted from 0. Write one method that returns the `EntryId` \
-             of the last entry, also for an empty log: you will need it often.",
+            "The second rule for leaders in Figure 2 has two parts. `start` implements only the first and returns \
+             without waiting.",
+            "Log indexes start at 1, but positions in `State::log` start at 0. Write a method that returns the \
+             `EntryId` of the last entry and also handles an empty log. You will need it often.",
         ]),
     step(PART_2B, 2, "step_last_entry_2b", THREE, last_entry)
-        .shows("names its last entry when it asks for votes")
-        .situation("S0 takes two commands, which reach nobody. S1 leads for a while. Then S0 asks for votes again.")
+        .shows("identifies its last entry in RequestVote")
+        .situation("S0 accepts two commands but cannot replicate them. S1 takes over. Then S0 asks for votes again.")
         .hints(&[
-            "A voter compares its log with the candidate's. Which two arguments of RequestVote in Figure 2 tell it about \
-             that log?",
-            "`last` has the index of your last entry and the term of that entry, which need not be your current term.",
+            "A voter compares its own log with the candidate's. Which two RequestVote arguments in Figure 2 describe \
+             the candidate's log?",
+            "`last` holds the index and term of your last entry. That term may differ from your current term.",
         ]),
     step(PART_2B, 2, "step_short_log_2b", THREE, short_log)
-        .shows("refuses a candidate whose log is shorter")
-        .situation("S0 takes a command, which reaches nobody. Then S1 asks S0 for its vote in a later term.")
+        .shows("rejects a candidate whose log is shorter")
+        .situation("S0 accepts a command but cannot replicate it. Then S1 asks for S0's vote in a later term.")
         .hints(&[
-            "A leader never fetches entries from its followers. Section 5.4.1 says how it comes to have all committed \
-             entries all the same.",
-            "Rule 2 of the box \"RequestVote RPC\" has two conditions, and 2A needed only the first. Adopt the higher term \
-             even if you refuse.",
+            "A leader never fetches entries from its followers. Section 5.4.1 explains why it is still guaranteed to \
+             have every committed entry.",
+            "Rule 2 in the \"RequestVote RPC\" box has two conditions, and 2A needed only the first. Adopt the \
+             higher term even if you deny the vote.",
         ]),
     step(PART_2B, 2, "step_later_term_2b", THREE, later_term)
-        .shows("refuses a longer log that ends in an earlier term")
-        .situation("S0 alone has three entries of its term, and S1 alone has one of a later term. Then S0 asks S1.")
+        .shows("rejects a longer log that ends in an earlier term")
+        .situation("S0 has three unreplicated entries, and S1 has one from a later term. Then S0 asks for S1's vote.")
         .hints(&[
             "The last paragraph of section 5.4.1 defines which of two logs is more up-to-date.",
-            "The terms of the last entries decide, and the length counts only if they are equal. `EntryId` is ordered in \
-             just that way.",
+            "Compare the terms of the last entries first, and use the log length only to break a tie. `EntryId` \
+             values are ordered in exactly this way.",
         ]),
     step(PART_2B, 3, "step_sends_entries_2b", THREE, sends_entries)
-        .shows("sends each peer the entries that it lacks")
-        .situation("S0 leads, and takes two commands. Its AppendEntries are lost.")
+        .shows("sends each peer its missing entries")
+        .situation("The leader, S0, accepts two commands. Its AppendEntries are lost.")
         .hints(&[
-            "The box \"State\" in Figure 2 says what a leader knows about each peer, and with which values it begins.",
-            "Set each peer's next index when you become the leader. A heartbeat is the same request as any other, and \
-             happens to have no entries.",
-            "A request has the entries from the next index on, and `prev` is the entry just before them. Before the first \
-             entry, `prev` has index 0 and term 0.",
+            "The \"State\" box in Figure 2 lists what a leader tracks for each peer, along with the initial values.",
+            "Initialize each peer's next index when you become the leader. A heartbeat is an ordinary AppendEntries \
+             that happens to carry no entries.",
+            "A request carries the entries starting at the peer's next index, and `prev` identifies the entry just \
+             before them. At the start of the log, `prev` has index 0 and term 0.",
         ]),
     step(PART_2B, 4, "step_stores_2b", THREE, stores)
         .shows("stores the leader's entries")
-        .situation("S0 leads, and takes two commands, one after the other. Nothing is lost.")
+        .situation("The leader, S0, accepts two commands, one at a time. No messages are lost.")
         .hints(&[
-            "Read rules 2 and 4 of the box \"AppendEntries RPC\" in Figure 2. Every log has the entry with index 0.",
-            "The first entry of a request belongs at the index after `prev`. A request may bring entries that you have \
-             already: append only the others.",
+            "Read rules 2 and 4 in the \"AppendEntries RPC\" box of Figure 2. A `prev` with index 0 matches every log.",
+            "A request's first entry belongs at the index after `prev`. The request may include entries that you \
+             already have, so append only the new ones.",
         ]),
     step(PART_2B, 4, "step_gap_2b", THREE, gap)
-        .shows("refuses a request whose `prev` it lacks, and goes on following")
-        .situation("S2 misses an entry. S1 is elected, and its heartbeats reach S2. The replies of S2 are lost.")
+        .shows("rejects a mismatched `prev` but remains a follower")
+        .situation("S2 misses an entry. S1 is elected, and its heartbeats reach S2, but S2's replies are lost.")
         .hints(&[
-            "Rule 2 of the box \"AppendEntries RPC\" holds for heartbeats too. What would a success tell the leader?",
-            "Refuse if your log ends before `prev`, or has an entry of another term there.",
-            "A request that you refuse for this reason is still from your leader. Restart the election timer before you \
-             look at your log.",
+            "Rule 2 in the \"AppendEntries RPC\" box also applies to heartbeats. What would the leader conclude from \
+             a successful reply?",
+            "Reject the request if your log ends before `prev`, or if your entry at that index has a different term.",
+            "Even if `prev` does not match, the request still comes from your leader. Reset the election timer \
+             before you check your log.",
         ]),
     step(PART_2B, 4, "step_conflict_2b", THREE, conflict)
         .shows("replaces an entry that conflicts with the leader's")
-        .situation("S0 takes two commands while it is cut off. S1 is elected, and takes another. Then S0 returns.")
+        .situation("S0 accepts two commands while cut off. S1 is elected and accepts another. Then S0 reconnects.")
         .hints(&[
-            "Read rule 3 of the box \"AppendEntries RPC\", and look at Figure 7.",
-            "Go through the request's entries with their indexes. Where your entry has another term, cut your log off, and \
-             append the rest of the request.",
+            "Read rule 3 in the \"AppendEntries RPC\" box, and look at Figure 7.",
+            "Compare each entry in the request with your own entry at the same index. At the first one whose term \
+             differs, truncate your log and append the remaining entries from the request.",
         ]),
     step(PART_2B, 4, "step_late_request_2b", THREE, late_request)
-        .shows("keeps entries behind a stale request")
-        .situation("S1 stores two entries, one after the other. Then the request with the first entry arrives again.")
+        .shows("keeps newer entries after a stale request")
+        .situation("S1 stores two entries, one at a time. Then a duplicate of the first request arrives.")
         .hints(&[
-            "Rule 3 of the box \"AppendEntries RPC\" begins with \"if\". Does this request conflict with anything?",
-            "You have told the leader that you have the second entry, and it may have committed it. Cut your log only at \
-             an entry whose term differs, and never at the end of a request.",
+            "Rule 3 in the \"AppendEntries RPC\" box begins with \"if\". Does this request conflict with anything in \
+             your log?",
+            "You have already acknowledged the second entry, so the leader may have committed it. Truncate your log \
+             only at an entry whose term differs, never just because the request ends there.",
         ]),
     step(PART_2B, 5, "step_next_index_2b", THREE, next_index)
-        .shows("does not send again what a peer has stored")
-        .situation("S0 leads, and takes two commands, one after the other. Nothing is lost.")
+        .shows("does not resend entries that a peer has stored")
+        .situation("The leader, S0, accepts two commands, one at a time. No messages are lost.")
         .hints(&[
-            "The third rule for leaders in Figure 2 says what changes after a success.",
-            "Compute the new match index from the request that was answered, and not from your log, which may have grown. \
-             The next index is the one after it.",
+            "The third rule for leaders in Figure 2 says what to update after a successful reply.",
+            "Compute the new match index from the request that you sent, not from your log, which may have grown \
+             since. The next index is the match index plus one.",
         ]),
     step(PART_2B, 5, "step_backs_up_2b", THREE, |lab| drop(repair(lab, 2, 4)))
-        .shows("goes back until a follower's log matches")
-        .situation("S0 has two entries that nobody else has, and lacks four others. S2 is elected, and S0 refuses it.")
+        .shows("backs up until a follower's log matches")
+        .situation(
+            "S0 has two unreplicated entries and lacks four others. S2 is elected, and S0 rejects its AppendEntries.",
+        )
         .hints(&[
-            "A new leader guesses that each peer has its whole log. The third rule for leaders says how it corrects that.",
-            "After a refusal in your own term, lower the next index, and wake the thread that sends to this peer.",
-            "The follower has to compare the term of `prev` too. Otherwise it accepts too early, and keeps its wrong entries.",
+            "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
+             when that assumption is wrong.",
+            "When a peer rejects a request in your current term, decrease its next index and wake the thread that \
+             sends to it.",
+            "The follower must check the term of `prev` as well as its index. Otherwise it accepts a request too \
+             early and keeps its conflicting entries.",
         ]),
     step(PART_2B, 5, "step_old_reply_2b", THREE, old_reply)
-        .shows("ignores a reply to a request of an earlier term")
-        .situation("A reply of S1 to S0 is late. It arrives when S0 has been replaced, and elected again.")
+        .shows("ignores a reply to a request from an earlier term")
+        .situation("A reply from S1 to S0 is delayed until S0 has been deposed and reelected.")
         .hints(&[
-            "The reply says what the follower had in that earlier term. What may another leader have done to it since?",
-            "After the call, compare the term of your request with your current term. That you lead is not enough. And \
-             begin each term as leader with match indexes of 0.",
+            "The reply describes the follower's log in an earlier term. What might another leader have done to that \
+             log since?",
+            "When the call returns, compare the request's term with your current term; checking that you are the \
+             leader is not enough. Also reset the match indexes to 0 every time you are elected.",
         ]),
     step(PART_2B, 6, "step_commits_2b", Setup::reliable(4).volatile(), commits)
-        .shows("commits an entry when a majority has it")
-        .situation("Of four servers, S2 and S3 are cut off while S0 takes a command. Then S2 returns, and S0 takes another.")
+        .shows("commits an entry once a majority stores it")
+        .situation(
+            "Two of four servers, S2 and S3, are cut off while S0 accepts a command. S2 reconnects, and S0 accepts \
+             another.",
+        )
         .hints(&[
-            "The last rule for leaders in Figure 2 says when the commit index rises. When can that become true?",
-            "After each success, look for the highest index that more than half of all servers have. The leader is one of \
-             them, with its whole log.",
-            "The step reads the commit index from `leader_commit`, so put it into every AppendEntries.",
+            "The last rule for leaders in Figure 2 gives the condition for advancing the commit index. Which events \
+             can make that condition true?",
+            "After each successful reply, find the highest index that is stored on more than half of all servers. \
+             Count the leader too: it stores every entry in its log.",
+            "This step reads the commit index from `leader_commit`, so set that field in every AppendEntries.",
         ]),
     step(PART_2B, 6, "step_old_term_2b", THREE, old_term)
-        .shows("commits an entry of an earlier term only with one of its own")
-        .situation("S0 takes a command, is replaced, and is elected again. Its followers store that entry, and then a new one.")
+        .shows("commits entries from earlier terms only indirectly")
+        .situation(
+            "S0 accepts a command and is then deposed and reelected. Its followers store that entry and then a new \
+             one.",
+        )
         .hints(&[
-            "Figure 8 shows an entry that a majority has, and that is replaced all the same.",
-            "Count copies only for an entry of your current term. The entries before it are committed with it.",
+            "Figure 8 shows how an entry can be overwritten even though a majority has stored it.",
+            "Count replicas only for entries from your current term. Committing such an entry also commits all the \
+             entries before it.",
         ]),
     step(PART_2B, 7, "step_applies_2b", THREE, applies)
-        .shows("passes committed commands to its service")
-        .situation("S0 leads, and takes three commands. Nothing is lost.")
+        .shows("delivers committed commands to its service")
+        .situation("The leader, S0, accepts three commands. No messages are lost.")
         .hints(&[
-            "The first rule for all servers in Figure 2 holds for followers too. They learn the commit index by rule 5 of \
-             the box \"AppendEntries RPC\".",
-            "Let `new` start one thread that owns `apply`. Notify it wherever the commit index rises, on a leader and on a \
-             follower.",
-            "That thread copies the committed entries under the lock, and sends them after it has released the lock.",
+            "The first rule for all servers in Figure 2 also applies to followers. They learn the commit index \
+             through rule 5 in the \"AppendEntries RPC\" box.",
+            "In `new`, spawn a single applier thread that owns `apply`. Notify it whenever the commit index \
+             advances, on both leaders and followers.",
+            "The applier thread should copy the committed entries while holding the lock, release the lock, and then \
+             send them.",
         ]),
     step(PART_2B, 7, "step_catches_up_2b", Setup { batches: &[2], ..THREE }, catches_up)
-        .shows("catches up after it was cut off")
-        .situation("S2 is cut off while seven commands are committed. Then it returns. `batch_entries` is 2.")
+        .shows("catches up after being cut off")
+        .situation("S2 is cut off while seven commands are committed. Then it reconnects. `batch_entries` is 2.")
         .hints(&[
-            "The leader has committed more than one request can bring. How far may the follower commit after that request?",
-            "Rule 5 of the box \"AppendEntries RPC\" takes a minimum. Its \"last new entry\" is the last entry of this \
-             request.",
+            "The leader has committed more entries than fit in one request. How far can the follower safely advance \
+             its commit index after that request?",
+            "Rule 5 in the \"AppendEntries RPC\" box takes the minimum of two indexes. The \"last new entry\" is the \
+             last entry in this request.",
         ]),
 ];
 
@@ -159,12 +180,17 @@ fn lone_entries(lab: &Lab, count: usize) -> (Cluster<'_>, Offer) {
 fn start(lab: &Lab) {
     let (cluster, Offer { id: first, .. }) = lone_entries(lab, 1);
     let (second, term) = (cluster.offer(S0).id, cluster.term(S0));
-    let seen = format!("S0 leads term {term}, and `start` has returned {first:?} and then {second:?}");
-    check(lab, first.index > 0, "indexes to be counted from 1", &seen);
+    let seen = format!("S0 is the leader of term {term}, and `start` returned {first:?} and then {second:?}");
+    check(lab, first.index > 0, "log indexes to start at 1", &seen);
     check(lab, second.index.checked_sub(1) == Some(first.index), "the second command to get the next index", &seen);
     check(lab, [first.term, second.term] == [term; 2], "new entries to have the leader's term", &seen);
     let is_refused = lab.start(S1, lab.any_command()).is_none();
-    check(lab, is_refused, "`start` to return `NotLeader` at a follower", "S1 follows S0, and has taken a command");
+    check(
+        lab,
+        is_refused,
+        "`start` to return `NotLeader` on a follower",
+        "S1 accepted a command although S0 is the leader",
+    );
 }
 
 fn last_entry(lab: &Lab) {
@@ -173,7 +199,7 @@ fn last_entry(lab: &Lab) {
     cluster.elect(S1);
     cluster.favour(S0);
     let call = cluster.expect_call("S0 to ask for votes again", votes(S0, ANY), |call| call.term > id.term);
-    let what = format!("S0 to name its last entry, which is entry {} of term {}", id.index, id.term);
+    let what = format!("S0 to set `last` to its last entry, which is entry {} of term {}", id.index, id.term);
     cluster.check_call(&call, call.entry >= id, &what);
     cluster.wins(S0);
 }
@@ -184,7 +210,7 @@ fn is_refused(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offe
     let (index, term) = (last.id.index, last.id.term);
     let what = format!("S{voter} to answer the candidate S{candidate}");
     let call = cluster.expect_call(&what, votes(candidate, voter), |call| call.term > term && call.is_answered());
-    let what = format!("S{voter} to refuse, since its own log ends with entry {index} of term {term}");
+    let what = format!("S{voter} to deny its vote, since its own log ends with entry {index} of term {term}");
     cluster.check_call(&call, !call.is_accepted(), &what);
 }
 
@@ -228,15 +254,15 @@ fn gap(lab: &Lab) {
     cluster.set(appends(S1, S2), Fate::ReplyLost);
     cluster.elect(S1);
     let term = cluster.term(S1);
-    let what = "S2 to answer a heartbeat of S1";
+    let what = "S2 to answer a heartbeat from S1";
     let call = cluster.expect_call(what, appends(S1, S2), |call| call.term >= term && call.is_answered());
     if call.is_outdated() {
         return; // S2 has timed out twice during the election, and S1 cannot learn of that.
     }
-    let what = format!("S2 to refuse, since it lacks entry {}", missed.id.index);
+    let what = format!("S2 to reject the request, since it lacks entry {}", missed.id.index);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
     let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S2) > call.term).then_some(()));
-    let what = "S2 to restart its election timer at each request of its leader, and to start no election";
+    let what = "S2 to reset its election timer on every request from its leader and not start an election";
     cluster.check_call(&call, has_timed_out.is_none(), what);
 }
 
@@ -258,7 +284,7 @@ pub(super) fn repeat_request(cluster: &Cluster<'_>, meanwhile: impl FnOnce()) {
     let repeated = cluster.stores(S0, S1, &first).number;
     cluster.set(appends(S0, S1), Fate::Arrives);
     meanwhile();
-    let what = "S1 to answer the request that arrives again";
+    let what = "S1 to answer the duplicate request";
     cluster.expect_call(what, appends(S0, S1), |call| call.number == repeated && call.replies.len() > 1);
 }
 
@@ -272,7 +298,7 @@ fn advances(cluster: &Cluster<'_>, peer: usize) {
     let first = cluster.offer(S0);
     cluster.stores(S0, peer, &first);
     cluster.offer(S0);
-    let what = format!("S0 to go on after entry {}, which S{peer} has stored", first.id.index);
+    let what = format!("S0 to advance past entry {}, which S{peer} has already stored", first.id.index);
     cluster.expect_call(&what, appends(S0, peer), |call| call.entry.index >= first.id.index);
 }
 
@@ -319,7 +345,10 @@ fn commits_new_entry(cluster: &Cluster<'_>) {
     cluster.elect(S0);
     let offer = cluster.offer(S0);
     cluster.peers(S0).into_iter().for_each(|peer| drop(cluster.stores(S0, peer, &offer)));
-    let what = format!("S0 to commit entry {}, which a majority has, and to say so in `leader_commit`", offer.id.index);
+    let what = format!(
+        "S0 to commit entry {}, which a majority has stored, and announce it in `leader_commit`",
+        offer.id.index
+    );
     cluster.expect_call(&what, appends(S0, S1), |call| call.leader_commit >= offer.id.index);
 }
 

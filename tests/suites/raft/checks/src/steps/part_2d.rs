@@ -25,62 +25,76 @@ const SHORT_LOG: Index = 2 * SNAPSHOT_EVERY - 1;
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2D, 1, "step_drops_entries_2d", THREE.volatile(), drops_entries)
-        .shows("drops the entries of a snapshot, and goes on")
-        .situation("All servers store 119 commands. Then their services make snapshots, and S0 takes further commands.")
+        .shows("discards the entries that a snapshot covers")
+        .situation("All servers store 119 commands. Then their services take snapshots, and S0 accepts more commands.")
         .hints(&[
-            "After a snapshot, the entry with index i is no longer at position i - 1 of your Vec. How many places in your \
-             code compute that position?",
-            "Move that arithmetic into one type, and see that the steps of 2B and 2C still pass. Only then drop entries.",
-            "Keep the `EntryId` of the last entry that you drop. It is the last entry of an empty log, it can be the `prev` \
-             of a request, and it is `base` in `State::view`.",
+            "After a snapshot, the entry with index i is no longer at position i - 1 of your Vec. How many places in \
+             your code compute that position?",
+            "Move the index arithmetic into one type, and check that the 2B and 2C steps still pass before you start \
+             discarding entries.",
+            "Keep the `EntryId` of the last entry that you discard. You need it in three places: as the last entry \
+             when the log is empty, as a request's `prev`, and as `base` in `State::view`.",
         ]),
     step(PART_2D, 1, "step_before_snapshot_2d", THREE.volatile(), before_snapshot)
-        .shows("handles a request that begins before its snapshot")
-        .situation("The request with the first entry reaches S1 again, after S1 has dropped that entry.")
+        .shows("handles a request that overlaps its snapshot")
+        .situation("S1 discards its first entry and then receives a duplicate request that contains it.")
         .hints(&[
-            "You cannot compare the term of an entry that you have dropped. What do you know about every such entry?",
-            "The entries in a snapshot are committed, so they match the leader's. Skip them, and handle the rest of the \
-             request as usual.",
+            "You cannot check the term of an entry that you have discarded. What do you know about every discarded \
+             entry?",
+            "The entries that a snapshot covers are committed, so they match the leader's. Skip them and handle the \
+             rest of the request as usual.",
         ]),
     step(PART_2D, 2, "step_saves_snapshot_2d", THREE.volatile(), saves_snapshot)
-        .shows("saves its snapshot, and a log that stays short")
-        .situation("All servers store 119 commands, and their services make snapshots. Then the step looks at the disks.")
+        .shows("saves its snapshot and keeps the log short")
+        .situation(
+            "All servers store 119 commands, and their services take snapshots. Then the step inspects the disks.",
+        )
         .hints(&[
-            "The dropped entries are only in the snapshot now. What would a crash leave if you saved the log without it?",
-            "`disk.save` replaces both of its files. So keep the data of the snapshot, and pass it at every save.",
+            "The snapshot is now the only record of the discarded entries. What would be left after a crash if you \
+             saved the log without the snapshot?",
+            "`disk.save` replaces both of its files, so keep the snapshot data and pass it in every time you save.",
         ]),
     step(PART_2D, 2, "step_from_snapshot_2d", THREE, from_snapshot)
-        .shows("starts again from its snapshot")
-        .situation("The services make snapshots. All servers crash, start again, and take more commands; and then once more.")
+        .shows("restarts from its snapshot")
+        .situation(
+            "The services take snapshots. Then all servers crash, restart, and commit more commands, twice in a row.",
+        )
         .hints(&[
-            "After a restart the service is empty, and the log lacks its beginning. What does the service need first?",
-            "Save the `EntryId` at which the snapshot ends with the log. After a restart the commit index is its index.",
-            "Whenever `last_applied` is below that index, the thread that applies sends the snapshot, and sets \
-             `last_applied` to the index.",
+            "After a restart, the service has no state, and the start of the log has been discarded. What does the \
+             service need to receive first?",
+            "When you save the log, also save the `EntryId` of the last entry that the snapshot covers. After a \
+             restart, set the commit index to that entry's index.",
+            "Whenever `last_applied` is below the snapshot's last index, the applier thread should send the snapshot \
+             and advance `last_applied` to that index.",
         ]),
     step(PART_2D, 3, "step_sends_snapshot_2d", THREE, sends_snapshot)
-        .shows("sends its snapshot to a peer whose entries are gone")
-        .situation("S2 is cut off while the others make snapshots. Then it returns. Every InstallSnapshot is lost.")
+        .shows("sends its snapshot to a peer that is too far behind")
+        .situation("S2 is cut off while the others take snapshots. Then it reconnects. Every InstallSnapshot is lost.")
         .hints(&[
-            "Which next indexes can you no longer build an AppendEntries for? Section 7 says what the leader sends then.",
-            "Decide it where you build a peer's request: if its next index is in the snapshot, build an InstallSnapshot.",
+            "For which values of a peer's next index can you no longer build an AppendEntries? Section 7 says what \
+             the leader sends instead.",
+            "Check the peer's next index when you build its request. If the snapshot covers that index, build an \
+             InstallSnapshot.",
         ]),
     step(PART_2D, 4, "step_installs_2d", THREE, installs)
-        .shows("installs the leader's snapshot, and goes on from there")
-        .situation("S2 is cut off while the others make snapshots. Then it returns, and S0 takes further commands.")
+        .shows("installs the leader's snapshot and continues from it")
+        .situation("S2 is cut off while the others take snapshots. Then it reconnects, and S0 accepts more commands.")
         .hints(&[
-            "Follow rules 1 and 5 to 8 of Figure 13. The request is from your leader, like an AppendEntries.",
-            "The handler changes the log, the snapshot and the commit index, and saves. It does not send to the service: it \
-             wakes the thread that applies.",
-            "If the snapshot is installed and no further command comes, look at the leader: the reply has to move the \
-             peer's next index.",
+            "Follow rules 1 and 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
+             AppendEntries.",
+            "The handler should update the log, the snapshot and the commit index, and then save. Instead of sending \
+             the snapshot to the service itself, it should wake the applier thread.",
+            "If the snapshot is installed but no more commands arrive, check the leader: it must advance the peer's \
+             next index when it receives the reply.",
         ]),
     step(PART_2D, 4, "step_late_snapshot_2d", THREE, late_snapshot)
-        .shows("ignores a snapshot that is late")
-        .situation("S2 installs a snapshot, and applies further commands. Then the same InstallSnapshot arrives again.")
+        .shows("ignores a stale snapshot")
+        .situation("S2 installs a snapshot and applies more commands. Then the same InstallSnapshot arrives again.")
         .hints(&[
-            "The service has gone beyond that snapshot. What would it lose if it got the snapshot now?",
-            "Compare the snapshot's last index with your commit index. If it brings nothing new, only reply.",
+            "The service has already applied commands that are newer than the snapshot. What would it lose if it \
+             installed the snapshot now?",
+            "Compare the snapshot's last index with your commit index. If the snapshot contains nothing new, reply \
+             without installing it.",
         ]),
 ];
 
@@ -109,7 +123,7 @@ fn drops_entries(lab: &Lab) {
     student().subscribe(Box::new(move |_, _, view| shown.store(view.base.index, Ordering::Relaxed)));
     let cluster = Cluster::start(lab, &[]);
     fill(&cluster, LONG_LOG);
-    let what = "the log to begin after a snapshot";
+    let what = "the log to be trimmed after a snapshot";
     check(lab, base.load(Ordering::Relaxed) > 0, what, "`State::view` still shows index 0 as `base`");
     fill(&cluster, LONG_LOG + 3);
 }
@@ -126,9 +140,9 @@ fn saves_snapshot(lab: &Lab) {
         fill(&cluster, index);
         for server in [S0, S1, S2] {
             let (snapshot, state) = (lab.snapshot_bytes(server), lab.state_bytes(server));
-            let seen = format!("its file `snapshot` has {snapshot} bytes, and its other files have {state}");
-            check(lab, snapshot > 0, &format!("S{server} to have its snapshot on its disk"), &seen);
-            let what = format!("S{server} to save at most {STATE_BYTES_MAX} bytes beside its snapshot");
+            let seen = format!("its `snapshot` file contains {snapshot} bytes, and its other files contain {state}");
+            check(lab, snapshot > 0, &format!("S{server} to save its snapshot to disk"), &seen);
+            let what = format!("S{server} to save at most {STATE_BYTES_MAX} bytes, not counting its snapshot");
             check(lab, state as u64 <= STATE_BYTES_MAX, &what, &seen);
         }
     }
@@ -157,14 +171,14 @@ fn leave_behind(lab: &Lab, fate: Fate) -> (Cluster<'_>, Offer) {
 fn sends_snapshot(lab: &Lab) {
     let (cluster, _) = leave_behind(lab, Fate::Lost);
     let route = snapshots(S0, S2);
-    cluster.expect("S0 to send its snapshot to S2, whose next entry it has dropped", Some(route), || {
+    cluster.expect("S0 to send its snapshot to S2, which needs an entry that S0 has discarded", Some(route), || {
         // A Raft may also send snapshots in chunks, by an RPC of its own.
         (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) > 0).then_some(())
     });
 }
 
 fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
-    let what = "the service of S2 to receive the snapshot of S0";
+    let what = "S2's service to receive S0's snapshot";
     cluster.expect(what, Some(snapshots(S0, S2)), || (cluster.lab.applied(S2) > 0).then_some(()));
     cluster.applies(&[S2], last);
 }
@@ -172,7 +186,7 @@ fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
 fn installs(lab: &Lab) {
     let (cluster, last) = leave_behind(lab, Fate::Arrives);
     expect_snapshot(&cluster, &last);
-    let what = "S0 to go on with an AppendEntries after S2 has answered its InstallSnapshot";
+    let what = "S0 to resume sending AppendEntries once S2 has answered its InstallSnapshot";
     cluster.expect_call(what, appends(S0, S2), |call| call.reach() >= last.id.index && call.is_accepted());
     fill(&cluster, LONG_LOG + 3);
 }
