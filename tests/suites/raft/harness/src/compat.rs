@@ -13,7 +13,7 @@ impl Default for &'static LabTest {
 #[doc(hidden)]
 impl Lab {
     /// The former name of [`observe`](Self::observe).
-    #[deprecated = "it is called observe"]
+    #[deprecated = "renamed to `observe`"]
     pub fn look_on<E: Events>(&self, callback: impl Fn(&E::Event<'_>) + Send + Sync + 'static)
     where
         Self: Reports<E>,

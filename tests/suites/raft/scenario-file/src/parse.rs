@@ -92,7 +92,7 @@ impl FromStr for Script {
     fn from_str(text: &str) -> Result<Self, ParseError> {
         let of_file = |message| ParseError { line: 0, text: String::new(), message };
         if text.len() > Self::BYTES_MAX {
-            return Err(of_file(format!("a scenario has at most {} KiB; shorten it", Self::BYTES_MAX >> 10)));
+            return Err(of_file(format!("a scenario file can be at most {} KiB; shorten it", Self::BYTES_MAX >> 10)));
         }
         let text = text.replace("\r\n", "\n");
         let lines: Vec<&str> = text.split(['\n', '\r']).collect();
@@ -106,7 +106,9 @@ impl FromStr for Script {
         }
         if script.steps.is_empty() && script.test.is_none() && script.named_part.is_none() && script.settings.is_empty()
         {
-            return Err(of_file("it has no statement; begin with a line such as `wait for a leader`".to_owned()));
+            return Err(of_file(
+                "the file contains no statements; begin with a line such as `wait for a leader`".to_owned(),
+            ));
         }
         for (setting, line) in setting_lines {
             script.check_setting(setting).map_err(|message| in_line(line, message))?;
@@ -129,7 +131,10 @@ impl Script {
         } else if words.take("version") {
             let version = words.number(0, u64::MAX)?;
             if version != Self::VERSION {
-                return Err(format!("these tests read version {}, not {version}; update them", Self::VERSION));
+                return Err(format!(
+                    "these tests support scenario version {}, not {version}; update them",
+                    Self::VERSION
+                ));
             }
             false
         } else if words.take("test") {
@@ -149,7 +154,9 @@ impl Script {
             false
         };
         match words.peek() {
-            _ if is_repeated => Err(format!("an earlier line has `{first}` too; remove one of them")),
+            _ if is_repeated => {
+                Err(format!("`{first}` is already set on an earlier line; remove one of the two lines"))
+            }
             None => Ok(setting),
             Some(_) => Err(words.unexpected("the end of the line, or a comma before the next action", ["for", "from"])),
         }
@@ -301,13 +308,13 @@ fn action(words: &mut Words<'_>) -> Result<Action, String> {
 
 fn unknown_action(words: &mut Words<'_>) -> String {
     let known = ACTIONS.into_iter().chain(STEPS).chain(HEADERS).chain(Setting::WORDS.iter().map(|(word, _)| *word));
-    let wanted = "a statement, such as `wait`, `when`, `crash`, `isolate` or `give` (tests/docs/scenarios.md has all)";
+    let wanted = "a statement such as `wait`, `when`, `crash`, `isolate` or `give` (see tests/docs/scenarios.md)";
     let is_next = |word: &str| words.peek().is_some_and(|next| next.eq_ignore_ascii_case(word));
     if let Some((_, line)) = SYNONYMS.iter().find(|(word, _)| is_next(word)) {
         return format!("{}; did you mean `{line}`?", words.unexpected(wanted, []));
     }
     match known.clone().find(|word| is_next(word)) {
-        Some(word) => format!("`{word}` is no action; write it on a line of its own"),
+        Some(word) => format!("`{word}` is not an action; put it on a line of its own"),
         None => words.unexpected(wanted, known),
     }
 }
@@ -373,7 +380,7 @@ fn network(words: &mut Words<'_>) -> Result<Network, String> {
     let whole_ms = |words: &mut Words<'_>, most_ms| {
         let time = words.duration_within(Duration::from_millis(most_ms))?;
         let is_whole = time.subsec_micros().is_multiple_of(1000);
-        if is_whole { Ok(time) } else { Err("this time has to be whole milliseconds".to_owned()) }
+        if is_whole { Ok(time) } else { Err("this duration must be a whole number of milliseconds".to_owned()) }
     };
     let mut network = Network::default();
     while words.peek().is_some_and(|word| word != ",") {

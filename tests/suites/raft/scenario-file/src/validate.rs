@@ -11,17 +11,17 @@ const PIECES_MAX: u64 = 200;
 impl Script {
     pub(crate) fn check_setting(&self, setting: Setting) -> Result<(), String> {
         if let Some(test) = &self.test {
-            return Err(format!("the test `{test}` has its own settings; remove this line, or the line with `test`"));
+            return Err(format!("the test `{test}` has its own settings; remove either this line or the `test` line"));
         }
         match setting {
             Setting::Members if self.get(setting) > Some(self.servers() as u64) => {
-                Err(format!("there are only {} servers; give their number in a line `servers N`", self.servers()))
+                Err(format!("there are only {} servers; use `servers N` to change the cluster size", self.servers()))
             }
             Setting::SnapshotEvery | Setting::StaggeredSnapshots if self.has_service() => {
-                Err("the key-value service takes its own snapshots; write `max-raft-state 1000`".to_owned())
+                Err("the key-value service takes its own snapshots; use `max-raft-state 1000` instead".to_owned())
             }
             Setting::StaggeredSnapshots if self.get(Setting::SnapshotEvery).is_none() => {
-                Err("this line needs the snapshots of the test's own service; add `snapshot-every 5`".to_owned())
+                Err("this setting requires the test service to take snapshots; add `snapshot-every 5`".to_owned())
             }
             _ => self.check_part(setting.part()),
         }
@@ -47,9 +47,11 @@ impl Script {
             Step::Wait(_) | Step::Do(_) => {}
         }
         if self.test.is_some() && waits {
-            return Err("a statement that is added to a test begins with `at`, `when` or `whenever`, as in `at 1.5s: \
-                        isolate the leader`"
-                .to_owned());
+            return Err(
+                "a statement added to a test must begin with `at`, `when` or `whenever`, as in `at 1.5s: isolate the \
+                 leader`"
+                    .to_owned(),
+            );
         }
         moment.map_or(Ok(()), |moment| self.check_moment(moment, names))?;
         step.actions().iter().try_for_each(|action| self.check_action(action, moment, names))
@@ -58,16 +60,16 @@ impl Script {
     fn check_moment(&self, moment: &Moment, names: &BTreeSet<String>) -> Result<(), String> {
         if matches!(moment.event, Event::Change(change) if change.needs_own_service()) && self.has_service() {
             return Err(
-                "the tests cannot see this inside the key-value service; write `commits`, `writes` or `receives \
-                        InstallSnapshot`"
+                "the tests cannot observe this event inside the key-value service; use `commits`, `writes` or \
+                 `receives InstallSnapshot`"
                     .to_owned(),
             );
         }
         for target in moment.targets() {
             match target {
-                Target::It | Target::Peer => return Err(format!("`{target}` can stand only after the colon")),
+                Target::It | Target::Peer => return Err(format!("`{target}` can be used only after the colon")),
                 Target::Client(_) if matches!(moment.event, Event::Change(_)) => {
-                    return Err("a client only sends requests and receives replies; name a server".to_owned());
+                    return Err("a client can only send requests and receive replies; name a server instead".to_owned());
                 }
                 _ => self.check_server(target, names)?,
             }
@@ -79,16 +81,17 @@ impl Script {
         let servers = self.servers();
         match target {
             Target::Server(number) if self.test.is_none() && *number >= servers => Err(format!(
-                "there is no S{number}: the servers are S0 to S{}; a line `servers N` gives another number",
+                "there is no S{number}: the servers are S0 to S{}; use `servers N` to change the cluster size",
                 servers - 1
             )),
             Target::Named(name) if !names.contains(name) => {
                 let known = names.iter().map(String::as_str).chain(["leader", "follower"]);
                 let name = quoted(name);
                 let hint = nearest(known, |_| name.clone()).map(|known| format!("did you mean `{known}`?"));
-                let hint =
-                    hint.unwrap_or(format!("write `wait for a leader as {name}` or `name a follower {name}` first"));
-                Err(format!("no earlier line gives the name `{name}`; {hint}"))
+                let hint = hint.unwrap_or(format!(
+                    "define it first with `wait for a leader as {name}` or `name a follower {name}`"
+                ));
+                Err(format!("the name `{name}` is not defined on an earlier line; {hint}"))
             }
             _ => Ok(()),
         }
@@ -109,53 +112,58 @@ impl Script {
             match target {
                 Target::It if moment.is_none_or(|moment| moment.event == Event::Any) => {
                     return Err(
-                        "`it` is the server of a moment, as in `when S0 votes: crash it`; name a server".to_owned()
+                        "`it` refers to the server that triggered the statement, as in `when S0 votes: crash it`; \
+                         name a server here instead"
+                            .to_owned(),
                     );
                 }
                 Target::Peer if phase.is_none() => {
                     return Err(
-                        "`its peer` is the other end of a message, as in `when S0 votes: isolate its peer`; name a \
-                                server"
+                        "`its peer` refers to the other end of a message, as in `when S0 votes: isolate its peer`; \
+                         name a server here instead"
                             .to_owned(),
                     );
                 }
-                Target::Client(_) => return Err("this action is about servers, not clients; name a server".to_owned()),
+                Target::Client(_) => {
+                    return Err("this action applies to servers, not clients; name a server instead".to_owned());
+                }
                 _ => self.check_server(target, names)?,
             }
         }
         match action {
-            Action::Drop | Action::Delay(_) if !matches!(phase, Some(Phase::Sends | Phase::Replies)) => Err(
-                "this action needs a message that is leaving, as in `when S0 sends entries to S1: drop` or `when S1 \
+            Action::Drop | Action::Delay(_) if !matches!(phase, Some(Phase::Sends | Phase::Replies)) => {
+                Err("this action needs an outgoing message, as in `when S0 sends entries to S1: drop` or `when S1 \
                      replies to entries: drop`"
-                    .to_owned(),
-            ),
-            Action::Duplicate(_) if phase != Some(Phase::Sends) => {
-                Err("only a request that is leaving can be duplicated, as in `when S0 sends entries: duplicate`"
                     .to_owned())
             }
+            Action::Duplicate(_) if phase != Some(Phase::Sends) => {
+                Err("only an outgoing request can be duplicated, as in `when S0 sends entries: duplicate`".to_owned())
+            }
             Action::Give { .. } if self.has_service() => {
-                Err("the key-value service gets its commands from clients; write `write` or `read`".to_owned())
+                Err("the key-value service gets its commands from clients; use `write` or `read`".to_owned())
             }
             Action::Give { count, bytes: Some(bytes), .. }
                 if self.get(Setting::PieceBytes).is_some_and(|piece| count * bytes / piece > PIECES_MAX) =>
             {
                 Err(format!(
-                    "a snapshot of these commands has more than {PIECES_MAX} pieces, and would not arrive in time; raise \
-                     `piece-bytes`"
+                    "a snapshot of these commands would need more than {PIECES_MAX} chunks and would not arrive in \
+                     time; increase `piece-bytes`"
                 ))
             }
             Action::Stall(..) if self.has_service() => {
-                Err("only the test's own service can stall, not the key-value service; write `pause`, or `stall some \
-                     threads of S0`"
+                Err("the key-value service cannot be stalled as a whole; use `pause` or `stall some threads of S0`"
                     .to_owned())
             }
-            Action::Name(Target::All, _) => Err("a name is for one server, as in `name a follower B`".to_owned()),
+            Action::Name(Target::All, _) => {
+                Err("a name must refer to a single server, as in `name a follower B`".to_owned())
+            }
             Action::Heal | Action::Network(_) if self.test.is_some() => {
-                Err("the test has its own network, and repairs its own faults; give each fault a time with `for`"
+                Err("`network` and `heal` cannot be added to a test, which manages its own network; use `for` to \
+                     give each fault a duration"
                     .to_owned())
             }
             Action::ExpectLeader if self.test.is_some() => {
-                Err("the test makes its own demands; remove this action, or the line with `test`".to_owned())
+                Err("the test performs its own checks; remove either this action or the `test` line".to_owned())
             }
             Action::Name(_, name) => {
                 names.insert(name.clone());

@@ -85,13 +85,13 @@ impl<'a> Words<'a> {
 
     /// Returns the error for a place where `wanted` has to come. It suggests the most similar phrase in `known`.
     pub(crate) fn unexpected<'k>(&self, wanted: &str, known: impl IntoIterator<Item = &'k str>) -> String {
-        let Some(found) = self.peek() else { return format!("the line ends too soon; expected {wanted}") };
+        let Some(found) = self.peek() else { return format!("unexpected end of line; expected {wanted}") };
         let as_long_as = |phrase: &str| {
             let count = phrase.split(' ').filter(|word| !FILLERS.contains(word)).count();
             Vec::from_iter(self.rest.iter().rev().take(count).map(|word| quoted(word))).join(" ")
         };
         let hint = nearest(known, as_long_as).map_or(String::new(), |phrase| format!("; did you mean `{phrase}`?"));
-        format!("found `{}`, and expected {wanted}{hint}", quoted(found))
+        format!("unexpected `{}`; expected {wanted}{hint}", quoted(found))
     }
 
     /// Reads a whole number from `least` to `most`, in decimal or with `0x`.
@@ -119,9 +119,9 @@ impl<'a> Words<'a> {
     /// Reads a duration of at most `most`, such as `20ms` or `1.5 s`.
     pub(crate) fn duration_within(&mut self, most: Duration) -> Result<Duration, String> {
         let micros = self.quantity(&[("us", 1.0), ("µs", 1.0), ("ms", 1e3), ("s", 1e6)]);
-        let micros = micros.ok_or_else(|| self.unexpected("a time with its unit, such as `20ms` or `1.5s`", []))?;
+        let micros = micros.ok_or_else(|| self.unexpected("a duration with a unit, such as `20ms` or `1.5s`", []))?;
         if !(0.0..=most.as_micros() as f64).contains(&micros) {
-            return Err(format!("this time has to be from 0ms to {}", Time(most)));
+            return Err(format!("this time must be in the range from 0ms to {}", Time(most)));
         }
         Ok(Duration::from_micros(micros.round() as u64))
     }
@@ -133,9 +133,9 @@ impl<'a> Words<'a> {
 
     /// Reads a whole percentage from `least` to `most`, such as `10%`.
     pub(crate) fn percent(&mut self, least: i32, most: i32) -> Result<i32, String> {
-        let percent = self.quantity(&[("%", 1.0)]).ok_or_else(|| self.unexpected("a share, such as `10%`", []))?;
+        let percent = self.quantity(&[("%", 1.0)]).ok_or_else(|| self.unexpected("a percentage, such as `10%`", []))?;
         if percent.fract() != 0.0 || !(f64::from(least)..=f64::from(most)).contains(&percent) {
-            return Err(format!("this share has to be a whole number from {least}% to {most}%"));
+            return Err(format!("this percentage must be a whole number from {least}% to {most}%"));
         }
         Ok(percent as i32)
     }
@@ -155,7 +155,7 @@ impl<'a> Words<'a> {
     }
 
     pub(crate) fn target(&mut self) -> Result<Target, String> {
-        let wanted = "a server, such as `S0`, `the leader`, or a name that an earlier line has given";
+        let wanted = "a server, such as `S0`, `the leader`, or a name defined on an earlier line";
         self.optional_target().ok_or_else(|| self.unexpected(wanted, TARGETS.map(|(word, _)| word)))
     }
 
@@ -166,7 +166,8 @@ impl<'a> Words<'a> {
 
     /// Reads the name that a step gives to a server.
     pub(crate) fn name(&mut self) -> Result<String, String> {
-        let error = self.unexpected("a name of your own that begins with a capital letter, such as `A` or `Old`", []);
+        let error =
+            self.unexpected("a name that is not reserved and begins with a capital letter, such as `A` or `Old`", []);
         match self.optional_target() {
             Some(Target::Named(name)) => Ok(name),
             _ => Err(error),

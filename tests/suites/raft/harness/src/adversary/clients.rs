@@ -70,7 +70,7 @@ impl fmt::Display for Calls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { clients, doubled, late: (late, late_ms) } = self;
         let [doubled, late] = [doubled, late].map(|p| (100.0 * p).round());
-        write!(f, "{clients} clients, whose requests come twice ({doubled} %) or late ({late} %, by 0-{late_ms} ms)")
+        write!(f, "{clients} clients with requests duplicated ({doubled}%) or delayed ({late}%, by 0-{late_ms} ms)")
     }
 }
 

@@ -127,16 +127,16 @@ impl FaultProfile {
 
 impl fmt::Display for FaultProfile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "network {}", if self.is_rough() { "rough" } else { "clean" })?;
-        write!(f, " 0-{} ms", self.delay_ms_max)?;
+        write!(f, "{} network", if self.is_rough() { "faulty" } else { "clean" })?;
+        write!(f, ", delay 0-{} ms", self.delay_ms_max)?;
         if self.loss > 0.0 {
-            write!(f, ", loses {} %", (100.0 * self.loss).round())?;
+            write!(f, ", {}% lost", (100.0 * self.loss).round())?;
         }
         if self.duplicate > 0.0 {
-            write!(f, ", doubles {} %", (100.0 * self.duplicate).round())?;
+            write!(f, ", {}% duplicated", (100.0 * self.duplicate).round())?;
         }
         if self.tail.0 > 0.0 {
-            write!(f, ", {} % late by 0-{} ms", (100.0 * self.tail.0).round(), self.tail.1)?;
+            write!(f, ", {}% late by 0-{} ms", (100.0 * self.tail.0).round(), self.tail.1)?;
         }
         if self.long_reordering {
             write!(f, ", replies reordered")?;

@@ -109,8 +109,8 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
     }
     if caught_up.is_none() {
         let message = format!(
-            "all faults were repaired at {:.3}s, and {} s later the services have applied up to {:?}: a follower must get \
-             the entries that it lacks even if there is no new command",
+            "all faults ended at {:.3}s, but {} s later the services had applied only up to {:?}: a follower must \
+             receive its missing entries even if there is no new command",
             begun.as_secs_f64(),
             seconds(labsim::elapsed() - begun),
             applied(director)
@@ -145,8 +145,8 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
         director.sleep(5);
     }
     let message = format!(
-        "{} are a majority and have reached each other since {:.3}s; within {} s no leader has lasted for {} s: terms and \
-         roles changed {changes} times",
+        "a majority ({}) has been connected since {:.3}s, but in {} s no leader lasted for {} s: terms and roles \
+         changed {changes} times",
         names(group),
         begun.as_secs_f64(),
         seconds(limit(CORE_LIMIT_MS)),
@@ -243,11 +243,11 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
     let rule = if led.is_empty() || !allowed.commands { "NoLeader" } else { "NoProgress" };
     let leaders = if led.len() == 1 { "1 leader".to_owned() } else { format!("{} leaders", led.len()) };
     let missing = match offers.len() {
-        0 => "they have no leader in whose term they all are".to_owned(),
-        count => format!("none of {count} commands is committed on all of them"),
+        0 => "the servers have not agreed on a leader".to_owned(),
+        count => format!("none of {count} commands is committed on all of these servers"),
     };
     let message = format!(
-        "the servers of {name} ({}) have reached each other since {:.3}s; {} s later, after {leaders}, {missing}",
+        "{name} ({}) has been connected since {:.3}s, but {} s later {missing} ({leaders} seen)",
         names(group),
         begun.as_secs_f64(),
         seconds(labsim::elapsed() - begun),

@@ -115,9 +115,9 @@ impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { servers, batch_entries, snapshot_every, .. } = self;
         let entries = if *batch_entries == 1 { "entry" } else { "entries" };
-        write!(f, "{servers} servers, {batch_entries} {entries} a message")?;
+        write!(f, "{servers} servers, {batch_entries} {entries} per message")?;
         if let Some(every) = snapshot_every {
-            write!(f, ", a snapshot every {every}")?;
+            write!(f, ", snapshot interval {every}")?;
         }
         Ok(())
     }
@@ -127,7 +127,7 @@ impl fmt::Display for Episode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "scenario {}, {}: {}; {}", self.number, self.kind.name(), self.scenario.text, self.network)?;
         if let Some(Client { every_ms: (low, high), stays, .. }) = self.client {
-            write!(f, "; a client every {low}-{high} ms{}", if stays { ", to the end" } else { "" })?;
+            write!(f, "; a command every {low}-{high} ms{}", if stays { " until the end" } else { "" })?;
         }
         for trigger in &self.triggers {
             write!(f, "; {trigger}")?;

@@ -56,20 +56,20 @@ pub enum Moment {
 impl Moment {
     fn name(self) -> &'static str {
         match self {
-            Self::VoteLeaves => "before a vote leaves",
+            Self::VoteLeaves => "before a vote is sent",
             Self::VoteLeft => "after a vote",
-            Self::AsksForVotes => "as a candidate asks",
-            Self::Leads => "as a server leads",
-            Self::Takes => "as a command is taken",
+            Self::AsksForVotes => "on a vote request",
+            Self::Leads => "on an election win",
+            Self::Takes => "on a new command",
             Self::AckLeaves => "before an acknowledgement",
             Self::AckLeft => "after an acknowledgement",
-            Self::Writes => "at a disk write",
-            Self::Commits => "at a commit",
-            Self::TermRises => "as the term rises",
-            Self::SnapshotLeaves => "as a snapshot leaves",
-            Self::SnapshotTold => "as a snapshot reaches the service",
-            Self::SnapshotSaved => "as a snapshot is saved",
-            Self::Cuts => "as a log is cut",
+            Self::Writes => "on a disk write",
+            Self::Commits => "on a commit",
+            Self::TermRises => "on a new term",
+            Self::SnapshotLeaves => "when a snapshot is sent",
+            Self::SnapshotTold => "when a snapshot is applied",
+            Self::SnapshotSaved => "when a snapshot is saved",
+            Self::Cuts => "on log truncation",
         }
     }
 }
@@ -114,13 +114,13 @@ impl FaultAction {
 impl fmt::Display for FaultAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Crash(ms) => write!(f, "crash it {ms} ms"),
-            Self::CrashLater(after_ms, ms) => write!(f, "crash it {after_ms} ms later, {ms} ms"),
-            Self::Isolate(ms) => write!(f, "isolate it {ms} ms"),
-            Self::Minority(ms) => write!(f, "leave it a minority {ms} ms"),
-            Self::Mute(ms) => write!(f, "mute it {ms} ms"),
-            Self::Deaf(ms) => write!(f, "deafen it {ms} ms"),
-            Self::Hold(ms) => write!(f, "hold its messages {ms} ms"),
+            Self::Crash(ms) => write!(f, "crash for {ms} ms"),
+            Self::CrashLater(after_ms, ms) => write!(f, "crash {after_ms} ms later for {ms} ms"),
+            Self::Isolate(ms) => write!(f, "isolate for {ms} ms"),
+            Self::Minority(ms) => write!(f, "put in a minority for {ms} ms"),
+            Self::Mute(ms) => write!(f, "drop outgoing for {ms} ms"),
+            Self::Deaf(ms) => write!(f, "drop incoming for {ms} ms"),
+            Self::Hold(ms) => write!(f, "hold outgoing for {ms} ms"),
             Self::ReleaseAll => write!(f, "release all"),
         }
     }
@@ -142,7 +142,7 @@ pub struct Trigger {
 impl fmt::Display for Trigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { at, deed: action, p, times } = self;
-        write!(f, "{} {action} (p {p}, {times}x)", at.name())
+        write!(f, "{}: {action} (p={p}, {times}x)", at.name())
     }
 }
 

@@ -128,10 +128,9 @@ impl RaftGroup {
         let have: Vec<String> = (0..self.count()).filter(has_it).map(|server| format!("S{server}")).collect();
         let have = who_has(&have, expected);
         let mut message =
-            format!("{expected} servers should have applied {} in {waited:.1} s, and {have}", show(&command));
+            format!("{expected} servers should have applied {} in {waited:.1} s, but {have}", show(&command));
         if let Some(index) = applied.last().copied().filter(|index| promised > 0 && *index != promised) {
-            message +=
-                &format!("; `start` said that it will be at index {promised}, and it was applied at index {index}");
+            message += &format!("; `start` returned index {promised}, but the command was applied at index {index}");
         }
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
@@ -170,7 +169,7 @@ impl RaftGroup {
         }
         let count = self.n_committed(index);
         if count < expected {
-            let message = format!("{expected} servers should have applied index {index} by now, and {count} have");
+            let message = format!("{expected} servers should have applied index {index} by now, but {count} did");
             self.fail_waiting("NoProgress", since, &self.connected(), &message);
         }
         self.committed(index)
@@ -180,8 +179,8 @@ impl RaftGroup {
 /// Says which `servers` have applied a command for which a test has waited in vain, as the end of a sentence.
 fn who_has(servers: &[String], expected: usize) -> String {
     match servers {
-        [] => "none has".to_owned(),
-        _ if servers.len() >= expected => format!("{} did, but too late or at another index", servers.join(", ")),
+        [] => "none did".to_owned(),
+        _ if servers.len() >= expected => format!("{} applied it too late or at another index", servers.join(", ")),
         _ => format!("only {} did", servers.join(", ")),
     }
 }
@@ -208,7 +207,7 @@ mod tests {
             Violation::from_failure(&outcome.result.unwrap_err()).message
         };
         assert!(
-            waits(None).starts_with("3 servers should have applied `a` in 10.0 s, and none has"),
+            waits(None).starts_with("3 servers should have applied `a` in 10.0 s, but none did"),
             "{}",
             waits(None)
         );
@@ -219,6 +218,6 @@ mod tests {
     fn a_timeout_names_the_servers_that_have_applied_the_command_2b() {
         let servers = ["S0", "S2"].map(str::to_owned);
         assert_eq!(who_has(&servers, 3), "only S0, S2 did");
-        assert!(who_has(&servers, 2).starts_with("S0, S2 did, but"));
+        assert!(who_has(&servers, 2).starts_with("S0, S2 applied it too late"));
     }
 }

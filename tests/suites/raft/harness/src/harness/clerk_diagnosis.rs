@@ -88,7 +88,7 @@ impl RaftGroup {
         }
         let shares =
             Vec::from_iter(counts.iter().map(|(server, count)| format!("{count} to {}", self.name_of(*server))));
-        finding.notes.push(format!("these are all tries of {clerk} since {}: {}", at(begun), shares.join(", ")));
+        finding.notes.push(format!("requests sent by {clerk} since {}: {}", at(begun), shares.join(", ")));
         for server in counts.into_keys().filter(|server| !is_useful(*server)) {
             let flaw = match (self.is_up(server), self.reaches(clerk, server)) {
                 (false, _) => "is down".to_owned(),
@@ -97,11 +97,11 @@ impl RaftGroup {
             };
             finding.notes.push(format!("{} {flaw}", self.name_of(server)));
         }
-        finding.notes.push(format!("{} leads term {term}, and {clerk} can reach it", self.name_of(number)));
+        finding.notes.push(format!("{} is the leader of term {term}, and {clerk} can reach it", self.name_of(number)));
         let mut to_favourite = since_asked.iter().filter(|one| one.server == favourite).map(|one| one.sent_at);
         finding.moments.extend([to_favourite.next(), to_favourite.next_back()].into_iter().flatten());
         (finding.peer, finding.term) = (Some(leader.0), Some(term));
-        Some(finding.detail(": it does not ask the leader"))
+        Some(finding.detail(": it is not contacting the leader"))
     }
 
     /// True if `server` is up, and the links between `from` and that server work in both directions.
@@ -119,11 +119,13 @@ fn silent_clerk(mut finding: Finding, clerk: Node, tries: &[Try], last_sent_at: 
     if tries.iter().any(|one| one.is_handled) {
         return None;
     }
-    finding.notes.push(format!("it has sent no request since {}, and no server is handling one", at(last_sent_at)));
+    finding
+        .notes
+        .push(format!("the clerk has sent no requests since {}, and no server is handling one", at(last_sent_at)));
     finding.moments.extend(tries.last().map(|last| last.sent_at));
     let threads = waiting_thread_infos(clerk.id());
     if threads.is_empty() {
-        finding.notes.push("no thread of it is blocked, so look for a pause that is too long".to_owned());
+        finding.notes.push("none of the clerk's threads is blocked, so look for a sleep that is too long".to_owned());
     }
     finding.notes.extend(threads.iter().map(ToString::to_string));
     Some(finding.place(threads.first().map(|thread| thread.place)).detail(": it has stopped trying"))

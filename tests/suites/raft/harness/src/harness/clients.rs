@@ -142,7 +142,8 @@ impl RaftGroup {
             if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
                 let calls = self.last_calls(number);
                 let since = labsim::elapsed().saturating_sub(ANSWER_TIME);
-                let message = format!("the run ends at {} s, and client {} {calls}", TIME_LIMIT.as_secs(), number);
+                let message =
+                    format!("the run reached its {} s limit while client {} {calls}", TIME_LIMIT.as_secs(), number);
                 self.blame_clerk(number, begun, &message);
                 self.fail_waiting("NoProgress", since, &self.connected(), &message)
             }
@@ -151,7 +152,7 @@ impl RaftGroup {
             if labsim::elapsed() < since + ANSWER_TIME {
                 return;
             }
-            let message = format!("client {} has had no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
+            let message = format!("client {} received no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
             self.blame_clerk(number, begun, &message);
             self.end(self.waited_in_vain(false, since, &self.connected(), &message, Some(called_at)))
         })
@@ -201,9 +202,9 @@ impl RaftGroup {
         let lately = &done[done.len().saturating_sub(CALLS_TIMED)..];
         let took = nanos(lately.iter().sum());
         match lately.len() as u64 {
-            0 => "has had no answer".to_owned(),
+            0 => "was still waiting for its first answer".to_owned(),
             count => format!(
-                "has begun its call number {}; the last {count} calls took {:.1} ms each",
+                "was on call {}; its last {count} calls averaged {:.1} ms",
                 done.len() + 1,
                 took as f64 / count as f64 / 1e6
             ),
@@ -243,7 +244,7 @@ impl RaftGroup {
                 Some((self.with_disputed_write(finding, &history, &breach), cited))
             }
             Verdict::Unknown(why) => {
-                let message = format!("whether {} calls are linearizable was not decided: {why}", history.len());
+                let message = format!("could not determine whether {} calls are linearizable: {why}", history.len());
                 self.end(Finding::quoting(Code::HarnessFault, message))
             }
         }
@@ -262,9 +263,9 @@ impl RaftGroup {
         let write = format!("client {client}'s {call} at {}", at(Duration::from_nanos(*called_at)));
         match (error, disputed.missed_by) {
             (Some(error), _) => {
-                finding.notes.push(format!("the value comes from {write}, which ended in an error: {error}"))
+                finding.notes.push(format!("the value comes from {write}, which returned an error: {error}"))
             }
-            (None, Some(_)) => finding.notes.push(format!("only one of the two answers has {write}")),
+            (None, Some(_)) => finding.notes.push(format!("only one of the two results includes {write}")),
             (None, None) => {} // The message names the write.
         }
         let cited = [Some(disputed.seen_by), disputed.missed_by, Some(disputed.write)].into_iter().flatten();
@@ -308,7 +309,7 @@ impl Client {
         if got != value {
             self.lab.judge_history(); // Its report says which client wrote the value, and when.
             let message = format!(
-                "client {} reads {} from {key}, where {} was written last",
+                "client {} read {} from {key}, but the last value written was {}",
                 self.number,
                 linear::quoted(&got),
                 linear::quoted(value)
@@ -348,7 +349,8 @@ impl Client {
             Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
             Err(error) => {
                 let message = format!(
-                    "{} of client {} ends in an error: {error}; a clerk without a time limit tries until it is answered",
+                    "{} by client {} returned an error: {error}; a clerk without a time limit must retry until it \
+                     gets an answer",
                     history[index].call, self.number
                 );
                 let moment = history[index].called_at;

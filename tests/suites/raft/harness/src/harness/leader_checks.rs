@@ -45,7 +45,7 @@ impl RaftGroup {
             }
         }
         let waited = (labsim::elapsed() - begun).as_secs_f64();
-        let message = format!("no connected server has become leader in {waited:.1} s");
+        let message = format!("no connected server became leader within {waited:.1} s");
         self.fail_waiting("NoLeader", begun, &self.connected(), &message)
     }
 
@@ -72,8 +72,7 @@ impl RaftGroup {
             };
             // An old leader, and the others have moved on.
             let finding = about(Code::OldLeaderRemains, server).peer(server_id(other)).term(term).expected(latest);
-            let finding =
-                finding.detail(format!("; S{other} is in term {latest}, and S{server} has not heard of that"));
+            let finding = finding.detail(format!("; S{other} is in term {latest}, which S{server} has not seen"));
             let why = self.shared.watchers.lock().why_silent(server);
             self.end(match why {
                 Some(why) => finding.rule(Rule::Leaders1).detail(format!(": {why}")),

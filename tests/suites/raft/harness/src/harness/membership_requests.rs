@@ -65,12 +65,13 @@ impl RaftGroup {
             known = highest;
         }
         let message = format!(
-            "{wanted} is not committed {} s after it was asked for; the last committed configuration is {} (raft/docs/2e.md)",
+            "{wanted} was not committed within {} s of the request; the last committed configuration is {} \
+             (raft/docs/2e.md)",
             CHANGE_BUDGET.as_secs(),
             self.configuration()
         );
         let latest: Vec<String> = (0..self.count()).map(|id| format!("S{id} {}", self.configuration_of(id))).collect();
-        let message = format!("{message}\nthe latest in each log: {}", latest.join(", "));
+        let message = format!("{message}\nlatest configuration in each log: {}", latest.join(", "));
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 

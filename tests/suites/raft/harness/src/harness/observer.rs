@@ -111,7 +111,7 @@ impl Lab {
     /// Sets the callback that observes server events. It gets messages in the types of `raft_interface`.
     pub(crate) fn on_event(&self, callback: impl Fn(&ServerEvent<'_>) + Send + Sync + 'static) {
         let set = self.shared.observer.of_test.set(Box::new(callback));
-        assert!(set.is_ok(), "there is an observer already");
+        assert!(set.is_ok(), "an observer is already installed");
     }
 
     /// Sets a callback with which a script observes server events, beside the test's own callback.

@@ -47,7 +47,7 @@ impl RaftGroup {
     /// this, a panic on any node is ignored.
     pub fn kill_all(&self) {
         let begun = labsim::elapsed();
-        self.note_fault(format!("{:.3}s all servers are killed, and their threads should end", begun.as_secs_f64()));
+        self.note_fault(format!("{:.3}s all servers are killed, so their threads should exit", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
         self.findings().note_kill();
         *self.artifacts().killed.lock() = Some(begun);
@@ -60,7 +60,7 @@ impl RaftGroup {
             for thread in threads::of_raft(self.node(server).id()) {
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
                 let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
-                let advice = "`Raft::kill` has to end every wait of the server's threads".to_owned();
+                let advice = "`Raft::kill` must wake all of the server's waiting threads".to_owned();
                 let mut finding = finding.notes(vec![thread.to_string(), advice]).by_omission();
                 finding.thread = Some(thread.name);
                 self.report(finding);

@@ -38,18 +38,20 @@ pub fn advice(what: &str) -> Option<String> {
             let Range { start, end } = student().election_timeout();
             let (start, end) = (start.as_millis(), end.as_millis());
             return Some(format!(
-                "raft::ELECTION_TIMEOUT is {start} to {end} ms, and has to outlast several lost heartbeats"
+                "raft::ELECTION_TIMEOUT is {start} to {end} ms; it must be long enough to tolerate several lost \
+                 heartbeats"
             ));
         }
-        EXCESS => "send no more at a time, and the rest when the answer comes",
-        measurement_labels::CALL_MS => "wake the call whose command is applied, and not just one of those that wait",
+        EXCESS => "limit each request to that many entries, and send the rest when the reply arrives",
+        measurement_labels::CALL_MS => "wake the handler whose command was applied, not an arbitrary waiting handler",
         measurement_labels::SNAPSHOTS => {
-            "count the bytes of the commands since your last snapshot, and make the next one when they reach the limit; Raft's \
-             files also have entries that are not applied yet, and may stay above it"
+            "count the command bytes applied since your last snapshot, and take the next one when they reach the \
+             limit; Raft's files also hold unapplied entries, so they may stay above the limit"
         }
         measurement_labels::DISK_BYTES => {
-            "each snapshot writes the whole state, so keep that state small, and wait with a snapshot until the log has reached \
-             its limit; a Raft of your own should append new entries to a file, and write a snapshot only when it is new"
+            "each snapshot writes the whole state, so keep the state small and take a snapshot only when the log \
+             reaches its limit; if you use your own Raft, append new entries to a file and write each snapshot only \
+             once"
         }
         _ => return None,
     };
@@ -114,10 +116,10 @@ impl RaftGroup {
 fn disk_advice(per_hundred: u64, snapshot_bytes: usize, stored_bytes: usize) -> Option<String> {
     let is_large = snapshot_bytes > stored_bytes + stored_bytes / 2 + SESSION_BYTES;
     let large = format!(
-        "a snapshot has {snapshot_bytes} bytes, and all keys and values have only {stored_bytes}; beside them, keep one number \
-         for each clerk, and no values or replies, since a Get may be executed again"
+        "a snapshot takes {snapshot_bytes} bytes, but the keys and values total only {stored_bytes}; for each clerk, \
+         store just one number rather than values or replies, since a Get can safely run again"
     );
-    let frequent = format!("there are {per_hundred} snapshots for a hundred commands, so make fewer");
+    let frequent = format!("the service took {per_hundred} snapshots per 100 commands, so take fewer");
     match (is_large, per_hundred > SNAPSHOTS) {
         (true, false) => Some(large),
         (true, true) => Some(format!("{frequent}; also, {large}")),
@@ -134,7 +136,7 @@ mod tests {
     fn the_advice_on_disk_bytes_names_what_is_too_much() {
         let says = |per_hundred, snapshot_bytes| {
             let advice = disk_advice(per_hundred, snapshot_bytes, 20_000).unwrap();
-            ["make fewer", "have only 20000", "append new entries"].map(|part| advice.contains(part))
+            ["take fewer", "total only 20000", "append new entries"].map(|part| advice.contains(part))
         };
         assert_eq!(says(5, 41_000), [false, true, false]);
         assert_eq!(says(50, 21_000), [true, false, false]);

@@ -65,7 +65,7 @@ impl RaftGroup {
         }
         finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
         if let Some(idle) = among.first().filter(|_| diagnosis.is_idle && blocked.is_empty()) {
-            finding.notes.push(format!("threads of {idle} that wait until they are woken:"));
+            finding.notes.push(format!("threads on {idle} that are waiting to be woken:"));
             finding
                 .notes
                 .extend(watch::threads::of_raft(self.node(idle.0 as usize).id()).map(|thread| format!("  {thread}")));

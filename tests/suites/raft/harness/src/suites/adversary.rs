@@ -12,25 +12,25 @@ pub const MAX_RAFT_STATE: Option<usize> = Some(1000);
 /// The adversary tests, which inject random sequences of faults. Each lab part has one.
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
-        .shows("elections against an adversary that cuts and delays")
+        .shows("elections under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
     test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run(lab, &RECIPE_2B))
-        .shows("logs against an adversary that cuts and delays")
+        .shows("log replication under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
     test(PART_2C, "adversary_2c", drawn(|seed| setup(&RECIPE_2C, seed)), |lab| run(lab, &RECIPE_2C))
-        .shows("disks against an adversary that crashes servers, too")
+        .shows("persistence under targeted crashes and network faults")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
     test(PART_2D, "adversary_2d", drawn(|seed| setup(&RECIPE_2D, seed)), |lab| run(lab, &RECIPE_2D))
-        .shows("snapshots against an adversary that crashes servers, too")
+        .shows("snapshots under targeted crashes and network faults")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
     test(PART_2E, "adversary_2e", drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
-        .shows("changes of members against an adversary that interrupts them")
+        .shows("membership changes interrupted by targeted faults")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
     test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run(lab, &RECIPE_3A))
-        .shows("clients against an adversary that doubles and delays their requests")
+        .shows("targeted faults, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run(lab, &RECIPE_3B))
-        .shows("clients against that adversary, and servers that make snapshots")
+        .shows("snapshots, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
 

@@ -104,12 +104,12 @@ pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
 fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
     let sources = |part: &course_config::Part| root.join(&part.package).join("src");
     if part.bonus && !progress::uses(&sources(part), &part.begun_with) {
-        return Some(format!("it is a bonus that you have not begun ({})", part.page));
+        return Some(format!("it is a bonus part that you have not started ({})", part.page));
     }
     let mut needed = part.needs.iter().filter_map(|name| course.part(name)).chain([part]);
     let has_stub = |part: &course_config::Part| progress::has_stub(&sources(part), &part.name.to_uppercase());
     (part.optional && needed.any(has_stub))
-        .then(|| format!("it is optional, and you have not written it ({})", part.page))
+        .then(|| format!("it is optional, and you have not implemented it ({})", part.page))
 }
 
 /// Returns true if the workspace has the part with this name, and none of the skeleton's stubs is left for it.
@@ -154,13 +154,13 @@ impl Workspace {
         let is_linked = |part: &&course_config::Part| LinkedLab::of_part(&part.name).is_some();
         let chosen = match &metadata.parts {
             Some(names) => {
-                course.select(names).map_err(|mistake| in_manifest(format!("correct `parts`: {mistake}")))?
+                course.select(names).map_err(|mistake| in_manifest(format!("invalid `parts`: {mistake}")))?
             }
             None => course.parts.iter().filter(is_linked).collect(),
         };
         let lacking = chosen.iter().find(|part| !is_linked(part)).map(|course_config::Part { name, .. }| {
-            let advice = "take it out of `parts`, commit, and then add it: lab starter . --update --add";
-            in_manifest(format!("this workspace lacks the crates of part {name}; {advice} {name}"))
+            let advice = "remove it from `parts`, commit, and then run: lab starter . --update --add";
+            in_manifest(format!("the crates for part {name} are missing from this workspace; {advice} {name}"))
         });
         let mistake = lacking.or_else(|| course.parts.iter().find_map(|part| check_names(root, &course, part).err()));
         Ok(Self { root: root.to_owned(), mistake, ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
@@ -199,23 +199,21 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
             Some(lab) if root.join(&lab.folder).join("checks/Cargo.toml").is_file() => in_file(
                 &manifest,
                 format!(
-                    "no linked crate registers tests of part `{name}`; run `cargo lab generate`, and check that the tests \
-                     in `register_lab!` have that part"
+                    "no linked crate registers tests for part `{name}`; run `cargo lab generate`, and check that the \
+                     tests in `register_lab!` belong to that part"
                 ),
             ),
-            None if known.is_empty() && !part.on_request => {
-                in_file(COURSE_FILE, format!("there is no part `{name}`; correct the name, or write a lab that has it"))
-            }
+            None if known.is_empty() && !part.on_request => in_file(
+                COURSE_FILE,
+                format!("there is no part `{name}`; correct the name, or add a lab that defines it"),
+            ),
             _ => Ok(()), // A starter lacks the labs that its student does not write.
         };
     }
     let own = lab.and_then(|lab| lab.part(name));
     if let Some(test) = part.tests.keys().find(|test| !known.contains(&test.as_str())) {
         let file = if own.is_some_and(|own| own.tests.contains_key(test)) { &manifest } else { COURSE_FILE };
-        return in_file(
-            file,
-            format!("part {name} has no test `{test}`; correct the name to one of {}", known.join(", ")),
-        );
+        return in_file(file, format!("part {name} has no test `{test}`; expected one of {}", known.join(", ")));
     }
     let Some(own) = own else { return Ok(()) };
     // In labs 1 to 4 an instructor may have added a test that no file lists. It runs without points.
@@ -309,7 +307,7 @@ mod tests {
     fn unknown_names_are_refused() {
         let mistake = |parts, change: fn(&mut Course)| workspace_with(parts, change).err().expect("it is refused");
         assert!(
-            mistake(&["2f"], |_| ()).starts_with("Cargo.toml: correct `parts`: tests/course.toml has no part `2f`")
+            mistake(&["2f"], |_| ()).starts_with("Cargo.toml: invalid `parts`: tests/course.toml has no part `2f`")
         );
         assert!(mistake(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
         let misplaced = mistake(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));

@@ -31,12 +31,12 @@ impl LabTest {
         static KNOWN: Mutex<Vec<&LabTest>> = Mutex::new(Vec::new());
         let (name, scenarios) = (self.name, self.scenarios());
         if scenarios.is_empty() {
-            return Err(format!("{name} plays no scenarios; only the tests of the adversary do, such as adversary_2a"));
+            return Err(format!("{name} has no scenarios to select; use an adversary test, such as adversary_2a"));
         }
         if usize::try_from(number).ok().and_then(|number| scenarios.get(number)).is_none() {
             let listed = scenarios.iter().enumerate().map(|(number, name)| format!("{number} {name}"));
             let listed = listed.collect::<Vec<_>>().join(", ");
-            return Err(format!("{name} has no scenario {number}; it plays {listed}"));
+            return Err(format!("{name} has no scenario {number}; its scenarios are {listed}"));
         }
         let name = format!("{name}{ONLY}{number}");
         let mut known = KNOWN.lock();
@@ -66,8 +66,11 @@ mod tests {
     fn a_wrong_scenario_is_answered_with_the_list() {
         let find = |name| TESTS.iter().chain(crate::suites::swarm::TESTS).find(|test| test.name == name);
         let ask = |name, number| find(name).expect("it is there").only(number).expect_err("there is none");
-        assert!(ask("swarm_2a", 0).starts_with("swarm_2a plays no scenarios"));
+        assert!(ask("swarm_2a", 0).starts_with("swarm_2a has no scenarios"));
         let error = ask("adversary_2d", 800);
-        assert!(error.starts_with("adversary_2d has no scenario 800; it plays 0 snapshot, 1 snapshot, "), "{error}");
+        assert!(
+            error.starts_with("adversary_2d has no scenario 800; its scenarios are 0 snapshot, 1 snapshot, "),
+            "{error}"
+        );
     }
 }

@@ -21,14 +21,14 @@ macro_rules! swarm {
 
 /// The swarm tests. Each lab part has one, and part 2E has a second one with the key-value service.
 pub(super) const TESTS: &[LabTest] = &[
-    swarm!(PART_2A, "swarm_2a", "elections under any fault at any moment"),
-    swarm!(PART_2B, "swarm_2b", "logs under any fault at any moment, with the smallest batches"),
-    swarm!(PART_2C, "swarm_2c", "disks under any fault at any moment, crashes included"),
-    swarm!(PART_2D, "swarm_2d", "snapshots under any fault at any moment, as often as every entry"),
-    swarm!(PART_2E, "swarm_2e", "changes of members under any fault at any moment"),
-    swarm!(PART_2E, SERVICE_2E, "the key-value service while its members change"),
-    swarm!(PART_3A, "swarm_3a", "clients under any fault at any moment, with few sessions"),
-    swarm!(PART_3B, "swarm_3b", "clients and snapshots under any fault at any moment"),
+    swarm!(PART_2A, "swarm_2a", "elections under random faults"),
+    swarm!(PART_2B, "swarm_2b", "log replication under random faults, with very small batches"),
+    swarm!(PART_2C, "swarm_2c", "persistence under random faults, including crashes"),
+    swarm!(PART_2D, "swarm_2d", "snapshots as often as every entry, under random faults"),
+    swarm!(PART_2E, "swarm_2e", "membership changes under random faults"),
+    swarm!(PART_2E, SERVICE_2E, "the key-value service during membership changes"),
+    swarm!(PART_3A, "swarm_3a", "clients under random faults, with a low session limit"),
+    swarm!(PART_3B, "swarm_3b", "clients and snapshots under random faults"),
 ];
 
 fn script_of(part: Part, name: &str, seed: u64) -> Option<Script> {
@@ -64,30 +64,33 @@ impl Registry {
         let Some(name) = &script.test else {
             let own = compiled_tests().map(|test| test.part).find(|part| part.name == script.part().name());
             let test = test(own.expect("each part has tests"), "scenario", script::setup_of(script), play);
-            return Ok(Box::leak(Box::new(test.shows("the steps of a scenario file"))));
+            return Ok(Box::leak(Box::new(test.shows("the statements in a scenario file"))));
         };
-        let test = self.find(name).ok_or_else(|| format!("there is no test `{name}`; `cargo lab list` shows all"))?;
+        let test = self
+            .find(name)
+            .ok_or_else(|| format!("there is no test `{name}`; run `cargo lab list` to see all tests"))?;
         let (setup, part) = (test.setup.under(script.seed.unwrap_or(0)), ScriptPart::named(test.part.name));
         let has_service = matches!(setup.service, Service::KeyValue { .. });
         for (step, line) in script.steps.iter().zip(&script.lines) {
             let misfit = |action: &Action| match action {
                 Action::Crash(..) if setup.volatile => {
-                    Some("crashes no server, so a Raft need not save; write `isolate`")
+                    Some("does not require persistence, so servers cannot crash; use `isolate`")
                 }
                 Action::Stall(..) if has_service => {
-                    Some("runs the key-value service, which cannot stall; write `pause`")
+                    Some("runs the key-value service, which cannot be stalled; use `pause`")
                 }
-                Action::Give { .. } if has_service => Some("gets its commands from clients; write `write` or `read`"),
-                Action::Read(_) | Action::Write(_) if !has_service => Some("has no key-value service; write `give`"),
+                Action::Give { .. } if has_service => Some("gets its commands from clients; use `write` or `read`"),
+                Action::Read(_) | Action::Write(_) if !has_service => Some("has no key-value service; use `give`"),
                 Action::Members(..) if part != Some(ScriptPart::Membership) => {
-                    Some("changes no members; name a test of 2e")
+                    Some("does not support membership changes; use a 2e test")
                 }
                 _ => None,
             };
             let is_hidden =
                 |moment: &&Moment| matches!(moment.event, Event::Change(change) if change.needs_own_service());
             let hidden = step.moment().filter(is_hidden).filter(|_| has_service);
-            let hidden = hidden.map(|_| "cannot see this inside the key-value service; write `commits` or `writes`");
+            let hidden =
+                hidden.map(|_| "cannot observe this event inside the key-value service; use `commits` or `writes`");
             if let Some(misfit) = hidden.or_else(|| step.actions().iter().find_map(misfit)) {
                 return Err(format!("line {line}: the test {name} {misfit}"));
             }
@@ -95,7 +98,7 @@ impl Registry {
                 step.highest_server().filter(|server| *server >= setup.servers && script.seed.is_some())
             {
                 return Err(format!(
-                    "line {line}: there is no S{server}: under this seed {name} has {} servers",
+                    "line {line}: there is no S{server}: with this seed, {name} has {} servers",
                     setup.servers
                 ));
             }

@@ -31,9 +31,12 @@ pub(super) fn all_crash(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
     let told = rounds.iter().map(|Round { commands, after, down, but, next, rest }| {
         let but = if but.is_some() { "all but one" } else { "all" };
-        format!("{commands} commands, {after} ms, all crash {down} ms, {but} back, {next} commands, {rest} ms")
+        format!(
+            "{commands} commands, wait {after} ms, crash all for {down} ms, restart {but}, {next} commands, wait \
+             {rest} ms"
+        )
     });
-    Scenario::new(told.collect::<Vec<_>>().join("; again: "), move |director, _l1| {
+    Scenario::new(told.collect::<Vec<_>>().join("; then "), move |director, _l1| {
         for round in &rounds {
             let leader = director.leader_after(0, LEADER_LIMIT_MS)?;
             director.give(leader.server, round.commands);
@@ -65,7 +68,8 @@ pub(super) fn large_command(rng: &mut Rng, context: &ScenarioContext) -> Scenari
     let rest = rng.from(20, 100);
 
     let text = format!(
-        "a command of {BYTES} bytes, {more} more, {after} ms, all crash {down} ms, all back, {next} commands, {rest} ms"
+        "a {BYTES}-byte command and {more} more, wait {after} ms, crash all for {down} ms, {next} commands, wait \
+         {rest} ms"
     );
     Scenario::new(text, move |director, l1| {
         director.give_large(l1.server, BYTES);
@@ -93,8 +97,8 @@ pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let acknowledged = Trigger { at: Moment::AckLeft, deed: FaultAction::Crash(rng.from(1, 40)), p: 0.7, times: 4 };
 
     let text = format!(
-        "L1 keeps a bare majority, takes {commands}, after {after} ms isolated; L2 takes {next}, {next_after} ms; L1 \
-         back, {rest} ms"
+        "L1 keeps a bare majority, gets {commands} commands, is isolated after {after} ms; L2 gets {next}; L1 \
+         rejoins after {next_after} ms; wait {rest} ms"
     );
     let scenario = Scenario::new(text, move |director, l1| {
         director.keep(l1.server, director.lab.count() / 2);
@@ -138,7 +142,7 @@ enum Action {
 pub(super) fn churn(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let moves = moves(rng, context);
     let total: u64 = moves.iter().map(|one| one.after).sum();
-    Scenario::new(format!("{} moves in {total} ms", moves.len()), move |director, _l1| {
+    Scenario::new(format!("{} random actions in {total} ms", moves.len()), move |director, _l1| {
         moves.iter().for_each(|one| one.play(director));
         Some(())
     })

@@ -15,8 +15,8 @@ pub(super) fn contest(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     let apart = rng.from(350, 900);
     let rest = rng.from(500, 1200);
 
-    let isolated = if leader_only { "L1" } else { "everybody" };
-    let text = format!("messages up to {slow} ms slower, {isolated} isolated {apart} ms, then {rest} ms");
+    let isolated = if leader_only { "L1" } else { "all servers" };
+    let text = format!("messages up to {slow} ms slower, {isolated} isolated for {apart} ms, wait {rest} ms");
     Scenario::new(text, move |director, l1| {
         let lab = director.lab;
         for from in 0..lab.count() {
@@ -53,7 +53,9 @@ pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario
     let rest = rng.from(20, 400);
 
     let leader = if isolate_leader { ", L1 isolated" } else { "" };
-    let text = format!("one is deaf and held{leader}; {late} ms after an election it is heard; {rest} ms");
+    let text = format!(
+        "a follower receives nothing{leader}; its messages are held until {late} ms after an election; wait {rest} ms"
+    );
     Scenario::new(text, move |director, l1| {
         let lab = director.lab;
         let candidate = director.other(&[l1.server], which);
@@ -80,7 +82,7 @@ pub(super) fn late_vote(rng: &mut Rng, _context: &ScenarioContext) -> Scenario {
     let voter = Trigger { at: Moment::VoteLeaves, deed: FaultAction::Hold(rng.from(300, 900)), p: 0.7, times: 4 };
     let candidate = Trigger { at: Moment::AsksForVotes, deed: FaultAction::ReleaseAll, p: 0.5, times: 6 };
     let apart = rng.from(700, 1600);
-    let scenario = Scenario::new(format!("L1 isolated {apart} ms"), move |director, l1| {
+    let scenario = Scenario::new(format!("L1 is isolated for {apart} ms"), move |director, l1| {
         director.isolate(l1.server);
         director.pass(apart);
         director.bring_back(l1.server);
@@ -99,7 +101,10 @@ pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let held = rng.from(600, 1400);
     let rest = rng.from(350, 700);
 
-    let text = format!("one is deaf and held {held} ms, L1 left with it, {rest} ms");
+    let text = format!(
+        "a follower receives nothing and its messages are held; after {held} ms, L1 is partitioned with it for \
+         {rest} ms"
+    );
     let scenario = Scenario::new(text, move |director, l1| {
         let climber = director.other(&[l1.server], which);
         director.lab.deafen(climber);
@@ -125,21 +130,24 @@ pub(super) fn one_way(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let commands = context.commands(rng, 1, 5);
     let rest = rng.from(500, 1300);
 
-    let server = if is_leader { "L1" } else { "one" };
-    let how = if is_deaf { "deaf" } else { "mute" };
-    Scenario::new(format!("{server} {how} {ms} ms, {commands} commands, {rest} ms"), move |director, l1| {
-        let server = if is_leader { l1.server } else { director.other(&[], which) };
-        if is_deaf {
-            director.lab.deafen(server);
-        } else {
-            director.lab.mute(server);
-        }
-        director.give(l1.server, commands);
-        director.pass(ms);
-        director.bring_back(server);
-        director.pass(rest);
-        Some(())
-    })
+    let server = if is_leader { "L1" } else { "a server" };
+    let how = if is_deaf { "receive" } else { "send" };
+    Scenario::new(
+        format!("{server} cannot {how} for {ms} ms, {commands} commands, wait {rest} ms"),
+        move |director, l1| {
+            let server = if is_leader { l1.server } else { director.other(&[], which) };
+            if is_deaf {
+                director.lab.deafen(server);
+            } else {
+                director.lab.mute(server);
+            }
+            director.give(l1.server, commands);
+            director.pass(ms);
+            director.bring_back(server);
+            director.pass(rest);
+            Some(())
+        },
+    )
 }
 
 /// Builds a scenario in which three leaders in a row are crashed or isolated soon after their election.
@@ -148,7 +156,7 @@ pub(super) fn flap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let rounds = [(); 3].map(|()| (context.commands(rng, 0, 3), rng.from(0, 20), context.down(rng), rng.from(0, 120)));
 
     let text = (1..).zip(&rounds).map(|(number, (commands, after, down, rest))| {
-        format!("L{number} takes {commands}, after {after} ms {down}, {rest} ms")
+        format!("L{number} gets {commands} commands, {down} after {after} ms, wait {rest} ms")
     });
     Scenario::new(text.collect::<Vec<_>>().join("; "), move |director, _l1| {
         for (commands, after, down, rest) in rounds {

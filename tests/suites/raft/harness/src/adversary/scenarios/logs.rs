@@ -25,14 +25,14 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let is_bare = rng.chance(0.75);
     let rest = rng.from(30, 200);
 
-    let bare = if is_bare { "of a bare majority " } else { "" };
+    let bare = if is_bare { " a bare majority" } else { "" };
     let then = match command_then {
-        Some((before, after)) => format!("{before} ms, a command, cut at a commit, {after} ms"),
-        None => format!("no command, {lull} ms"),
+        Some((before, after)) => format!("a command after {before} ms, isolation on commit, wait {after} ms"),
+        None => format!("idle for {lull} ms"),
     };
     let text = format!(
-        "L1 keeps {peers} peers, takes {commands}, after {after} ms {}; L2 alone takes {next_commands}, after \
-         {next_after} ms {}; L1 back, {then}, the leader {}, L2 {bare}back, {rest} ms",
+        "L1 keeps {peers} peers, gets {commands} commands, {} after {after} ms; L2 alone gets {next_commands}, {} \
+         after {next_after} ms; L1 rejoins, {then}; leader {}; L2 rejoins{bare}; wait {rest} ms",
         down[0], down[1], down[2]
     );
     Scenario::new(text, move |director, l1| {
@@ -107,12 +107,12 @@ pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
     let fate = match end {
         End::Down(down) => down.to_string(),
-        End::HalfCut => "half cut off".to_owned(),
+        End::HalfCut => "partly cut off".to_owned(),
         End::Left => "left alone".to_owned(),
     };
     let text = format!(
-        "L1 {cut}, takes {alone}; L2 takes {next}, {pause} ms, is {fate}; {more} more; L1 back, {rest} ms, {last} more, \
-         {last_rest} ms"
+        "L1 is {cut}, gets {alone} commands; L2 gets {next}, {fate} after {pause} ms; {more} more; L1 rejoins; \
+         {last} more after {rest} ms; wait {last_rest} ms"
     );
     Scenario::new(text, move |director, l1| {
         match cut {
@@ -152,22 +152,25 @@ pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let down = context.down(rng);
     let rest = rng.from(400, 900);
 
-    let burst = |(commands, pause): &(usize, u64)| format!(" {commands} commands, {pause} ms,");
+    let burst = |(commands, pause): &(usize, u64)| format!(" {commands} commands, wait {pause} ms;");
     let told: String = bursts.iter().map(burst).collect();
-    Scenario::new(format!("a follower isolated;{told} back, and the leader {down}, {rest} ms"), move |director, l1| {
-        let follower = director.other(&[l1.server], which);
-        director.isolate(follower);
-        for (commands, pause) in &bursts {
+    Scenario::new(
+        format!("a follower is isolated;{told} it rejoins, leader {down}; wait {rest} ms"),
+        move |director, l1| {
+            let follower = director.other(&[l1.server], which);
+            director.isolate(follower);
+            for (commands, pause) in &bursts {
+                let leader = director.leader_after(0, NEXT_LIMIT_MS)?;
+                director.give(leader.server, *commands);
+                director.pass(*pause);
+            }
             let leader = director.leader_after(0, NEXT_LIMIT_MS)?;
-            director.give(leader.server, *commands);
-            director.pass(*pause);
-        }
-        let leader = director.leader_after(0, NEXT_LIMIT_MS)?;
-        director.take_down(leader.server, down);
-        director.bring_back(follower);
-        director.pass(rest);
-        Some(())
-    })
+            director.take_down(leader.server, down);
+            director.bring_back(follower);
+            director.pass(rest);
+            Some(())
+        },
+    )
 }
 
 /// Builds a scenario in which a follower's delayed AppendEntries replies reach their leader only after it has been
@@ -189,11 +192,12 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
     let more_after = rng.from(5, 40);
     let rest = rng.from(20, 150);
 
-    let hold = if is_held { ", whose answers are held" } else { "" };
-    let keeps = if one_fresh { "one fresh peer" } else { "its peers" };
+    let hold = if is_held { " (replies held)" } else { "" };
+    let keeps = if one_fresh { "one new peer" } else { "its peers" };
     let text = format!(
-        "L1 keeps one follower{hold}, takes {commands}, {after} ms, both isolated; L2 takes {next}, {next_after} ms; L1 \
-         leads again, keeps {keeps}, takes {more}, {more_after} ms, answers released, {rest} ms"
+        "L1 keeps one follower{hold}, gets {commands} commands; both isolated after {after} ms; L2 gets {next}, wait \
+         {next_after} ms; L1 reelected, keeps {keeps}, gets {more}; replies released after {more_after} ms; wait \
+         {rest} ms"
     );
     Scenario::new(text, move |director, l1| {
         let lab = director.lab;

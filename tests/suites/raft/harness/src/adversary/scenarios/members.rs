@@ -36,7 +36,8 @@ pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Sc
     let (step, down, apart_ms) = (rng.count(0, 2), context.down(rng), rng.one_of(&[0, 20, 700]));
     let commands = context.commands(rng, 1, context.snapshot_every + 1);
     let text = format!(
-        "L1 changes to {first:?}; at {} {group:?} are cut off, {apart_ms} ms later L1 is {down}; L2 changes to {second:?}",
+        "L1 proposes members {first:?}; in phase {}, {group:?} are cut off; L1 {down} after {apart_ms} ms; L2 \
+         proposes {second:?}",
         STEPS[step]
     );
     Scenario::new(text, move |director, l1| {
@@ -66,7 +67,8 @@ pub(super) fn interrupted_change(rng: &mut Rng, context: &ScenarioContext) -> Sc
 pub(super) fn rival_changes(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let changed = [(); 3].map(|()| rng.count(0, context.servers - 1));
     let (step, gives) = (rng.count(0, 1), rng.chance(0.7));
-    let text = format!("three leaders in turn add or remove servers {changed:?}, and are isolated at {}", STEPS[step]);
+    let text =
+        format!("three leaders in turn add or remove servers {changed:?} and are isolated in phase {}", STEPS[step]);
     Scenario::new(text, move |director, mut leader| {
         director.lab.slow_links();
         for server in changed {

@@ -42,15 +42,16 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         Trigger { at: rng.one_of(&moments), deed: FaultAction::Crash(rng.from(1, 300)), p: 0.5, times: 2 }
     });
 
-    let mut text = if held_before { "held, ".to_owned() } else { String::new() };
-    text += &if is_leader { format!("L1 {down} with {alone} alone") } else { format!("a follower {down}") };
+    let mut text = if held_before { "messages held, ".to_owned() } else { String::new() };
+    text +=
+        &if is_leader { format!("L1 {down} with {alone} unreplicated entries") } else { format!("a follower {down}") };
     for (commands, changes) in &rounds {
         text += &format!(", {commands} commands{}", if *changes { " and a new leader" } else { "" });
     }
     if late > 0 {
-        text += &format!(", {late} ms");
+        text += &format!(", wait {late} ms");
     }
-    text += &format!(", back{}, {after} more", if held_after { " but held" } else { "" });
+    text += &format!(", it rejoins{}, {after} more commands", if held_after { " (messages held)" } else { "" });
     if !restarted.is_empty() {
         text += &format!(", {} restarted, {restarted_commands} more", restarted.len());
     }
@@ -120,8 +121,10 @@ pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     // If it stays away for long after that, it comes back with a higher term.
     let quiet = if rng.chance(0.5) { rng.from(120, 250) } else { rng.from(500, 900) };
 
-    let text =
-        format!("a follower isolated; {missed} commands, and more up to a snapshot, {quiet} ms; all back, no command");
+    let text = format!(
+        "a follower is isolated; {missed} commands, then more until a snapshot; it rejoins an idle cluster after \
+         {quiet} ms"
+    );
     Scenario::new(text, move |director, l1| {
         let follower = director.other(&[l1.server], which);
         director.isolate(follower);
@@ -152,8 +155,9 @@ pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let rest = rng.from(100, 250);
 
     let text = format!(
-        "no answers to L1, {commands} commands, on their way to a follower for {slow} ms; the others answer, and what \
-         L1 sends to that follower comes twice, up to {late} ms late, {after} ms; it answers, {next} commands, {rest} ms"
+        "replies to L1 are held; {commands} commands take {slow} ms to reach a follower; the others reply; requests \
+         to that follower are duplicated, up to {late} ms late; it replies after {after} ms; {next} commands, wait \
+         {rest} ms"
     );
     Scenario::new(text, move |director, l1| {
         let lab = director.lab;
@@ -202,8 +206,8 @@ pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scen
     let rest = rng.from(20, 100);
 
     let text = format!(
-        "a follower isolated, {missed} commands, {away} ms; back, its answers to L1 held; L1 deposed, the follower \
-         isolated; L1 leads again, answers released, {rest} ms"
+        "an isolated follower misses {missed} commands, rejoins after {away} ms, replies held; L1 deposed, follower \
+         isolated; L1 reelected, replies released; wait {rest} ms"
     );
     Scenario::new(text, move |director, l1| {
         let lab = director.lab;

@@ -183,11 +183,11 @@ impl Injector {
                     Event::Message { rpc: Rpc::Named(name), .. }
                         if !methods.iter().any(|method| method.eq_ignore_ascii_case(name)) =>
                     {
-                        format!("; no RPC was called {name}, only {}", Vec::from_iter(methods.clone()).join(", "))
+                        format!("; no RPC named {name} was sent, only {}", Vec::from_iter(methods.clone()).join(", "))
                     }
                     _ => String::new(),
                 };
-                lab.warn(format!("line {line}: its moment never came: {}{hint}", state.script.steps[*step]));
+                lab.warn(format!("line {line}: this statement never triggered: {}{hint}", state.script.steps[*step]));
             }
         });
     }

@@ -74,11 +74,13 @@ impl<'a> Player<'a> {
             let line = script.lines.get(position);
             if labsim::elapsed() > LAST_SCENARIO {
                 let limit = LAST_SCENARIO.as_secs();
-                line.iter().for_each(|line| self.lab.warn(format!("line {line}: no statement begins after {limit} s")));
+                line.iter().for_each(|line| {
+                    self.lab.warn(format!("line {line}: skipped, because statements cannot start after {limit} s"))
+                });
                 break;
             }
             if self.play_step(position, step).is_none() {
-                line.iter().for_each(|line| self.lab.warn(format!("line {line}: no such leader came: {step}")));
+                line.iter().for_each(|line| self.lab.warn(format!("line {line}: this wait timed out: {step}")));
             }
         }
         // A thread that has just triggered a step may not have injected all its faults yet.
@@ -181,11 +183,11 @@ impl<'a> Player<'a> {
             return;
         }
         if let Some(majority) = majority {
-            let message = format!("{} none of them leads", reached_since(lab, &majority, since));
+            let message = format!("{} none of its servers is the leader", reached_since(lab, &majority, since));
             lab.fail_waiting("NoLeader", since, &majority, &message);
         }
         if let Some(line) = self.injector.with_script(|state| state.script.lines.get(at.step).copied()) {
-            lab.warn(format!("line {line}: no leader was demanded, since no majority was free of faults throughout"));
+            lab.warn(format!("line {line}: the leader check was skipped, because no majority stayed free of faults"));
         }
     }
 

@@ -48,5 +48,5 @@ pub(super) fn is_linked_to_majority(lab: &Lab, server: usize) -> bool {
 /// Returns the start of a sentence about a majority that has reached each other from `since` until now.
 pub(super) fn reached_since(lab: &Lab, majority: &[usize], since: Duration) -> String {
     let (names, seconds) = (lab.listed(majority.iter().copied()), (labsim::elapsed() - since).as_secs_f64().round());
-    format!("{names} are a majority and have reached each other since {:.3}s; {seconds} s later", since.as_secs_f64())
+    format!("a majority ({names}) has been connected since {:.3}s, but {seconds} s later", since.as_secs_f64())
 }

@@ -96,14 +96,14 @@ impl Stalemate {
         refusals.sort_by_key(|(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
         let Some(&((voter, _), _)) = refusals.first() else { return false };
         let reached = reached_since(lab, &self.majority, self.since);
-        let message = format!("{reached} nobody has been elected, and S{voter} keeps refusing its vote");
+        let message = format!("{reached} no leader has been elected; S{voter} keeps refusing its vote");
         let mut finding = Finding::quoting(Code::MajorityWithoutLeader, message).waited_since(self.since).by_omission();
         finding.node = Some(voter as u32);
         for ((voter, candidate), ballots) in refusals {
-            finding.notes.push(format!("S{voter} has refused S{candidate} {} times", ballots.refusals));
+            finding.notes.push(format!("S{voter} refused to vote for S{candidate} {} times", ballots.refusals));
         }
         if let Some(Leader { server, term }) = self.last_leader.filter(|leader| reaches(lab, leader.server, voter)) {
-            finding.notes.push(format!("S{server}, the leader of term {term}, reaches S{voter} and no majority"));
+            finding.notes.push(format!("S{server}, the leader of term {term}, can reach S{voter} but not a majority"));
         }
         lab.report(finding);
         true
