@@ -76,7 +76,7 @@ pub fn command() -> Command {
 
 /// Returns the message for an error in starting cargo.
 pub fn unstarted(error: io::Error) -> String {
-    format!("cargo cannot be started: {error}")
+    format!("could not start cargo: {error}")
 }
 
 /// Replaces this process with `command`.

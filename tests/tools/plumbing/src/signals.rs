@@ -30,7 +30,7 @@ impl Signals {
     /// If the system refuses a handler.
     pub fn noting(signals: &[i32]) -> Result<Self, String> {
         let noted = Self::default();
-        noted.note(signals).map_err(|error| format!("signals cannot be handled: {error}"))?;
+        noted.note(signals).map_err(|error| format!("could not install the signal handlers: {error}"))?;
         Ok(noted)
     }
 

@@ -630,7 +630,7 @@ pub fn way_to_fail(run: &RunResult) -> Option<String> {
 }
 
 /// Returns true if two runs break the same rule. A panic or a blocked thread must also be at the same source line.
-#[deprecated(note = "compare `way_to_fail` of both, which is stricter")]
+#[deprecated(note = "compare the `way_to_fail` of the two runs instead, which is stricter")]
 pub fn are_alike(one: &RunResult, other: &RunResult) -> bool {
     let how = |run: &RunResult| {
         let broken = run.broken.as_ref()?;

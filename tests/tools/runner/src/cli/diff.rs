@@ -18,15 +18,17 @@ use grading::suites::Registry;
 use story::diff;
 use story::events::read_ndjson;
 
-const USAGE: &str = "name two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or `cargo lab diff a.run b.ndjson`";
+const USAGE: &str = "specify two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or \
+                     `cargo lab diff a.run b.ndjson`";
 
-/// Show where two runs diverge. Exits with 0 if they are the same, and with 1 if not.
+/// Show where two runs diverge. Exits with 0 if they are identical, or 1 if they differ.
 #[derive(Args)]
 #[command(override_usage = "cargo lab diff [TEST] A B\n       cargo lab diff FILE.run")]
 pub(super) struct Diff {
-    /// The two runs to compare, each a seed, a .run file, a scenario file that names its seed, or a file that --ndjson has
-    /// written. A seed is run with TEST, which may be a scenario file, or else with the other run's test.
-    /// Given only one .run file, its failing run is compared with a passing one that lacks one of its decisions, such as a fault
+    /// The two runs to compare. Each can be a seed, a .run file, a scenario file that specifies a seed, or a file
+    /// written by --ndjson. A seed applies to TEST (a test name or a scenario file), which defaults to the other run's
+    /// test. If you pass a single .run file, its failing run is compared with a passing run that omits one decision,
+    /// such as a fault
     #[arg(value_name = "RUN", required = true, num_args = 1..=3)]
     words: Vec<String>,
     #[command(flatten)]
@@ -69,7 +71,8 @@ impl Diff {
         }
         if a.record.dropped + b.record.dropped > 0 {
             eprintln!(
-                "note: a record has no room for all of so long a run; early on, only elections and answers are compared"
+                "note: the run is too long to record in full; in its early part, only elections and replies are \
+                 compared"
             );
         }
         let difference = diff([&a.record, &b.record]);
@@ -77,7 +80,7 @@ impl Diff {
             "A: {}\nB: {}\n{}",
             a.title,
             b.title,
-            difference.as_deref().unwrap_or("they have the same events\n")
+            difference.as_deref().unwrap_or("the runs have identical events\n")
         ));
         Ok(ExitCode::from(u8::from(difference.is_some())))
     }
@@ -93,7 +96,7 @@ fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result
         .as_ref()
         .and_then(|saved| Some((saved.neighbour()?, saved.file.neighbour_of(saved.file.hash, &saved.file.story)?)));
     let (neighbour, decision) =
-        found.ok_or_else(|| format!("{file} has no decision without which it passes; {USAGE}"))?;
+        found.ok_or_else(|| format!("{file} does not pass with any single decision removed; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
     Ok([Side::made(&own, "")?, Side::made(&SelectedRun { saved: Some(neighbour), ..own }, &without)?])
 }
@@ -102,7 +105,7 @@ impl Side {
     fn named(word: &str, test: Option<String>, strict: StrictFlag, registry: &Registry) -> Result<Self, String> {
         let run = match parse_seed(word) {
             Ok(seed) => RunSelector {
-                what: test.ok_or(format!("of which test are these seeds? {USAGE}"))?,
+                what: test.ok_or(format!("these seeds need a test name; {USAGE}"))?,
                 seed: Some(seed),
                 only: None,
                 strict,
@@ -111,17 +114,17 @@ impl Side {
         };
         if ScenarioFile::is_named(word) && ScenarioFile::read(registry, word)?.script.seed.is_none() {
             return Err(format!(
-                "{word} names no seed; add a line such as `seed 3`, or say `cargo lab diff {word} 3 4`"
+                "{word} does not specify a seed; add a line such as `seed 3`, or run `cargo lab diff {word} 3 4`"
             ));
         }
         if run.seed.is_some() || RunFile::is_at(Path::new(word)) || ScenarioFile::is_named(word) {
             return Self::made(&run.choose(registry)?, "");
         }
-        let file =
-            File::open(word).map_err(|error| format!("`{word}` is no seed, and cannot be read: {error}; {USAGE}"))?;
+        let file = File::open(word)
+            .map_err(|error| format!("`{word}` is neither a seed nor a readable file: {error}; {USAGE}"))?;
         let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{word}, {error}"))?;
         if let Some(why) = &recorded.ends_at {
-            eprintln!("note: {word} is compared up to {why}");
+            eprintln!("note: {word} is compared only up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
         Ok(Self {
@@ -135,12 +138,16 @@ impl Side {
     fn made(run: &SelectedRun, remark: &str) -> Result<Self, String> {
         let (report, record) = run.recorded();
         let (name, run) = (report.arguments(), report.run);
-        let record = record
-            .ok_or_else(|| format!("{name} does not end by itself, so it has no record; see `cargo lab run {name}`"))?;
+        let record = record.ok_or_else(|| {
+            format!("{name} did not terminate normally, so it was not recorded; see `cargo lab run {name}`")
+        })?;
         let title = if run.excused_wait().is_some() {
             format!("{name}{remark} has no verdict")
         } else if let (None, Some(warning)) = (run.finding(), run.warnings.first()) {
-            format!("{name}{remark} passes with warnings; --strict={} ends it at the first", warning.definition())
+            format!(
+                "{name}{remark} passes with warnings; use --strict={} to stop at the first one",
+                warning.definition()
+            )
         } else {
             title(&(name + remark), run.violation().as_ref())
         };

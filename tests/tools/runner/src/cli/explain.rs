@@ -10,10 +10,10 @@ use crate::report::step_explanation;
 use grading::check::{Class, Code, CodeDefinition, RuleId, sections};
 use grading::suites::handout_steps;
 
-/// Explain a rule or a code that a report names, such as Leaders.4 or heartbeat-late, or give the hints of a step
+/// Explain a rule or finding code from a report, such as Leaders.4 or heartbeat-late, or show a step's hints
 #[derive(Args)]
 pub(super) struct Explain {
-    /// Codes, rules or steps to explain; a part of a name is enough. Without any, all rules are listed
+    /// The codes, rules or steps to explain; partial names are accepted. Omit this to list all rules
     #[arg(value_name = "RULE, CODE or STEP")]
     rules: Vec<String>,
 }
@@ -27,7 +27,7 @@ impl Explain {
 }
 
 /// The end of the explanation of a safety rule of Raft.
-const HARM_ADVICE: &str = "\nTo see what a violation leads to, add --harm to the run that breaks the rule.\n";
+const HARM_ADVICE: &str = "\nTo see the consequences of a violation, rerun the failing test with --harm.\n";
 
 /// Formats the list of all rules, each with the first paragraph of its description.
 fn list() -> String {
@@ -68,7 +68,7 @@ fn rule_text(rule: RuleId, offers_harm: bool) -> String {
     let text = rule.text();
     let own = Vec::from_iter(codes().filter(|code| code.rule() == Some(rule)));
     let codes: String = own.iter().map(|code| format!("  {:<8} {code}\n", code.class().name())).collect();
-    let heading = if codes.is_empty() { "" } else { "\nIts codes, with their classes:\n" };
+    let heading = if codes.is_empty() { "" } else { "\nFinding codes for this rule, by class:\n" };
     let is_safety = rule.rule().is_of_raft() && own.iter().any(|code| code.class() == Class::Safety);
     let harm = if offers_harm && is_safety { HARM_ADVICE } else { "" };
     format!("{rule}\n\n{text}\n{harm}{heading}{codes}")
@@ -78,7 +78,7 @@ fn rule_text(rule: RuleId, offers_harm: bool) -> String {
 fn code_text(code: CodeDefinition) -> String {
     // A lab's own code may name a rule of Raft's services, but `--harm` refuses such a code.
     let offers_harm = code.code() != Code::Registered;
-    let rule = code.rule().map_or(String::new(), |rule| format!("\nIts rule is {}", rule_text(rule, offers_harm)));
+    let rule = code.rule().map_or(String::new(), |rule| format!("\nRule: {}", rule_text(rule, offers_harm)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 
@@ -86,7 +86,7 @@ fn unknown(word: &str) -> String {
     let names = RuleId::all().map(RuleId::as_str).chain(codes().map(CodeDefinition::name));
     let names = names.chain(handout_steps().map(|step| step.test.name));
     let hint = suggestion(&word.to_lowercase(), names.map(|name| (name.to_lowercase(), name)));
-    format!("no rule or code is called `{word}`; {hint}`cargo lab explain` lists the rules")
+    format!("unknown rule or code `{word}`; {hint}`cargo lab explain` lists the rules")
 }
 
 #[cfg(test)]
@@ -138,7 +138,7 @@ mod tests {
         assert!(nearest.contains("did you mean Leaders.4?"), "{nearest}");
         assert_eq!(
             explain("qqq").expect_err("none"),
-            "no rule or code is called `qqq`; `cargo lab explain` lists the rules"
+            "unknown rule or code `qqq`; `cargo lab explain` lists the rules"
         );
         assert!(explain("").is_err());
     }

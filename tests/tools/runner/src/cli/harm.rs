@@ -35,8 +35,10 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     let (mut pool, bar) = (worker::pool(&options.setting), progress_bar(100));
     let on_progress = |search: &HarmSearch| {
         bar.set_position((search.steps / (options.steps / 100).max(1)).min(100));
-        let goal =
-            search.violation.as_ref().map_or("a violation".to_owned(), |it| format!("the harm of {}", it.definition()));
+        let goal = search
+            .violation
+            .as_ref()
+            .map_or("a violation".to_owned(), |it| format!("harm caused by {}", it.definition()));
         bar.set_message(format!("looking for {goal}; {} runs", search.all_runs()));
     };
     let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
@@ -47,7 +49,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     if let Some(violation) = searcher.violation().filter(|violation| violation.code == Code::Registered) {
         bar.finish_and_clear();
         return Err(format!(
-            "`{}` is a lab's own code, and --harm searches only for the harm of Raft's rules; leave the flag out",
+            "`{}` is a lab-specific code, but --harm supports only Raft's rules; run without --harm",
             violation.definition()
         ));
     }
@@ -57,7 +59,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
         .flatten();
     bar.finish_and_clear();
     if let Some(code) = interrupted() {
-        eprintln!("stopped; the same command makes the same search again");
+        eprintln!("interrupted; run the same command to restart the search");
         return Ok(ExitCode::from(code));
     }
     let arguments = match named {

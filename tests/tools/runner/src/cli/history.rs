@@ -22,40 +22,40 @@ use linear::{self, Clock, Limits, Model, Verdict};
 /// The memory limit, in bytes, for the states that the linearizability search has visited.
 const MEMORY: usize = 2 << 30;
 
-/// Check whether the histories of client operations in files are linearizable.
+/// Check whether recorded client histories are linearizable.
 ///
-/// Reads what Jepsen, Knossos and Maelstrom write (history.edn, history.txt, jepsen.log), and
-/// what `cargo lab replay --ndjson` has recorded. Ends with 0 if all histories are
-/// linearizable, 1 if one is not, 3 if it could not be told of one, 2 if one could not be
-/// read. tests/docs/histories.md describes the forms.
+/// Reads histories from Jepsen, Knossos and Maelstrom (history.edn, history.txt, jepsen.log), and
+/// event files from `cargo lab replay --ndjson`. Exits with 0 if all histories are
+/// linearizable, 1 if one is not, 3 if a check was inconclusive, or 2 if a file could not be
+/// read. tests/docs/histories.md describes the formats.
 #[derive(Args)]
 pub(super) struct History {
-    /// The history files; - or no file at all reads standard input
+    /// The history files to check. Reads standard input if FILE is - or omitted
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// The kind of object that the clients used
     #[arg(long, value_parser = model())]
     model: Model,
-    /// The initial value of each register, if it is not nil; with kv, the initial text of each key
+    /// The initial value of each register (nil by default) or, for the kv model, of each key
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
-    /// Do not read pairs as [key value], but as plain values of one object. By default, a history in which all values
-    /// are pairs is read as one of several keys
+    /// Treat pairs as plain values of a single object. By default, if every value in a history is a pair, the pairs are
+    /// read as [key value]
     #[arg(long)]
     no_keys: bool,
-    /// Print one JSON object a line: file, verdict, operations, keys, wall_us, states, message
+    /// Print one JSON object per line: file, verdict, operations, keys, wall_us, states, message
     #[arg(long)]
     json: bool,
-    /// Give up on a file after this many seconds, with the verdict unknown
+    /// Stop checking a file after this many seconds and report its verdict as unknown
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     deadline: Duration,
-    /// Check the history as a whole, not key by key: slower, and the same verdict
+    /// Check the whole history at once instead of key by key. This is slower and gives the same verdict
     #[arg(long)]
     whole: bool,
-    /// Write an HTML page to this file that shows the history: open it in a browser
+    /// Write an HTML visualization of the history to this file
     #[arg(long, value_name = "PAGE")]
     html: Option<PathBuf>,
-    /// Open an HTML page of the history in a browser; the page is written to target/lab, unless --html names a file
+    /// Open an HTML visualization of the history in a browser. It is saved in target/lab unless you pass --html
     #[arg(long)]
     open: bool,
 }
@@ -63,9 +63,9 @@ pub(super) struct History {
 /// The table of the choices for `--model`. Each row has the model, its name on the command line, what messages call its
 /// object, and its help text.
 const MODELS: [(Model, &str, &str, &str); 3] = [
-    (Model::Register, "register", "a register", "One value, or one for each key: read, write, cas"),
-    (Model::KeyValue, "kv", "keys", "Texts by key: get, put, append"),
-    (Model::Mutex, "mutex", "a mutex", "One lock, or one for each key: acquire, release"),
+    (Model::Register, "register", "a register", "A single value, or one per key: read, write, cas"),
+    (Model::KeyValue, "kv", "keys", "A map from keys to strings: get, put, append"),
+    (Model::Mutex, "mutex", "a mutex", "A single lock, or one per key: acquire, release"),
 ];
 
 fn model() -> impl TypedValueParser<Value = Model> {
@@ -75,7 +75,9 @@ fn model() -> impl TypedValueParser<Value = Model> {
 
 fn seconds(word: &str) -> Result<Duration, String> {
     let seconds = word.parse::<f64>().ok().filter(|seconds| *seconds > 0.0 && *seconds <= 1e6);
-    seconds.map(Duration::from_secs_f64).ok_or_else(|| "write seconds, more than 0 and at most 1000000".to_owned())
+    seconds
+        .map(Duration::from_secs_f64)
+        .ok_or_else(|| "expected a number of seconds greater than 0 and at most 1000000".to_owned())
 }
 
 #[derive(Serialize)]
@@ -98,12 +100,12 @@ impl History {
     pub(super) fn execute(mut self) -> Result<ExitCode, String> {
         if self.files.is_empty() {
             if !input::is_piped() {
-                return Err("which history? Name a FILE, or pipe one into this command".to_owned());
+                return Err("no history to check; pass a FILE or pipe a history to standard input".to_owned());
             }
             self.files.push("-".into());
         }
         if self.files.len() > 1 && (self.html.is_some() || self.open) {
-            return Err("a page shows one history: name one file".to_owned());
+            return Err("a page can show only one history; pass a single file".to_owned());
         }
         let initial = self.initial.as_ref().map(|word| history_reader::initial(self.model, word)).transpose()?;
         let judge = |file: &PathBuf| {
@@ -139,7 +141,7 @@ impl History {
         let (verdict, code, message) = match &judgement.verdict {
             Verdict::Linearizable => {
                 let is_empty = operations.is_empty();
-                ("linearizable", LINEARIZABLE, is_empty.then(|| "there are no operations of clients in it".to_owned()))
+                ("linearizable", LINEARIZABLE, is_empty.then(|| "the history contains no client operations".to_owned()))
             }
             Verdict::Broken(breach) => {
                 let missing = linear::missing_initial(model, operations, &judgement, &limits);
@@ -187,7 +189,7 @@ impl History {
             };
             let of = |model| MODELS.iter().find(|(other, ..)| *other == model).expect("all are there");
             let ((_, _, object, _), (_, name, ..)) = (of(self.model), of(stranger.call.model()));
-            return Err(format!("{place}: {} is no operation of {object}: say --model {name}", stranger.call));
+            return Err(format!("{place}: {} is not an operation on {object}; use --model {name}", stranger.call));
         }
         Ok(history)
     }
@@ -206,7 +208,8 @@ impl Line<'_> {
         if by_pairs {
             let keys = self.keys;
             text += &format!(
-                "  each value is a pair, and was read as [key value], with {keys} keys; --no-keys turns that off\n"
+                "  all values are pairs, so they were read as [key value] ({keys} keys); use --no-keys to disable \
+                 this\n"
             );
         }
         text

@@ -11,10 +11,10 @@ use grading::suites::Registry;
 /// List the lab parts, their tests and their points.
 #[derive(Args)]
 pub(super) struct List {
-    /// Print one JSON object a line: part, test, title, points
+    /// Print one JSON object per line: part, test, title, points
     #[arg(long)]
     json: bool,
-    /// List the steps of the handouts in place of the graded tests, each with the number of its task
+    /// List the handout steps and their task numbers instead of the graded tests
     #[arg(long)]
     steps: bool,
 }
@@ -41,7 +41,7 @@ impl List {
                     text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);
                 }
                 if !steps.is_empty() {
-                    text += &format!("  and {} steps without points: cargo lab list --steps\n", steps.len());
+                    text += &format!("  and {} ungraded steps: cargo lab list --steps\n", steps.len());
                 }
             }
         }

@@ -15,21 +15,21 @@ use crate::run::sources::quoted;
 use crate::run::{Setting, note_signals};
 use grading::suites::{Registry, Scoring};
 
-/// Make one report card from the saved results of several `cargo lab run` commands.
+/// Combine the saved results of several `cargo lab run` commands into one report card.
 #[derive(Args)]
 pub(super) struct ReportCommand {
-    /// The results to merge, each the number of an earlier `cargo lab run` (1 for target/lab/1.ndjson), the path of
-    /// such a file, or a file with the output of `run --json`
+    /// The results to merge. Each can be the number of an earlier sweep (1 for target/lab/1.ndjson), the path to its
+    /// results file, or a file containing the output of `run --json`
     #[arg(value_name = "FILE", required = true)]
     files: Vec<String>,
     /// Print the summary as a JSON object
     #[arg(long)]
     json: bool,
-    /// Print the long report card, with times, network traffic and resource use
+    /// Print a detailed report card, including times, network traffic and resource usage
     #[arg(short, long)]
     verbose: bool,
-    /// Make the searches for harm that the results lack, as those of shards do. The workspace must have the sources that
-    /// the results are from
+    /// Run any harm searches that are missing from the results (sharded sweeps skip them). The workspace must contain
+    /// the source code that produced the results
     #[arg(long)]
     search_harm: bool,
 }
@@ -46,15 +46,17 @@ impl ReportCommand {
             file.note_other_points(word);
             file.shards.iter().for_each(|(label, runs)| shards.add(word, *label, *runs));
             if let Some((count, line)) = file.damaged {
-                eprintln!("note: {word}: {count} damaged lines are left out, the first of them is line {line}");
+                eprintln!("note: {word}: skipped {count} corrupt lines, starting at line {line}");
             }
             match (&file.plan, file.summed) {
                 (Some(theirs), _) => plan = plan.and(&theirs.runs),
                 (None, None) => {
-                    eprintln!("note: {word} has no summary at its end: the sweep was stopped, or the file was cut off");
+                    eprintln!(
+                        "note: {word} does not end with a summary; the sweep was interrupted or the file is truncated"
+                    );
                 }
                 (None, Some(runs)) if runs > file.runs => {
-                    eprintln!("note: {word} has {} runs, and its summary counts {runs}", file.runs);
+                    eprintln!("note: {word} contains {} runs, but its summary reports {runs}", file.runs);
                 }
                 _ => {}
             }
@@ -64,20 +66,20 @@ impl ReportCommand {
             }
         }
         for test in results.runs.unknown(registry) {
-            eprintln!("note: there is no test {test} in this workspace, so it is in no line but the total");
+            eprintln!("note: test {test} does not exist in this workspace, so its runs appear only in the total");
         }
         if results.repeated > 0 {
-            eprintln!("note: {} runs are there more than once, and are counted once", results.repeated);
+            eprintln!("note: {} runs appear more than once; each is counted once", results.repeated);
         }
         if !results.contradicted.is_empty() {
             eprintln!(
-                "note: {} of them passed in one place and failed in another, and count as failed: run them again",
+                "note: {} of the duplicate runs have conflicting results and count as failed; rerun them",
                 results.contradicted.len()
             );
         }
         let missing = plan.without(&results.runs).len();
         if missing > 0 {
-            eprintln!("note: {missing} runs were to be made, and are not there: the sweep was stopped, or still runs");
+            eprintln!("note: {missing} planned runs are missing; the sweep was interrupted or is still running");
         }
         let file = first.map(|(_, file)| file).unwrap_or_default();
         let files = Vec::from_iter(self.files.iter().map(|file| quoted(file))).join(" ");
@@ -103,9 +105,11 @@ impl ReportCommand {
             return Ok(());
         }
         if file.sources.as_deref() != Some(&digest(registry)) {
-            return Err("these results are from other sources, so this program cannot search for their harm; run the \
-                        command in the workspace that has made them, or leave out --search-harm"
-                .to_owned());
+            return Err(
+                "cannot search for harm because these results came from different source code; run the command in \
+                 the workspace that produced them, or omit --search-harm"
+                    .to_owned(),
+            );
         }
         let _ = note_signals(); // Without it, Ctrl-C ends the search with no card.
         search_parts(card, registry, scoring, &Setting::of(processors()), SearchLimits::default(), self.json, |_| {})

@@ -18,7 +18,8 @@ fn how_to_add(name: &str, parts: &[&str], course: &Course) -> Option<String> {
     let of_crate = course.parts.iter().filter(|other| other.package == part.package);
     let lacking = Vec::from_iter(of_crate.map(|other| &*other.name).filter(|other| !parts.contains(other))).join(",");
     Some(format!(
-        "Part {name}, {}, is not in this workspace; if your course has it, add it: lab starter . --update --add {lacking}",
+        "Part {name}, {}, is not in this workspace; if your course includes it, run: lab starter . --update --add \
+         {lacking}",
         part.title
     ))
 }
@@ -29,11 +30,11 @@ fn renamed(name: &str, parts: &[&str], course: &Course) -> Option<String> {
         course.labs.iter().flat_map(|lab| &lab.aliases).find(|alias| alias.name == name)?;
     let here = here.as_str();
     Some(if parts.contains(&here) {
-        format!("{name} is {is}; here that is part {here}: cargo lab run {here}")
+        format!("{name} is {is}; in Raftlab, that is part {here}: cargo lab run {here}")
     } else if let Some(advice) = how_to_add(here, parts, course) {
-        format!("{name} is {is}; that would be part {here}.\n{advice}")
+        format!("{name} is {is}; in Raftlab, that is part {here}.\n{advice}")
     } else {
-        format!("{name} is {is}; that would be part {here}, which this workspace does not have")
+        format!("{name} is {is}; in Raftlab, that is part {here}, which is not in this workspace")
     })
 }
 
@@ -49,9 +50,12 @@ mod tests {
     #[test]
     fn a_part_of_the_course_is_found() {
         let hint = |name| hint_with(name, &["2a", "2c", "3a", "4a"]);
-        assert_eq!(hint("3c"), "3c is persistence, in the course since 2024; here that is part 2c: cargo lab run 2c");
-        assert!(hint("3d").ends_with("part 2d, which this workspace does not have"));
-        assert!(hint("5a").ends_with("here that is part 4a: cargo lab run 4a"));
+        assert_eq!(
+            hint("3c"),
+            "3c is persistence, in the course since 2024; in Raftlab, that is part 2c: cargo lab run 2c"
+        );
+        assert!(hint("3d").ends_with("part 2d, which is not in this workspace"));
+        assert!(hint("5a").ends_with("in Raftlab, that is part 4a: cargo lab run 4a"));
         assert!(hint("5b").ends_with("lab starter . --update --add 4b,4c"));
         assert_eq!(hint("2b"), "");
     }

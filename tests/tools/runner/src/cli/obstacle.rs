@@ -15,7 +15,7 @@ use crate::run::Report;
 /// The words in the message of each stub of a skeleton.
 const STUB: &str = "not implemented yet";
 /// Explains a step's report that speaks of a slow or a fast clock.
-const CLOCKS: &str = " The step changes the speed of clocks, to choose who times out.";
+const CLOCKS: &str = " This step changes clock speeds to control which server times out.";
 
 /// True if the run has failed because it has reached a stub of the skeleton.
 pub(super) fn is_unwritten(report: &Report) -> bool {

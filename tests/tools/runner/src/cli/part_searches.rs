@@ -43,13 +43,13 @@ pub(super) fn search_parts(
         }
         let part = first.case.test.part.name;
         let progress = Progress::new(100, is_quiet);
-        progress.announce(&format!("{part}: a safety rule is broken; searching for harm (Ctrl-C ends the search)"));
+        progress.announce(&format!("{part}: a safety rule was violated; searching for harm (press Ctrl-C to stop)"));
         let on_progress = |search: &HarmSearch| {
             let percent = (search.steps / (budget / 100).max(1)).min(100);
             let text = format!("searching {part} for harm; {} runs", search.all_runs());
             progress.bar.set_position(percent);
             progress.bar.set_message(text.clone());
-            progress.remind(|| format!("{text}, {percent} % of the budget"));
+            progress.remind(|| format!("{text}, {percent}% of the budget used"));
         };
         let searched = HarmSearcher::new(&mut pool, registry, budget, &on_progress).search_part(first, limits.deadline);
         progress.bar.finish_and_clear();
@@ -58,7 +58,9 @@ pub(super) fn search_parts(
         if search.is_complete {
             store(&search);
         } else if let Some(reason) = &search.cut_short {
-            crate::report::to_stderr(&format!("warning: a run of the search in {part} was cut short: {reason}\n"));
+            crate::report::to_stderr(&format!(
+                "warning: a run in the harm search for {part} was cut short: {reason}\n"
+            ));
         }
         card.add_search(search);
     }

@@ -52,7 +52,7 @@ pub(super) fn examine(
     on_progress: &dyn Fn(u64),
 ) -> Result<Answer, String> {
     let Some(finding) = red.finding().filter(|finding| Harm::is_needed_for(finding)) else {
-        return Ok(Answer::Refused("Nothing was passed over: that run breaks no safety rule now.".to_owned()));
+        return Ok(Answer::Refused("Nothing was skipped: that run no longer violates a safety rule.".to_owned()));
     };
     let scope = scope_of(red.job);
     let budget = if scope == Scope::Steps { budget / STEP_BUDGET_DIVISOR } else { budget };
@@ -61,7 +61,7 @@ pub(super) fn examine(
     let code = finding.definition().name().to_owned();
     Ok(match search.harm {
         Some(harm) => Answer::Refused(format!(
-            "`{code}` is not passed over, since a search has found harm: {}. `cargo lab run {} --harm` shows it.",
+            "Cannot skip `{code}` because it causes harm: {}. Run `cargo lab run {} --harm` to see how.",
             harm.clause(),
             search.harmful.unwrap_or(search.from)
         )),

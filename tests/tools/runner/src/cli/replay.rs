@@ -21,24 +21,24 @@ use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
 use story::events::{LogFormat, find_server, read_ndjson, topology, why, write_log};
 
-/// Repeat one run, and record its events.
+/// Replay one run and record its events.
 #[derive(Args)]
 pub(super) struct Replay {
     #[command(flatten)]
     run: RunSelector,
-    /// Write the run's events as JSON to this file, or to standard output for -: a header line, then one event a line
+    /// Write the run's events to this file as JSON: a header line, then one event per line. Use - for standard output
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
-    /// Write an HTML page that shows the run to this file, for viewing in a browser
+    /// Write the run page, an HTML visualization of the run, to this file
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Open an HTML page of the run in a browser; the page is written to target/lab, unless --html names a file
+    /// Open the run page in a browser. It is saved in target/lab unless you pass --html
     #[arg(long)]
     open: bool,
-    /// Print the recorded events in this format, and the report on standard error
+    /// Print the recorded events in this format. The report goes to standard error
     #[arg(long, value_enum)]
     log: Option<Log>,
-    /// Print the detailed report of a failure or a warning, in place of the short one
+    /// Print a detailed report for a failure or warning
     #[arg(short, long)]
     verbose: bool,
 }
@@ -46,10 +46,9 @@ pub(super) struct Replay {
 /// The format in which `--log` prints a run's events.
 #[derive(Clone, Copy, ValueEnum)]
 enum Log {
-    /// Print each event as milliseconds, topic, server and text, which is the format that the course's log scripts
-    /// colour
+    /// Print each event's time in milliseconds, topic, server and text, as expected by MIT's log coloring scripts
     Dslogs,
-    /// Print each event in the columns number, seconds, node, kind, thread and text
+    /// Print events in columns: number, seconds, node, kind, thread and text
     Short,
 }
 
@@ -67,7 +66,7 @@ impl Log {
 fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
     let mut out = BufWriter::new(std::io::stdout().lock());
     match write(&mut out).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("the record cannot be printed: {error}")),
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("could not print the events: {error}")),
         _ => Ok(()),
     }
 }
@@ -84,12 +83,12 @@ pub(super) fn page(
     if let Some(page) = html.as_ref().and_then(|html| html.canonicalize().ok())
         && let Some(same) = kept.iter().find(|kept| kept.canonicalize().is_ok_and(|kept| kept == page))
     {
-        return Err(format!("the page would replace {}; give --html another name", same.display()));
+        return Err(format!("the page would overwrite {}; pass a different file name to --html", same.display()));
     }
     if html.is_some() || !is_opened {
         return html.map(OutputFile::open).transpose();
     }
-    let path = workspace().map_err(|_| "in which file? say --html FILE too")?.join(page_of(name));
+    let path = workspace().map_err(|_| "no workspace to save the page in; add --html FILE")?.join(page_of(name));
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
     OutputFile::open(path).map(Some)
@@ -103,16 +102,15 @@ pub(super) fn show(page: &Path) {
     }
 }
 
-/// Replay a run, and list each change of one field of a server's state (such as its term) with its cause.
+/// Replay a run and show when and why a field of a server's state, such as its term, changed.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
-    /// The server whose state to trace, as 0 or S0, or as g1/S0 in a named group
+    /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group
     #[arg(long)]
     server: String,
-    /// The field of the server's state whose changes to list: term, role, vote, log, snapshot, commit, applied, saved,
-    /// match or timer
+    /// The state field to trace: term, role, vote, log, snapshot, commit, applied, saved, match or timer
     #[arg(long)]
     field: String,
 }
@@ -160,15 +158,21 @@ impl Replay {
         if let Some(path) =
             [&self.ndjson, &self.html].into_iter().flatten().find(|path| path.is_file() && RunFile::is_at(path))
         {
-            return Err(format!("that would replace the run in {}; give the output another name", path.display()));
+            return Err(format!(
+                "the output would overwrite the saved run {}; choose a different file name",
+                path.display()
+            ));
         }
         let is_scenario = |path: &&PathBuf| ScenarioFile::is_named(&path.to_string_lossy());
         if let Some(path) = [&self.ndjson, &self.html].into_iter().flatten().find(is_scenario) {
-            return Err(format!("{} is the name of a scenario file; give the output another name", path.display()));
+            return Err(format!(
+                "{} has a scenario file extension; choose a different name for the output",
+                path.display()
+            ));
         }
         let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
         if self.log.is_some() && prints_ndjson {
-            return Err("--log and --ndjson - both print; name a file for one, as --ndjson FILE".to_owned());
+            return Err("`--log` and `--ndjson -` cannot both write to standard output; use --ndjson FILE".to_owned());
         }
         let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(OutputFile::open).transpose()?;
         let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.run.what)]).collect();
@@ -197,7 +201,7 @@ impl Replay {
         }
         note_dropped_events(&record);
         if let (Logging::OwnLogger(logger), Some(_)) = (logger::install(), variable("RUST_LOG")) {
-            eprintln!("note: the records of `log` are no notes, since {logger} may install a logger of its own");
+            eprintln!("note: `log` messages are not recorded as notes because {logger} may install its own logger");
         }
         written.into_iter().flatten().collect::<Result<(), _>>()?;
         shown.iter().for_each(|page| show(page));
@@ -225,7 +229,7 @@ impl Replay {
         }
         let recorded = recorded?;
         if let Some(why) = &recorded.ends_at {
-            eprintln!("note: {shown} is shown up to {why}");
+            eprintln!("note: {shown} is shown only up to {why}");
         }
         if let Some(log) = self.log {
             log.print(&recorded.record)?;
@@ -243,13 +247,13 @@ impl Why {
         if topology.locate(NodeId(node as u32)).is_some_and(|(group, _)| !group.is_raft) {
             let server = &record.nodes[node];
             return Err(format!(
-                "`why` knows only the fields of Raft, and {server} runs none; try `replay --log short`"
+                "`why` traces only Raft state, and {server} does not run Raft; try `replay --log short`"
             ));
         }
         let lines = why(&record, record.nodes.len(), node, &self.field)?;
         let mut text = lines.iter().map(|line| format!("{line}\n")).collect::<String>();
         if lines.is_empty() {
-            text = format!("{}'s {} has not changed in this run\n", record.nodes[node], self.field);
+            text = format!("{}'s {} did not change in this run\n", record.nodes[node], self.field);
         }
         print(&text);
         note_dropped_events(&record);
@@ -267,7 +271,7 @@ fn own_output(record: &Record) -> Record {
 
 fn without_record(result: &Report, is_verbose: bool) -> ExitCode {
     print(&report::full_report(result, Style::for_stdout(is_verbose)));
-    eprintln!("note: there is no record: the run did not come to an end of its own");
+    eprintln!("note: no events were recorded because the run did not terminate normally");
     exit(result)
 }
 
@@ -279,7 +283,7 @@ fn unwritable(path: &Path, error: &std::io::Error) -> String {
 fn note_dropped_events(record: &Record) {
     if record.dropped > 0 {
         let (kept, dropped) = (record.events.len(), record.dropped);
-        eprintln!("note: the record has {kept} events; {dropped} of the oldest details had no room in it");
+        eprintln!("note: kept {kept} events; dropped {dropped} older, minor events to limit the size of the recording");
     }
 }
 

@@ -40,10 +40,10 @@ pub(super) struct Round {
     /// Grade the part again, even if it is done
     #[arg(long)]
     reopen: bool,
-    /// Pass over the failure of this step or test, unless a search finds harm
+    /// Skip this failing step or test, unless a search shows that the failure causes harm
     #[arg(long, value_name = "TEST")]
     pass_over: Option<String>,
-    /// The seed of that failure
+    /// The seed of the failure to skip
     #[arg(long, default_value_t = 0)]
     seed: u64,
 }
@@ -149,7 +149,7 @@ impl Tests<'_> {
         let told = Cell::new(None);
         let on_progress = |percent| {
             if told.replace(Some(percent)) != Some(percent) {
-                send(&Message::Activity(format!("Searching for harm: {percent} %")));
+                send(&Message::Activity(format!("Searching for harm: {percent}%")));
             }
         };
         let budget = self.course.weights.harm_search_steps;
@@ -157,7 +157,7 @@ impl Tests<'_> {
         self.answer = Some(match answer {
             Answer::Refused(reason) => reason,
             Answer::Granted(entry, runs) => {
-                let answer = format!("`{}` is passed over: no harm was found in {runs} runs.", entry.code);
+                let answer = format!("Skipped `{}`: no harm was found in {runs} runs.", entry.code);
                 memory.pass_over(test.part.name, entry);
                 answer
             }
@@ -207,7 +207,7 @@ impl Tests<'_> {
             if told.elapsed() >= ACTIVITY_INTERVAL {
                 told = Instant::now();
                 grading.take().into_iter().for_each(|standing| send(&Message::Standing(Box::new(standing))));
-                send(&Message::Activity(format!("Running {what}: {passed} of {} runs have passed", jobs.len())));
+                send(&Message::Activity(format!("Running {what}: {passed}/{} runs passed", jobs.len())));
             }
             ControlFlow::Continue(())
         };
@@ -215,7 +215,7 @@ impl Tests<'_> {
         let unknown = last.as_ref().filter(|last| last.run.is_unknown()).map(|last| last.run.remarks.join("\n"));
         if let Some(fault) = fault.or(unknown) {
             // Neither a pass nor a failure may be remembered.
-            eprintln!("error: {fault}\nthis is a fault of the tests or of the machine; run again");
+            eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
             std::process::exit(USAGE.into());
         }
         let points = card.points(self.registry, self.scoring).first().map(report::PartPoints::score);
@@ -268,7 +268,7 @@ impl Examiner for Tests<'_> {
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
         let seeds = |step: &LabTest| if depth == Depth::Sample { SAMPLED_STEP_SEEDS } else { step.seeds() };
         let runs = self.steps(stage).into_iter().flat_map(|step| (0..seeds(step)).map(move |seed| (step, seed)));
-        self.run(&format!("the steps of {}", stage.name.to_uppercase()), runs.collect()).map(drop)
+        self.run(&format!("the steps for {}", stage.name.to_uppercase()), runs.collect()).map(drop)
     }
 
     fn run_tests(
@@ -285,7 +285,7 @@ impl Examiner for Tests<'_> {
         runs.sort_by_key(|(test, seed)| {
             (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
         });
-        let grade = self.run(&format!("the tests of {}", stage.name.to_uppercase()), runs)?;
+        let grade = self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?;
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
@@ -311,11 +311,13 @@ impl Examiner for Tests<'_> {
         notes.splice(..0, self.answer.clone());
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {
-            notes.push("Your code uses std where it needs labsim: see the warnings at the end.".to_owned());
+            notes.push("Your code uses std where it should use labsim; see the warnings below.".to_owned());
         }
         let dependencies = report::dependency_warnings();
         if !dependencies.is_empty() {
-            notes.push("Your code depends on a crate that the grader lacks: see the warnings at the end.".to_owned());
+            notes.push(
+                "Your code depends on a crate that the grader does not provide; see the warnings below.".to_owned(),
+            );
         }
         let standing = Standing { parts, notes, warnings: warnings + &dependencies, ..Standing::default() };
         let passable =
@@ -334,7 +336,7 @@ impl Examiner for Tests<'_> {
         if failed.run.job.case.test.handout_step().is_none() {
             show(Some(failed));
         }
-        send(&Message::Activity("The test fails. Looking for a smaller run".to_owned()));
+        send(&Message::Activity("The test failed. Shrinking the run".to_owned()));
         let mut pool = Pool::new(&Setting::of(1));
         let mut report =
             pool.shrink(&failed.run).map_or_else(|| pool.explain(failed.run.clone()), |shrunk| shrunk.report);

@@ -49,66 +49,67 @@ impl Seeds {
     }
 }
 
-/// Run tests: all of them, or only the named lab parts and tests.
+/// Run all tests, or only the named lab parts and tests.
 #[derive(Args)]
 pub(super) struct RunCommand {
-    /// The lab parts and tests to run, each by its exact name or else by a substring; `steps` for the steps of the
-    /// handouts, or `steps_2a` for those of one part; scenario files (.scenario) to play; or saved runs (.run files) to replay
+    /// What to run: lab parts or tests (by exact name or substring), scenario files (.scenario) or saved runs (.run).
+    /// Use `steps` for all handout steps, or a name such as `steps_2a` for one part's steps
     #[arg(value_name = "PART, TEST or FILE")]
     words: Vec<String>,
-    /// Run only this seed, decimal or 0x
+    /// Run only this seed (decimal, or hexadecimal with a 0x prefix)
     #[arg(long, value_parser = parse_seed, conflicts_with = "seeds", allow_negative_numbers = true)]
     seed: Option<u64>,
-    /// Run each test with the seeds 0..N, or A..B, where the end is excluded; `A..` is the default number of seeds,
-    /// from A on [default: the numbers in tests/course.toml]
+    /// Run each test with seeds 0..N or A..B (the end is exclusive). `A..` runs the default number of seeds, starting
+    /// at A [default: set in tests/course.toml]
     #[arg(long, value_name = "N or A..B", value_parser = Seeds::parse, allow_negative_numbers = true)]
     seeds: Option<Seeds>,
-    /// Make only share I of N of the runs, on one of several machines; `cargo lab report` joins the shards
+    /// Run shard I of N, to split a sweep across machines. Merge the results with `cargo lab report`
     #[arg(long, value_name = "I/N", conflicts_with_all = ["resume", "failed", "harm"])]
     shard: Option<Shard>,
-    /// Play only this scenario of an adversary test, by the number in its report
+    /// Run only this scenario of an adversary test. The test's report shows the scenario number
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     only: Option<u64>,
-    /// How many runs at a time [default: one for each processor]
+    /// The number of parallel runs [default: the number of CPUs]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// Run on OS threads in real time, which no seed reproduces
+    /// Run on OS threads in real time. These runs cannot be reproduced from a seed
     #[arg(long, conflicts_with_all = ["check_determinism", "harm"])]
     real: bool,
-    /// Check that runs are deterministic: run each seed twice, in two processes, and fail it if the two runs differ
+    /// Run each seed twice, in separate processes, and fail if the two runs differ
     #[arg(long, conflicts_with = "harm")]
     check_determinism: bool,
     #[command(flatten)]
     strict: StrictFlag,
-    /// With --harm: stop the search after this many simulator operations [default: 20 million, or up to half a minute]
+    /// With --harm, stop the search after this many simulator operations [default: 20 million, which takes up to 30
+    /// seconds]
     #[arg(long, value_name = "N", requires = "harm", allow_negative_numbers = true)]
     steps: Option<u64>,
-    /// Give each search of a graded run for harm this many simulator operations; with fewer than the course's, and with 0 for
-    /// no search, the points are provisional [default: as in tests/course.toml]
+    /// Limit each harm search during grading to this many simulator operations; 0 disables the search. If the limit is
+    /// lower than the course's, the score is provisional [default: set in tests/course.toml]
     #[arg(long, value_name = "N", conflicts_with = "harm", allow_negative_numbers = true)]
     search_steps: Option<u64>,
-    /// Print a report with all notes for each test that fails, and a report card with times, network traffic and resource use
+    /// Print a detailed report for each failing test, and add times, network traffic and resource usage to the report
+    /// card
     #[arg(short, long)]
     verbose: bool,
-    /// Report a failed run as it is, without shrinking it
+    /// Report failing runs without shrinking them
     #[arg(long)]
     no_shrink: bool,
-    /// Print one JSON object a line for each run, and a summary at the end
+    /// Print one line of JSON per run, followed by a summary
     #[arg(long)]
     json: bool,
-    /// Continue an interrupted `cargo lab run` with the runs that it has not made: the latest one, or the one whose
-    /// results file has this number
+    /// Resume an interrupted sweep. SWEEP is the number of its results file and defaults to the latest sweep
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "failed", "strict", "harm"])]
     resume: Option<String>,
-    /// Repeat only the runs that failed in an earlier `cargo lab run`: the latest one, or the one whose results file
-    /// has this number
+    /// Rerun only the failures from an earlier sweep. SWEEP is the number of its results file and defaults to the
+    /// latest sweep
     #[arg(long, value_name = "SWEEP", num_args = 0..=1, require_equals = true, default_missing_value = "",
         conflicts_with_all = ["words", "seed", "seeds", "only", "real", "check_determinism", "harm"])]
     failed: Option<String>,
-    /// Run the tests in this process, so that a debugger can stop in them. There are no worker processes and no limits
-    /// of wall time, memory and output, and a run that kills the process ends all others;
-    /// --check-determinism misses what is the same for the whole process
+    /// Run the tests in this process instead of in worker processes, so that you can use a debugger. This disables the
+    /// wall time, memory and output limits. If a run kills the process, the remaining runs are lost, and
+    /// --check-determinism cannot detect differences between processes
     #[arg(long)]
     debug: bool,
     /// The wall time limit of a run, in milliseconds [default: 60 s]
@@ -117,7 +118,7 @@ pub(super) struct RunCommand {
     /// The memory limit of a worker process, in MiB [default: 2 GiB]
     #[arg(long, hide = true)]
     limit_memory_mib: Option<u32>,
-    /// The wall time limit of the whole sweep, in milliseconds. The runs that are not done by then count as failed
+    /// The wall time limit for the whole sweep, in milliseconds. Runs that do not finish in time count as failed
     #[arg(long, hide = true)]
     limit_sweep_ms: Option<u32>,
 }
@@ -125,13 +126,13 @@ pub(super) struct RunCommand {
 impl RunCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         if !sources::has_raft() && workspace().is_err() {
-            eprintln!("note: there is no Raft in this folder; what runs is the one that this program was built with");
+            eprintln!("note: this folder contains no Raft source code; testing the Raft built into this program");
         }
         // This comes before there is a record: a sweep that is stopped prints how to continue.
         if !self.debug
             && let Err(error) = note_signals()
         {
-            eprintln!("note: Ctrl-C will end this at once, without a card: {error}");
+            eprintln!("note: Ctrl-C will exit immediately without printing a report card: {error}");
         }
         logger::install(); // It warns of a mistake in `RUST_LOG`, which a worker cannot do.
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
@@ -212,11 +213,14 @@ impl RunCommand {
         let has_seeds = self.seed.is_some() || self.seeds.is_some() || self.shard.is_some();
         let chooses = has_seeds || self.only.is_some() || self.real || self.check_determinism;
         if !RunFile::is_at(Path::new(file)) && !is_json(Path::new(file)) {
-            return Err(format!("{file} is no saved run; if it is a scenario file, let its name end in .scenario"));
+            return Err(format!(
+                "{file} is not a saved run; if it is a scenario file, give it the extension .scenario"
+            ));
         }
         if chooses || !self.words.iter().all(|word| is_file(&word)) {
             return Err(format!(
-                "{file} is one simulated run, with its test and seed: name files alone, without tests, seeds, --only, --real or --check-determinism"
+                "{file} already specifies a simulated run with a test and seed, so it cannot be combined with \
+                 tests, seeds, --only, --real or --check-determinism"
             ));
         }
         Ok(true)
@@ -226,13 +230,17 @@ impl RunCommand {
     fn named_runs(&self, registry: &Registry) -> Result<NamedRuns, String> {
         if !self.has_files()? {
             let seeds = match self.seeds {
-                Some(Seeds::From(first)) => return Err(format!("--harm needs the end of the seeds: write {first}..B")),
+                Some(Seeds::From(first)) => {
+                    return Err(format!("--harm requires a seed range with an upper bound, such as {first}..B"));
+                }
                 Some(Seeds::Range(range)) => Some(range),
                 None => self.seed.map(SeedRange::only),
             };
             return Ok(NamedRuns::Tests(select_cases(registry, &self.words, self.only)?, seeds));
         }
-        let [what] = &self.words[..] else { return Err("--harm begins with one run: name only one file".to_owned()) };
+        let [what] = &self.words[..] else {
+            return Err("--harm starts from a single run; pass only one file".to_owned());
+        };
         let selector = RunSelector { what: what.clone(), seed: None, only: None, strict: self.strict };
         let SelectedRun { job, saved } = selector.choose(registry)?;
         let of_seed = || NamedRuns::Tests(vec![job.case], Some(SeedRange::only(job.seed)));
@@ -265,16 +273,18 @@ impl RunCommand {
         let mut results = SweepResults::default();
         let file = sweep_record::read(&path, registry, &mut results)?;
         file.note_other_points(&path.display().to_string());
-        let plan = file.plan.ok_or_else(|| format!("{} doesn't say which runs were to be made", path.display()))?;
+        let plan = file.plan.ok_or_else(|| format!("{} does not list the sweep's planned runs", path.display()))?;
         if plan.sources != digest(registry) {
             return Err(format!(
-                "the program has changed since the last run, and its seeds mean other runs now; start over without \
-                 --resume\nwhat it came to until then: cargo lab report {}",
+                "the program has changed since the last run, so its seeds now produce different runs; start over \
+                 without --resume\nto see the results so far: cargo lab report {}",
                 path.display()
             ));
         }
         if plan.scenarios != plan.runs.scenario_digests(registry) {
-            return Err("a scenario file of the last run has changed or moved; start over without --resume".to_owned());
+            return Err(
+                "a scenario file has changed or moved since the last run; start over without --resume".to_owned()
+            );
         }
         let jobs = plan.runs.without(&results.runs).jobs(registry, plan.strictness);
         let (count, store) = (results.card.total().runs, SweepStore::here()?);
@@ -284,11 +294,11 @@ impl RunCommand {
                 print("the last run is complete\n");
             }
             for other in store.stopped(&plan.sources, registry) {
-                eprintln!("note: another sweep was stopped: cargo lab run --resume={other}");
+                eprintln!("note: another sweep was interrupted; to resume it: cargo lab run --resume={other}");
             }
             return Ok(Sweep { plan, jobs, results, record: None });
         }
-        eprintln!("{count} of {} runs are made", count + jobs.len());
+        eprintln!("{count}/{} runs already finished", count + jobs.len());
         record.resume_after(file.end).map_err(|error| format!("{}: {error}", path.display()))?;
         store.link_as_last(&record);
         Ok(Sweep { plan, jobs, results, record: Some(record) })
@@ -319,12 +329,15 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
             runs = runs.and(&left);
         } else if !left.is_empty() {
             let sweep = if word.is_empty() { String::new() } else { format!("={word}") };
-            eprintln!("note: {} runs of that sweep were not made: cargo lab run --resume{sweep}", left.len());
+            eprintln!(
+                "note: that sweep has {} unfinished runs; to resume it: cargo lab run --resume{sweep}",
+                left.len()
+            );
         }
     }
     for test in runs.unknown(registry) {
         path_in(test).map(|path| ScenarioFile::read(registry, &path)).transpose()?;
-        eprintln!("note: there is no test {test} any more, so it is left out");
+        eprintln!("note: skipping test {test}, which no longer exists");
     }
     let mut plan = SweepPlan::new(&digest(registry), mode, strictness, runs);
     plan.have_failed = true;
@@ -347,7 +360,7 @@ fn begin(mut plan: SweepPlan, registry: &Registry) -> Sweep {
         Ok(record) => Some(record),
         Err(why) => {
             if jobs.len() > 1 {
-                eprintln!("note: this sweep has no record, so --resume will not know it: {why}");
+                eprintln!("note: could not save this sweep's results, so --resume will not work: {why}");
             }
             None
         }
@@ -367,6 +380,6 @@ fn find_record(
     if !word.is_empty() {
         return store.find(word);
     }
-    let nothing = || "there is no earlier run to go on with; start one without this flag".to_owned();
+    let nothing = || "no earlier sweep was found; run without this flag to start one".to_owned();
     store.last(registry, is_over).ok_or_else(nothing)
 }

@@ -20,14 +20,14 @@ use story::events::read_ndjson;
 /// The arguments that name a run.
 #[derive(Args)]
 pub(super) struct RunSelector {
-    /// The run to use: the name of a test or a scenario file (with --seed), a saved run (.run file), or a file of events
-    /// that --ndjson has written
+    /// The run to use: a test name or scenario file (with --seed), a saved run (.run file), or an event file written by
+    /// --ndjson
     #[arg(value_name = "TEST or FILE")]
     pub(super) what: String,
-    /// The seed of the run, in decimal or in hexadecimal with 0x; not needed with a file that has its seed
+    /// The run's seed (decimal, or hexadecimal with a 0x prefix). Not needed if the file specifies a seed
     #[arg(long, value_parser = parse_seed, allow_negative_numbers = true)]
     pub(super) seed: Option<u64>,
-    /// Play only the scenario with this number of an adversary test; not needed with a file
+    /// Run only this scenario of an adversary test. Not needed with a file
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub(super) only: Option<u64>,
     #[command(flatten)]
@@ -55,12 +55,14 @@ impl RunSelector {
         if ScenarioFile::is_named(shown) || !path.is_file() && !is_run {
             let case = one(registry, &self.what, self.only)?;
             let seed = self.seed.or(case.file.and_then(|file| file.script.seed));
-            let seed = seed.ok_or("which run? say --seed S, as the report of a failure does")?;
+            let seed = seed.ok_or("a seed is required; pass --seed S with the seed from the failure report")?;
             return Ok(SelectedRun { job: Job { case, seed, strictness: self.strict.strictness()? }, saved: None });
         }
         if self.seed.is_some() || self.only.is_some() {
             let what = if is_run { "run" } else { "record" };
-            return Err(format!("{shown} is a {what}, which has its seed and scenario: leave --seed and --only out"));
+            return Err(format!(
+                "{shown} is a {what} file, which already specifies its seed and scenario; omit --seed and --only"
+            ));
         }
         if is_run {
             let saved = Saved::read(shown)?;
@@ -72,11 +74,11 @@ impl RunSelector {
         let recorded = read_ndjson(first.as_bytes()).map_err(|error| format!("{shown}, {error}"))?;
         let text = |name: &str| recorded.header.get(name).and_then(|value| value.as_str()).unwrap_or_default();
         if text("fingerprint") != digest() {
-            eprintln!("note: {shown} was recorded by another build, in which this seed meant another run");
+            eprintln!("note: {shown} was recorded by another build, so its seed now produces a different run");
         }
-        let seed = text("seed").parse().map_err(|_| format!("{shown}, line 1: no seed"))?;
+        let seed = text("seed").parse().map_err(|_| format!("{shown}, line 1: missing or invalid seed"))?;
         let file = Some(text("run")).filter(|run| !run.is_empty()).map(str::parse).transpose();
-        let file = file.map_err(|error| format!("{shown}, line 1: in its `run`, {error}"))?;
+        let file = file.map_err(|error| format!("{shown}, line 1: invalid `run` field: {error}"))?;
         let saved = file.map(|file| Saved { path: shown.clone(), file });
         let recorded =
             strictness::parse_recorded(text("strict")).map_err(|error| format!("{shown}, line 1: {error}"))?;
@@ -130,7 +132,7 @@ fn one(registry: &Registry, word: &str, scenario: Option<u64>) -> Result<TestCas
         [case] => TestCase::new(case.test, scenario),
         _ => {
             let names = Vec::from_iter(named.iter().map(TestCase::to_string));
-            Err(format!("`{word}` may be any of {}; say which", names.join(", ")))
+            Err(format!("`{word}` is ambiguous; choose one of {}", names.join(", ")))
         }
     }
 }

@@ -43,11 +43,11 @@ impl SavedResults {
     /// report, and either prints it or hands it back to be printed later.
     fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
         let Some(result) = worker::pool(setting).replay(job, saved) else {
-            let line = format!("{} was not run to its end", saved.path);
+            let line = format!("{} did not run to completion", saved.path);
             eprintln!("note: {line}");
             return self.failures.push((interrupted().unwrap_or(Kind::Harness.exit_code()), line));
         };
-        let line = format!("a saved run fails: cargo lab run {}", result.command_arguments());
+        let line = format!("a saved run failed: cargo lab run {}", result.command_arguments());
         self.failures.extend(result.run.kind().map(|kind| (kind.exit_code(), line)));
         let ends_process = result.run.process.must_exit() && setting.workers == 0;
         self.unreported.extend(say(result));
@@ -76,8 +76,9 @@ pub(super) fn run_files(
 ) -> Result<ExitCode, String> {
     let read = |path: &String| {
         let run = RunSelector { what: path.clone(), seed: None, only: None, strict }.choose(registry)?;
-        let saved =
-            run.saved.ok_or_else(|| format!("{path} is the record of a plain seed: cargo lab replay takes it"))?;
+        let saved = run
+            .saved
+            .ok_or_else(|| format!("{path} is a recording of a seed, not a saved run; use cargo lab replay"))?;
         Ok((run.job, saved))
     };
     let say = |result: Report| {

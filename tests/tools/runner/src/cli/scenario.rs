@@ -8,7 +8,7 @@ use grading::suites::Registry;
 use super::print;
 use super::run_selector::RunSelector;
 
-/// Print the statements of a run as a scenario file: those that a swarm test draws from a seed, or those in a saved run.
+/// Print a saved run, or the run that a swarm test generates from a seed, as a scenario file.
 #[derive(Args)]
 pub(super) struct ScenarioCommand {
     #[command(flatten)]
@@ -20,8 +20,8 @@ impl ScenarioCommand {
         let job = self.run.choose(registry)?.job;
         let mut script = job.case.file.map(|file| file.script.clone()).or(job.generated_script()).ok_or_else(|| {
             format!(
-                "{} is written in Rust, and has no scenario file; name a swarm test, as in `cargo lab scenario swarm_{} \
-                 --seed {}`",
+                "{} is written in Rust and has no scenario file; specify a swarm test, as in `cargo lab scenario \
+                 swarm_{} --seed {}`",
                 job.case, job.case.test.part.name, job.seed
             )
         })?;

@@ -38,27 +38,26 @@ impl ShardList {
             match &missing[..] {
                 [] => {}
                 [shard] => faults.push(format!("shard {shard} is missing")),
-                shards => faults.push(format!("the shards {} are missing", shards.join(", "))),
+                shards => faults.push(format!("shards {} are missing", shards.join(", "))),
             }
             for (shard, occurrences) in found {
                 if occurrences.len() > 1 {
-                    eprintln!("warning: shard {shard} is doubled, in {}; each run counts once", files(shard));
+                    eprintln!("warning: shard {shard} is duplicated in {}; each run counts once", files(shard));
                 }
                 if !occurrences.iter().any(|occurrence| occurrence.is_complete) {
-                    faults.push(format!("shard {shard} is not finished, in {}", files(shard)));
+                    faults.push(format!("shard {shard} is incomplete in {}", files(shard)));
                 }
             }
         }
         if self.0.len() > 1 && !faults.is_empty() {
-            faults.push(
-                "the files are shards of different sweeps, with other tests, seeds or numbers of shards".to_owned(),
-            );
+            faults
+                .push("the files are shards of different sweeps: their tests, seeds or shard counts differ".to_owned());
         }
         if faults.is_empty() {
             return Ok(());
         }
         Err(format!(
-            "{}\nthe card lacks those runs; make them with --shard, and name their file too",
+            "{}\nthe report card is incomplete; run those shards with --shard and include their results files",
             faults.join("\n")
         ))
     }

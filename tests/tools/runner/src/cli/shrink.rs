@@ -23,23 +23,22 @@ const WORKERS_MAX: usize = 8;
 /// The most lines that a shrunk run may have and still be printed. A longer one is only written to its file.
 const LINES_PRINTED: usize = 60;
 
-/// Find the smallest run that fails in the same way, and write it to a file.
+/// Find the smallest run that fails in the same way and save it to a file.
 #[derive(Args)]
 pub(super) struct Shrink {
     #[command(flatten)]
     run: RunSelector,
-    /// The .run file to write the shrunk run to; if it is in raft/runs, later test runs replay it before their seeds
+    /// Write the shrunk run to this .run file. Files in raft/runs are replayed first whenever you run their tests
     /// [default: a file in target/lab]
     #[arg(short, long, value_name = "FILE")]
     output: Option<String>,
-    /// Stop shrinking after this many simulator operations, summed over all runs that are tried; two million take about a
-    /// second
+    /// Stop shrinking after this many simulator operations in total. Two million take about a second
     #[arg(long, value_name = "N", default_value_t = 10 * ShrinkBudget::REPORT.steps, allow_negative_numbers = true)]
     steps: u64,
-    /// How many runs to try in parallel, which does not change the result [default: one for each processor, up to 8]
+    /// The number of runs to try in parallel. This does not affect the result [default: the number of CPUs, up to 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// Print one JSON object, with the sizes before and after
+    /// Print a JSON object with the size of the run before and after shrinking
     #[arg(long)]
     json: bool,
 }
@@ -51,41 +50,40 @@ impl Shrink {
             Some(name) => (name.clone(), PathBuf::from(name)),
             None => {
                 let name = run_file_of(job, "-shrunk");
-                let path = sources::root().ok_or("in which file? say -o FILE")?.join(&name);
+                let path = sources::root().ok_or("no workspace to save the run in; add -o FILE")?.join(&name);
                 (name, path)
             }
         };
         may_write(&path)?;
         if let Err(error) = note_signals() {
-            eprintln!("note: Ctrl-C will end this at once, without a file: {error}");
+            eprintln!("note: Ctrl-C will exit immediately without saving the run: {error}");
         }
         let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
         let (pool, budget) = (&mut Pool::new(&setting), ShrinkBudget { steps: self.steps, cpu: Duration::MAX });
         let Some(mut search) = Search::begin(pool, job, saved.map_or_else(Kept::all, |saved| saved.file.kept), budget)
         else {
-            return stopped_or("the machine does not let this run finish; try again when it is less busy");
+            return stopped_or("the machine is too busy to finish this run; try again later");
         };
         if let (None, Some(warning)) = (search.original.finding(), search.original.warnings.first()) {
             return Err(format!(
-                "this run has only warnings; to shrink it for the first of them, add --strict={}",
+                "this run has only warnings; to treat the first one as a failure and shrink the run, add --strict={}",
                 warning.definition()
             ));
         }
         if search.original.failure().is_none() {
             return Err(format!(
-                "this run does not fail, so there is nothing to shrink; `cargo lab run {}` looks for one that fails",
+                "this run does not fail, so there is nothing to shrink; use `cargo lab run {}` to find a failing seed",
                 job.case
             ));
         }
         if !search.original.has_ended_cleanly() {
             eprint!("{}", report::full_report(&search.original.into(), Style::for_stderr(false)));
-            return Err("a run that has to be ended by force cannot be made smaller; begin with what its report says"
-                .to_owned());
+            return Err("cannot shrink a run that had to be killed; fix the problem reported above first".to_owned());
         }
         let bar = progress_bar(100);
         let show_progress = |spent: u64, best: &TrialResult| {
             bar.set_position((spent / (self.steps / 100).max(1)).min(100));
-            bar.set_message(format!("of the budget; so far {}, in {}", best.taken, seconds(best.elapsed)));
+            bar.set_message(format!("of the budget used; best so far: {}, in {}", best.taken, seconds(best.elapsed)));
         };
         search.on_progress = Some(&show_progress);
         let mut shrunk = search.finish(&name);
@@ -98,13 +96,13 @@ impl Shrink {
         let Some((shrunk, saved)) = shrunk.as_ref().and_then(|shrunk| Some((shrunk, shrunk.report.saved.as_ref()?)))
         else {
             return stopped_or(&format!(
-                "the same run ends in two ways; find out why: cargo lab run {} --check-determinism",
+                "repeating the run gave a different result; to find out why: cargo lab run {} --check-determinism",
                 job.case
             ));
         };
         if let Err(error) = keep_former(&path, &saved.file).and_then(|()| saved.file.write(&path)) {
             print(&saved.file.to_string());
-            return Err(format!("{name} cannot be written: {error}; its text is above"));
+            return Err(format!("{name} cannot be written: {error}; its contents are printed above"));
         }
         print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
         Ok(shrunk.signal.map_or(exit_code(shrunk.report.run.kind()), ExitCode::from))
@@ -114,11 +112,13 @@ impl Shrink {
         let (name, again) = (report.arguments(), report.command_arguments());
         let end = match (signal, is_minimal) {
             (Some(_), _) => {
-                format!("it was stopped, and this is the best so far; to go on: cargo lab shrink {again} -o {name}")
+                format!(
+                    "interrupted, so this is the best result so far; to continue: cargo lab shrink {again} -o {name}"
+                )
             }
-            (None, true) => "each line is needed".to_owned(),
+            (None, true) => "every remaining line is needed".to_owned(),
             (None, false) => format!(
-                "the budget is spent; to go on: cargo lab shrink {again} -o {name} --steps {}",
+                "the budget ran out; to continue: cargo lab shrink {again} -o {name} --steps {}",
                 self.steps.max(ShrinkBudget::REPORT.steps).saturating_mul(10)
             ),
         };
@@ -126,7 +126,8 @@ impl Shrink {
         let scenario =
             report::scenario_command(report).map_or(String::new(), |command| format!("as a scenario: {command}\n"));
         format!(
-            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nits report: cargo lab run {again}\n{scenario}",
+            "{}before: {}, in {}\nafter:  {}, in {}\nruns tried: {trials}; {end}\nfull report: cargo lab run \
+             {again}\n{scenario}",
             if file.story.len() <= LINES_PRINTED { format!("{file}\n") } else { String::new() },
             original.decisions,
             seconds(original.elapsed),
@@ -138,22 +139,25 @@ impl Shrink {
 
 fn stopped_or(error: &str) -> Result<ExitCode, String> {
     let code = interrupted().ok_or(error)?;
-    eprintln!("stopped; no file was written");
+    eprintln!("interrupted; no file was written");
     Ok(ExitCode::from(code))
 }
 
 /// Checks the output path before shrinking begins. Refuses to overwrite anything but a saved run (a `.run` file).
 fn may_write(path: &Path) -> Result<(), String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
-        return Err(format!("-o needs the name of a file, as {}", path.join("mine.run").display()));
+        return Err(format!("-o requires a file name, such as {}", path.join("mine.run").display()));
     }
     if path.parent().is_some_and(|folder| folder.ends_with("runs"))
         && path.extension().is_none_or(|extension| extension != "run")
     {
-        return Err(format!("a saved run is tried only if its name ends in .run: say -o {}.run", path.display()));
+        return Err(format!("a saved run is replayed only if its name ends in .run; use -o {}.run", path.display()));
     }
     if path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) && RunFile::read(path).is_err() {
-        return Err(format!("{} is there already, and is no run; give -o another name", path.display()));
+        return Err(format!(
+            "{} already exists and is not a saved run; pass a different file name to -o",
+            path.display()
+        ));
     }
     path.parent()
         .map_or(Ok(()), std::fs::create_dir_all)
@@ -166,7 +170,7 @@ fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));
         let kept = names.find(|name| !name.exists()).expect("there is no last number");
         std::fs::copy(path, &kept)?;
-        eprintln!("note: the run that was in that file is now in {}", kept.display());
+        eprintln!("note: the previous saved run was moved to {}", kept.display());
     }
     Ok(())
 }

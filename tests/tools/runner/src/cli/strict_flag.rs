@@ -8,13 +8,12 @@ use crate::run::strictness;
 /// The flags that say which findings end a run: `--strict` and `--harm`.
 #[derive(Args, Clone, Copy, Default)]
 pub(super) struct StrictFlag {
-    /// Treat warnings as failures: a run fails at its first warning, or with =CODE at the first with this code
-    /// [default: LAB_STRICT]
+    /// Treat warnings as failures. With =CODE, only warnings with that code fail the run [default: LAB_STRICT]
     #[arg(long, value_name = "CODE", num_args = 0..=1, require_equals = true, default_missing_value = "1",
         value_parser = strictness::parse)]
     pub(super) strict: Option<Strictness>,
-    /// Go on past a broken safety rule, until it does harm: a committed command is lost, two servers lead one term, or
-    /// a client gets a wrong answer. `run` searches further runs for such harm
+    /// Continue after a safety violation until it causes harm: a lost committed command, two leaders in one term, or a
+    /// wrong answer to a client. The `run` command also searches other runs for harm
     #[arg(long, conflicts_with = "strict")]
     pub(super) harm: bool,
 }

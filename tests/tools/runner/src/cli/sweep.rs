@@ -64,7 +64,7 @@ impl SweepOptions {
             return failed;
         }
         if self.shrinks {
-            bar.set_message(format!("{} fails; looking for a smaller run", failed.arguments()));
+            bar.set_message(format!("{} failed; shrinking the run", failed.arguments()));
         }
         let mut pool = self.rerun_pool();
         let shrunk = self.shrinks.then(|| pool.shrink(&failed.run)).flatten();
@@ -230,9 +230,8 @@ impl Sweep {
                 bar.suspend(|| eprintln!("{error}"));
                 owes_first_error = false;
             }
-            progress.remind(|| {
-                format!("{} of {all_runs} runs are made, {} failed", card.total().runs, card.total().failed)
-            });
+            progress
+                .remind(|| format!("{}/{all_runs} runs finished, {} failed", card.total().runs, card.total().failed));
             if after.must_exit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
@@ -246,7 +245,7 @@ impl Sweep {
         drop(pool);
         *wall += begun.elapsed();
         let missing = all_runs - card.total().runs;
-        Aftermath { missing, fault: fault.map(|fault| format!("{fault}\n{missing} runs were not made")), ..after }
+        Aftermath { missing, fault: fault.map(|fault| format!("{fault}\n{missing} runs were skipped")), ..after }
     }
 
     /// Makes the searches for harm that the points depend on, and records their results.
@@ -254,13 +253,13 @@ impl Sweep {
         let setting = Setting { limits: options.limits, ..Setting::of(options.workers) };
         let store = |search: &_| add(&mut self.record, &sweep_record::search_line(search));
         search_parts(&mut self.results.card, registry, options.scoring, &setting, options.search, options.json, store)
-            .map_err(|fault| format!("{fault}\nthe search for harm was not made"))
+            .map_err(|fault| format!("{fault}\nthe search for harm was skipped"))
     }
 
     /// Returns the command that goes on from this sweep's runs with the searches for harm, if there is such a command.
     fn settling_command(&self, options: SweepOptions) -> Option<String> {
         if self.plan.shard.is_some() {
-            return Some("cargo lab report --search-harm, with the files of all shards".to_owned());
+            return Some("cargo lab report --search-harm, with every shard's results file".to_owned());
         }
         let record = self.record.as_ref().filter(|_| self.plan.makes_searches() && !options.debug)?;
         Some(format!("cargo lab run --resume={}", record.name()))
@@ -271,19 +270,19 @@ impl Sweep {
         let Aftermath { missing, must_exit, .. } = *after;
         let card = &self.results.card;
         let fault = after.fault.as_ref().map(|fault| {
-            eprintln!("error: {fault}; this is a fault of the tests or of the machine");
+            eprintln!("error: {fault}; this is a problem with the test framework or this machine");
             Kind::Harness
         });
         let worst = card.worst().into_iter().chain(fault).min();
         if must_exit {
-            eprintln!("the last of these runs has ended the process; {missing} were not made");
+            eprintln!("the last run terminated the process; {missing} runs were skipped");
             labsim::exit(worst.map_or(0, |kind| i32::from(kind.exit_code())));
         }
         if let Some(code) = interrupted().filter(|_| missing > 0) {
             let count = card.total().runs;
             let how = match &self.record {
-                Some(record) => format!("to make the other {missing}: cargo lab run --resume={}", record.name()),
-                None => format!("the other {missing} can't be made by --resume, since there is no record"),
+                Some(record) => format!("to run the remaining {missing}: cargo lab run --resume={}", record.name()),
+                None => format!("the remaining {missing} cannot be resumed because the results were not saved"),
             };
             eprintln!("stopped after {count} of {} runs; {how}", count + missing);
             return ExitCode::from(code);
@@ -295,7 +294,7 @@ impl Sweep {
 /// Appends a line to the results file of `lab run`. After a write error, prints a note and stops recording.
 fn add(record: &mut Option<RecordWriter>, line: &str) {
     if let Some(Err(error)) = record.as_mut().map(|record| record.add(line)) {
-        eprintln!("note: the record of this sweep ends here, and so does what --resume knows: {error}");
+        eprintln!("note: could not save further results, so --resume will repeat the runs after this point: {error}");
         *record = None;
     }
 }

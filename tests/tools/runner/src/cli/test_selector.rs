@@ -17,7 +17,8 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
     if let Some(path) = paths.first() {
         if let Some(number) = only {
             return Err(format!(
-                "{path} takes no --only; a line such as `test adversary_2b --only {number}` does that"
+                "--only cannot be used with {path}; add a line such as `test adversary_2b --only {number}` to the \
+                 file instead"
             ));
         }
         let tests = if names.is_empty() { Vec::new() } else { select_cases(registry, &names, None)? };
@@ -34,7 +35,7 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
     let Some(number) = only else { return Ok(tests.into_iter().map(TestCase::whole).collect()) };
     match tests[..] {
         [test] => Ok(vec![TestCase::new(test, only)?]),
-        _ => Err(format!("--only is about one test: name it, as in `cargo lab run adversary_2b --only {number}`")),
+        _ => Err(format!("--only requires exactly one test, as in `cargo lab run adversary_2b --only {number}`")),
     }
 }
 
@@ -88,7 +89,7 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
     let course = workspace().and_then(|root| Course::read(&root)).unwrap_or_default();
     if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {
-        return format!("no part is called `{word}` here. {hint}");
+        return format!("unknown part `{word}`. {hint}");
     }
     let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));
     let names = names.map(|name| (name.to_owned(), name));
@@ -96,10 +97,7 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let bare = |name: &str, part| name.trim_end_matches(part).trim_end_matches('_').to_owned();
     let bare = registry.all().map(|test| (bare(test.name, test.part.name), test.name));
     let hint = suggestion(lower, names.chain(bare));
-    format!(
-        "no part or test is called `{word}`; {hint}parts are {}, and `cargo lab list` shows all tests",
-        parts.join(", ")
-    )
+    format!("unknown part or test `{word}`; {hint}parts are {}, and `cargo lab list` shows all tests", parts.join(", "))
 }
 
 #[cfg(test)]
@@ -131,7 +129,7 @@ mod tests {
         let found = select_cases(&Registry::labs(), &[name], None).unwrap()[0];
         assert_eq!((found.test.name, found.scenario, found.points()), ("adversary_2b", Some(3), 0));
         assert!(ask("2b").unwrap_err().contains("cargo lab run adversary_2b --only 3"));
-        assert!(ask("reelection").unwrap_err().contains("plays no scenarios"));
+        assert!(ask("reelection").unwrap_err().contains("has no scenarios"));
     }
 
     #[test]
@@ -140,9 +138,9 @@ mod tests {
         assert!(ask("inital_election_2a").contains("did you mean initial_election_2a?"));
         assert!(ask("reelecton").contains("did you mean reelection_2a?"));
         assert!(ask("2z").contains("did you mean 2"));
-        assert!(ask("3C").contains("`3C` here. 3c is persistence"), "{}", ask("3C"));
+        assert!(ask("3C").contains("`3C`. 3c is persistence"), "{}", ask("3C"));
         assert!(ask("qqqqqq").contains("parts are 1a, 1b, 2a, 2b"));
         assert!(!ask("qqqqqq").contains("did you mean"));
-        assert!(ask("").contains("no part or test"));
+        assert!(ask("").contains("unknown part or test"));
     }
 }

@@ -53,7 +53,8 @@ impl ReportDeduplicator {
     /// it.
     pub(crate) fn repeat_counts(&self) -> String {
         let more = self.remarks.iter().filter(|(_, count)| **count > 1);
-        more.map(|((test, _), count)| format!("note: {test}: the same in {} more runs\n", count - 1)).collect()
+        more.map(|((test, _), count)| format!("note: {test}: the same note applies to {} more runs\n", count - 1))
+            .collect()
     }
 
     /// Formats the full report of a failed run, or a short report if an earlier report was about the same mistake.
@@ -119,7 +120,7 @@ mod tests {
         let printed =
             ["S1 returned", "S2 returned", "S0 returned", "the end"].map(|text| dedup.remarks(&run("count_2b", text)));
         assert_eq!(printed, ["note: count_2b seed 1: S1 returned\n", "", "", "note: count_2b seed 1: the end\n"]);
-        assert_eq!(dedup.repeat_counts(), "note: count_2b: the same in 2 more runs\n");
+        assert_eq!(dedup.repeat_counts(), "note: count_2b: the same note applies to 2 more runs\n");
 
         let long = "a long remark ".repeat(8);
         assert_eq!(dedup.short_remarks(&run("count_2b", &long)).lines().count(), 2);
@@ -137,7 +138,7 @@ mod tests {
             (finding.subject, finding.thread) = (format!("{thread} {place}"), Some(thread.to_owned()));
             dedup
                 .full_report(&Run::sample("reelection_2a", 1, Some(finding)).into(), Style::VERBOSE)
-                .contains("the same mistake as in ")
+                .contains("the same bug as in ")
         };
         assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:3"));
         assert!(is_short(Code::EntriesRemoved, "", "append to S0", "log.rs:3"));
@@ -157,7 +158,7 @@ mod tests {
         let mut dedup = ReportDeduplicator::default();
         let mut is_short = |mistake: Option<&str>| {
             report.story = Some(Story { mistake: mistake.map(str::to_owned), ..Story::default() });
-            dedup.full_report(&report, Style::VERBOSE).contains("the same mistake as in reelection_2a, above")
+            dedup.full_report(&report, Style::VERBOSE).contains("the same bug as in reelection_2a, above")
         };
         let mistakes = [None, None, Some("Replaced"), Some("NotInLog"), Some("Replaced")];
         assert_eq!(mistakes.map(&mut is_short), [false, false, false, false, true]);

@@ -25,7 +25,7 @@ pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story) -> Ve
     };
     let others = [
         Note::of("shrinking", shrink::summary(report), 2),
-        Note::of("kind", [format!("{}, of the class {}", finding.kind.name(), finding.class().name())], 0),
+        Note::of("kind", [format!("{} (class: {})", finding.kind.name(), finding.class().name())], 0),
         Note::of("noticed", noticed(&report.run, finding), 0),
         Note::of("time", [times(&report.run)], 0),
         Note::of("process", death(&report.run), 0),
@@ -46,7 +46,7 @@ pub(super) fn commands(report: &Report) -> Vec<Note> {
 pub(super) fn program_notes(run: &Run) -> Vec<String> {
     let Some(failure) = run.failure().filter(|_| !run.process.has_died()) else { return Vec::new() };
     if failure.notes.is_empty() {
-        return vec!["none; labsim::note!(\"topic\", \"..\") leaves one".to_owned()];
+        return vec!["none; add one with labsim::note!(\"topic\", \"..\")".to_owned()];
     }
     let earlier = failure.notes.len().saturating_sub(NOTES_MAX);
     let mut lines = Vec::from_iter((earlier > 0).then(|| format!(".. {earlier} earlier notes")));
@@ -85,9 +85,12 @@ fn times(run: &Run) -> String {
 /// Says that the run's process has died, if it has, and how many runs that process had made.
 fn death(run: &Run) -> Option<String> {
     let ProcessState::Died { runs_before } = run.process else { return None };
-    let mut text = "it has died, and the run's notes are lost".to_owned();
+    let mut text = "the process died, so the run's notes were lost".to_owned();
     if runs_before > 0 {
-        text += &format!("; this was its run {}, and an earlier run may have left something behind", runs_before + 1);
+        text += &format!(
+            "; this was run {} in that process, and an earlier run may have left state behind",
+            runs_before + 1
+        );
     }
     Some(text)
 }

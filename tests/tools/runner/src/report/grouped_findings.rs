@@ -153,7 +153,7 @@ impl Mistakes {
     /// Formats the first error briefly, for a sweep that goes on. Returns `None` if there is no error yet.
     pub(crate) fn first_error(&self) -> Option<String> {
         let error = self.0.iter().find(|mistake| !mistake.is_warning)?;
-        Some(error.brief() + "  = note: the other runs go on; Ctrl-C stops them\n")
+        Some(error.brief() + "  = note: the remaining runs continue; press Ctrl-C to stop\n")
     }
 
     /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
@@ -233,7 +233,10 @@ fn after_errors(warnings: &[&Mistake]) -> String {
     let mut seen = BTreeSet::new();
     let names =
         Vec::from_iter(warnings.iter().map(|warning| &*warning.name).filter(|name| seen.insert(*name))).join(", ");
-    let line = format!("{} warnings can wait until the errors are mended, or see --verbose: {names}", warnings.len());
+    let line = format!(
+        "{} warnings are hidden until the errors are fixed (use --verbose to see them): {names}",
+        warnings.len()
+    );
     wrapped(&line, COLUMNS, 2).join("\n") + "\n"
 }
 

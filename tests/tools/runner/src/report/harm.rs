@@ -25,11 +25,11 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     let (ended, clause) = (seconds(harmful.run.stats.elapsed), harm.clause());
     let first = cause.map(|(_, finding)| finding).or(first_violation(&harmful.run)).unwrap_or(violation);
     let mut summary = if Harm::of(first).is_some() {
-        format!("harm: the first violation of this run, of {}, is the harm itself: {clause}.", rule_of(first))
+        format!("harm: this run's first violation ({}) is itself harmful: {clause}.", rule_of(first))
     } else {
         format!(
-            "harm: this run breaks {} at {}. It goes on, and at {ended} {clause}. Most rules are not checked after \
-             the first violation, so a second mistake may have done that harm.",
+            "harm: this run violates {} at {}. Later, at {ended}, {clause}. Most rules are not checked after the \
+             first violation, so a second bug may have caused the harm.",
             rule_of(first),
             seconds(first.at)
         )
@@ -39,7 +39,7 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     {
         let rule = rule_of(violation);
         summary += &format!(
-            " The search began with a violation of {rule} in {job}, which may come from the same mistake or from another."
+            " The search began with a violation of {rule} in {job}, which may or may not come from the same bug."
         );
     }
     let of_harm =
@@ -59,38 +59,39 @@ fn after_cause(harmful: &Report, style: Style) -> String {
 }
 
 fn without_violation(search: &HarmSearch) -> String {
-    let text = paragraph(&format!("no safety rule is broken in {}, so there is no harm to show.", all_runs(search)));
+    let text = paragraph(&format!("no safety rule was violated in {}, so there is no harm to show.", all_runs(search)));
     let Some(run) = &search.other_failure else { return text };
-    let failure = paragraph(&format!("A run fails for another reason: {}", run.ending()));
-    format!("{text}{failure}  its report: cargo lab run {}\n", run.job)
+    let failure = paragraph(&format!("A run failed for another reason: {}", run.ending()));
+    format!("{text}{failure}  full report: cargo lab run {}\n", run.job)
 }
 
 fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> String {
     let mut text = paragraph(&format!(
-        "no harm was found in {}, of which {} broke a safety rule. The violation of {} is a mistake all the same: \
-         its harm may need a rarer run.",
+        "no harm was found in {}, of which {} violated a safety rule. The violation of {} is still a bug; it may \
+         cause harm only in rare runs.",
         all_runs(search),
         search.violating_runs,
         rule_of(violation)
     ));
     let tried = Vec::from_iter(search.runs.iter().map(|(test, runs)| format!("{test} ({runs})")));
     let (tried, aimed) = (tried.join(", "), search.aimed_runs);
-    text += &paragraph(&format!("  tried: {tried}, and faults that are aimed at a violation ({aimed})"));
+    text += &paragraph(&format!("  tried: {tried}, and faults targeted at a violation ({aimed})"));
     if let Some(test) = search.unfinished {
         let part = test.part.name.to_uppercase();
-        text += &paragraph(&format!("  not tried: the faults of {part} and later parts, since {} fails", test.name));
+        text += &paragraph(&format!("  not tried: faults from {part} and later parts, because {} fails", test.name));
     }
     if let Some((run, count)) = &search.panics {
         let place =
             run.finding().and_then(|panic| panic.place.as_ref()).map_or(String::new(), |at| format!(" at {at}"));
         text += &paragraph(&format!(
-            "  panics: {count} of the runs ended in a panic after the violation. A panic is no harm after a \
-             violation that rests on your view, but it may have prevented harm. The first run ended{place} with: {}",
+            "  panics: {count} of the runs ended in a panic after the violation. A panic does not count as harm if \
+             the violation was detected only through your view, but it may have ended the run before harm \
+             occurred. The first run ended{place} with: {}",
             run.ending()
         ));
-        text += &format!("  that panic: cargo lab replay {} --harm\n", run.job);
+        text += &format!("  to replay the panic: cargo lab replay {} --harm\n", run.job);
     }
-    text + &format!("  a longer search: {longer}\n")
+    text + &format!("  to search longer: {longer}\n")
 }
 
 /// Formats the result of a search for harm as one line of JSON.

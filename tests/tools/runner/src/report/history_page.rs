@@ -42,9 +42,9 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
         steps.sort_by_key(|step| step.event);
     }
     let (verdict, headline) = match verdict {
-        Verdict::Linearizable => ("pass", "One order explains all calls".to_owned()),
+        Verdict::Linearizable => ("pass", "The history is linearizable".to_owned()),
         Verdict::Broken(breach) => ("fail", breach.message.clone()),
-        Verdict::Unknown(why) => ("unknown", format!("It is not known whether an order explains all calls: {why}")),
+        Verdict::Unknown(why) => ("unknown", format!("Could not determine whether the history is linearizable: {why}")),
     };
     let story = Story { headline, steps, ..Story::default() };
     let header = json!({

@@ -108,7 +108,7 @@ impl PartSafety {
         };
         let lost = points.lost_to_violations;
         Some(format!(
-            "{part}: {}.{} points lost for broken safety rules; no harm was found in {runs}",
+            "{part}: {}.{} points lost for safety violations; no harm was found in {runs}",
             lost / 10,
             lost % 10
         ))

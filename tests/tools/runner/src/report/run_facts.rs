@@ -13,7 +13,7 @@ const STACK_THREADS_SHOWN: usize = 4;
 
 /// Says that a finding rests on the view, if it does, and what the view has to show for that check.
 pub(super) fn evidence(finding: &Finding) -> Option<String> {
-    finding.demand_on_view().map(|demand| format!("your `View`; check also that {demand}"))
+    finding.demand_on_view().map(|demand| format!("your `View`; also check that {demand}"))
 }
 
 /// Lists the stacks of a failed run. Threads with the same stack are listed together, after the others.
@@ -52,9 +52,9 @@ pub(super) fn steps(story: &Story) -> Vec<String> {
 /// run would have broken later without that check, and when.
 pub(super) fn symptom(report: &Report) -> Option<String> {
     let (symptom, at) = report.symptom?;
-    let run = if report.original.is_some() { "the whole" } else { "this" };
+    let run = if report.original.is_some() { "the original" } else { "this" };
     Some(format!(
-        "found by a look at the disk; without that, {run} run would go on and break {symptom} at {}",
+        "detected by checking the disk; otherwise, {run} run would have violated {symptom} at {}",
         seconds(at)
     ))
 }
@@ -72,7 +72,7 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
         return Some("in the critical section that begins here");
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
-        return Some("the thread's last lock, or its spawn; the bug may be elsewhere");
+        return Some("where the thread last locked or began; the bug may be elsewhere");
     }
     is_of_restart(finding).then_some("the last sync before the crash")
 }
@@ -126,7 +126,7 @@ pub(super) fn debug_command(report: &Report) -> Option<String> {
 pub(super) fn caveats(report: &Report) -> Vec<String> {
     let mut lines = Vec::new();
     if report.run.stats.is_real {
-        lines.push("on OS threads no seed runs it again; try it simulated".to_owned());
+        lines.push("a run on OS threads cannot be reproduced from its seed; try the simulator".to_owned());
     }
     let has_added_steps =
         report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
@@ -139,9 +139,9 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
         lines.push("the test does not expect the added statements, so a correct Raft may fail it too".to_owned());
     }
     if let Some(ending) = &report.isolated_ending {
-        lines.push(format!("it does not fail so by its seed alone: in a process that made no other run, {ending}"));
+        lines.push(format!("the seed alone does not reproduce this failure: in a fresh process, {ending}"));
         lines.push(
-            "something outlives a run, or the process decides; --check-determinism with all seeds finds it".to_owned(),
+            "state may leak between runs or vary by process; rerun all seeds with --check-determinism".to_owned(),
         );
     }
     lines
@@ -176,6 +176,6 @@ mod tests {
         let run = Run::sample("reelection_2a", 0, Some(finding.clone()));
         assert_eq!(label(&run, &finding), None);
         finding.thread = Some("Write".to_owned());
-        assert_eq!(label(&run, &finding), Some("the thread's last lock, or its spawn; the bug may be elsewhere"));
+        assert_eq!(label(&run, &finding), Some("where the thread last locked or began; the bug may be elsewhere"));
     }
 }

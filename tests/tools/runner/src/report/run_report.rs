@@ -33,7 +33,7 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
 /// Formats a brief report for a run that has failed with the same mistake as the test `earlier`, whose report is above.
 pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
-    let elsewhere = vec![Note::of("see", [format!("the same mistake as in {earlier}, above")], 0)];
+    let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
     let is_shown = |note: &Note| ["note", "noticed", "noticed at", "run", "see", "page", "again"].contains(&note.name);
     render(report, finding, false, elsewhere, None, is_shown, style)
 }
@@ -200,7 +200,7 @@ fn last_notes(run: &Run) -> Vec<String> {
     });
     let mut lines = Vec::from_iter(lines);
     if is_step && lines.len() < all.len() {
-        lines.push(format!("({} more; the run's page shows the notes)", all.len() - lines.len()));
+        lines.push(format!("({} more; see the run page for all notes)", all.len() - lines.len()));
     }
     lines
 }
@@ -214,7 +214,7 @@ fn rule_of(finding: &Finding) -> Option<String> {
 
 /// Formats the test and the seed of a run, and the thread at fault if one is known.
 fn origin(report: &Report, finding: &Finding) -> String {
-    let smaller = if shrink::has_shrunk(report) { ", made smaller" } else { "" };
+    let smaller = if shrink::has_shrunk(report) { ", shrunk" } else { "" };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
     // A finding that leads back to an earlier critical section names no thread.
@@ -291,7 +291,7 @@ mod tests {
             assert_eq!(short.contains(part), part == "step: text", "{part}: {short}");
         }
         report.run.process = ProcessState::Died { runs_before: 2 };
-        assert!(full_report(&report, Style::VERBOSE).contains("this was its run 3"));
+        assert!(full_report(&report, Style::VERBOSE).contains("this was run 3"));
     }
 
     #[test]

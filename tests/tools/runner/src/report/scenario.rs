@@ -32,9 +32,9 @@ pub(super) fn steps(report: &Report) -> Vec<String> {
     let mut lines = vec![format!("another run fails in the same way, with {settings}:")];
     lines.extend(script.steps.iter().map(ToString::to_string));
     if script.steps.is_empty() {
-        lines.push("(it needs no statement)".to_owned());
+        lines.push("(no statements are needed)".to_owned());
     } else if *fails_in_recovery {
-        lines.push("(then all faults end, and the cluster has to recover)".to_owned());
+        lines.push("(then all faults end and the cluster must recover)".to_owned());
     }
     lines
 }

@@ -29,13 +29,13 @@ pub(super) fn summary(report: &Report) -> Option<String> {
             format!("no smaller run was found; this one has {}", report.run.decisions)
         }
         Some(original) => format!(
-            "{} {}; the whole run has {}, and fails in the same way at {}",
-            if has_shrunk(report) { "made smaller, to" } else { "a search for a smaller run has ended with" },
+            "{} {}; the original run has {} and fails in the same way at {}",
+            if has_shrunk(report) { "shrunk to" } else { "shrinking ended with" },
             report.run.decisions,
             original.decisions,
             seconds(original.elapsed)
         ),
-        None => format!("this is the run of {}, with {}", report.arguments(), report.run.decisions),
+        None => format!("replayed from {}, with {}", report.arguments(), report.run.decisions),
     })
 }
 
@@ -60,7 +60,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     let mut lines: Vec<String> = shown.chunk_by(|one, next| one.1 == next.1).map(line).collect();
     let room = room.max(2);
     if lines.len() > room {
-        lines.splice(..=lines.len() - room, [".. its file has the earlier ones".to_owned()]);
+        lines.splice(..=lines.len() - room, [".. see the saved run for earlier ones".to_owned()]);
     }
     lines
 }
@@ -102,7 +102,7 @@ pub(crate) fn file_verdict(report: &Report) -> String {
     let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
     if report.run.excused_wait().and_then(|violation| violation.rule).filter(is_own).is_some() {
         return format!(
-            "note: {} has no verdict: the test waits in vain, perhaps for a fault that the file leaves out\n",
+            "note: {} has no verdict: the test timed out, possibly waiting for a fault that the file omits\n",
             saved.path
         );
     }
@@ -111,17 +111,19 @@ pub(crate) fn file_verdict(report: &Report) -> String {
     {
         let (file, code) = (report.arguments(), warning.definition());
         return format!(
-            "note: {file} is not fixed: it still has a warning of the rule that it was saved for\n  its report: cargo lab run {file} --strict={code}\n"
+            "note: {file} is not fixed: the rule that it originally violated still triggers a warning\n  full \
+             report: cargo lab run {file} --strict={code}\n"
         );
     }
     match saved.file.misfit(&report.run.decisions.story) {
         None if saved.file.removed > 0 => {
-            format!("passed {}, without {} of the decisions that it was written with\n", saved.path, saved.file.removed)
+            format!("passed {}, with {} of its original decisions removed\n", saved.path, saved.file.removed)
         }
         None if !report.run.warnings.is_empty() => format!("passed {}, with warnings\n", saved.path),
         None => format!("passed {}\n", saved.path),
         Some(why) => format!(
-            "note: {} does not fail, but it no longer fits the program: {why}\n  so it proves nothing, and you may remove it; look for its mistake with: {}\n",
+            "note: {} does not fail, but it no longer matches the program: {why}\n  this does not prove that the \
+             bug is fixed; you can delete the file and retest with: {}\n",
             saved.path,
             sweep_command(&report.run)
         ),
@@ -148,7 +150,7 @@ mod tests {
                 original: Some(Original { elapsed: Duration::ZERO, decisions: taken(140, 900), is_fully_shrunk: true }),
                 ..Run { decisions: taken(faults, 3), ..Run::sample("reelection_2a", 0, None) }.into()
             };
-            assert_eq!(summary(&report).unwrap().contains("made smaller"), has_shrunk, "{faults}");
+            assert_eq!(summary(&report).unwrap().contains("shrunk to"), has_shrunk, "{faults}");
         }
     }
 }

@@ -57,60 +57,60 @@ fn wording(kind: Kind) -> Wording {
     match kind {
         Kind::Sleep => Wording {
             code: "std-sleep",
-            title: "std's sleep stops the whole simulation",
+            title: "std's sleep blocks the whole simulation",
             effect: Effect::BySystem {
-                on_linux: "each run that gets here fails",
-                elsewhere: "the run may pass, but no virtual time passes in the sleep",
+                on_linux: "every run that reaches this line fails",
+                elsewhere: "the run may pass, but virtual time does not advance during the sleep",
             },
             instead: "labsim::thread::sleep",
         },
         Kind::Thread => Wording {
             code: "std-thread",
-            title: "a thread of std runs outside of the simulation",
+            title: "a std thread runs outside the simulation",
             effect: Effect::BySystem {
-                on_linux: "each run that gets here fails",
-                elsewhere: "the run may pass, or fail by chance",
+                on_linux: "every run that reaches this line fails",
+                elsewhere: "the run passes or fails unpredictably",
             },
             instead: "labsim::thread::spawn(\"name\", move || work())",
         },
         Kind::Clock => Wording {
             code: "std-clock",
-            title: "std's clock shows the machine's time",
+            title: "std's clock measures real time",
             effect: Effect::BySystem {
-                on_linux: "it shows virtual time",
-                elsewhere: "it hardly moves during a run, so timeouts come late, and a correct program may fail",
+                on_linux: "the clock returns virtual time instead",
+                elsewhere: "it barely advances during a run, so timeouts fire late and a correct program may fail",
             },
             instead: "labsim::time::Instant",
         },
         Kind::HashOrder => Wording {
             code: "hash-order",
-            title: "this may depend on the order of a HashMap or a HashSet",
+            title: "this may depend on HashMap or HashSet iteration order",
             effect: Effect::BySystem {
-                on_linux: "the seed decides the order",
-                elsewhere: "the order changes with each run, so a seed does not repeat its run",
+                on_linux: "the seed determines the order",
+                elsewhere: "the order changes with each run, so runs are not reproducible",
             },
             instead: "BTreeMap or BTreeSet",
         },
         Kind::Random => Wording {
             code: "os-random",
-            title: "these random numbers come from the machine",
+            title: "these random numbers come from the operating system",
             effect: Effect::BySystem {
-                on_linux: "the seed decides them",
-                elsewhere: "they change with each run, so a seed does not repeat its run",
+                on_linux: "the seed determines the numbers",
+                elsewhere: "the numbers change with each run, so runs are not reproducible",
             },
             instead: "labsim::rand::rng(), or labsim::rand::between(shortest..longest) for a Duration",
         },
         Kind::Lock => Wording {
             code: "std-lock",
-            title: "a wait for this lock or signal stops the whole simulation",
-            effect: Effect::Everywhere("a run fails once a thread has to wait here, which may take many seeds"),
+            title: "waiting on this std primitive blocks the whole simulation",
+            effect: Effect::Everywhere("a run fails if a thread blocks here, which may happen only with rare seeds"),
             instead: "labsim::sync::{Mutex, RwLock, Condvar, Barrier}, as in `let guard = mutex.lock();`, \
                       or labsim::thread::park",
         },
         Kind::Channel => Wording {
             code: "std-channel",
-            title: "a wait for this channel stops the whole simulation",
-            effect: Effect::Everywhere("a run fails once a thread has to wait here, which may take many seeds"),
+            title: "waiting on this channel blocks the whole simulation",
+            effect: Effect::Everywhere("a run fails if a thread blocks here, which may happen only with rare seeds"),
             instead: "labsim::channel::unbounded() or labsim::channel::bounded(1)",
         },
     }
@@ -137,8 +137,8 @@ pub(crate) fn std_use_warnings(style: Style) -> String {
                 notes.push(Note::of("on macOS and Windows", [elsewhere], 0));
             }
         }
-        notes.push(Note::of("help", [format!("write {instead}")], 0));
-        notes.push(Note::of("note", [format!("if the line does no harm, end it with `// {ALLOW}`")], 0));
+        notes.push(Note::of("help", [format!("use {instead}")], 0));
+        notes.push(Note::of("note", [format!("to silence this warning, end the line with `// {ALLOW}`")], 0));
         let (first, source_lines) = (place(uses[0]), SourceLines::Marked);
         let diagnostic =
             Diagnostic { is_warning: true, code, title, place: Some(&first), label: None, source_lines, notes };
@@ -151,7 +151,7 @@ pub(crate) fn std_use_warnings(style: Style) -> String {
 pub(crate) fn std_use_reminder() -> String {
     let line = |uses: Vec<&StdUse>| {
         let Wording { code, instead, .. } = wording(uses[0].kind);
-        format!("warning[{code}]: {}: write {instead}\n", place(uses[0]))
+        format!("warning[{code}]: {}: use {instead}\n", place(uses[0]))
     };
     by_kind().into_iter().map(line).collect()
 }

@@ -123,15 +123,15 @@ fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::R
         return second;
     }
     let both_ended = first.has_ended_cleanly() && second.has_ended_cleanly();
-    let mut message = "two runs of one seed differ: ".to_owned();
+    let mut message = "two runs with the same seed differ: ".to_owned();
     if both_ended {
         let difference = first_difference()
-            .unwrap_or_else(|error| format!("where they part is not known, for there is no trace of both: {error}"));
+            .unwrap_or_else(|error| format!("cannot compare the runs because a trace is missing: {error}"));
         let (a, b) = (&first.stats, &second.stats);
         message +=
             &format!("{} and {} steps, hashes {:016x} and {:016x}\n{difference}", a.steps, b.steps, a.hash, b.hash);
         if first.violation() != second.violation() {
-            message += &format!("\nthis is how they end: {}; {}", first.ending(), second.ending());
+            message += &format!("\nthe two outcomes: {}; {}", first.ending(), second.ending());
         }
     }
     let is_first_worse = if both_ended { first.failure().is_some() } else { !first.has_ended_cleanly() };

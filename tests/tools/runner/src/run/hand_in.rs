@@ -15,7 +15,7 @@ pub(crate) fn is_graded() -> bool {
 pub(super) fn command() -> Option<std::io::Result<std::process::Command>> {
     let words = std::env::var(PROGRAM).ok().map(|line| shlex::split(&line).unwrap_or_default())?;
     let Some((program, arguments)) = words.split_first() else {
-        return Some(Err(std::io::Error::other(format!("{PROGRAM} names no program"))));
+        return Some(Err(std::io::Error::other(format!("{PROGRAM} does not specify a program"))));
     };
     let mut command = std::process::Command::new(program);
     command.args(arguments);

@@ -166,7 +166,7 @@ impl<'a> HarmSearcher<'a> {
     /// If the run cannot be made.
     pub fn replay(&mut self, job: Job, saved: &Saved) -> Result<(), String> {
         let report = self.pool.replay(until_harm(job), saved);
-        let report = report.ok_or_else(|| format!("{} was not run to its end", saved.path))?;
+        let report = report.ok_or_else(|| format!("{} did not run to completion", saved.path))?;
         self.result.count(&report.run);
         self.result.note_named(report);
         Ok(())

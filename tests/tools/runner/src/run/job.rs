@@ -64,12 +64,12 @@ impl TestCase {
         let (name, scenarios) = (test.name, test.scenarios());
         match scenario {
             Some(_) if scenarios.is_empty() => {
-                Err(format!("{name} plays no scenarios; only the tests of the adversary do, such as adversary_2a"))
+                Err(format!("{name} has no scenarios; only adversary tests, such as adversary_2a, have them"))
             }
             Some(number) if number >= scenarios.len() as u64 => {
                 let list =
                     Vec::from_iter(scenarios.iter().enumerate().map(|(number, name)| format!("{number} {name}")));
-                Err(format!("{name} has no scenario {number}; it plays {}", list.join(", ")))
+                Err(format!("{name} has no scenario {number}; its scenarios are {}", list.join(", ")))
             }
             _ => Ok(Self { test, scenario, file: None }),
         }
@@ -98,7 +98,7 @@ impl TestCase {
         match ScenarioFile::of_stored(registry, name) {
             Some(file) => Ok(Self::of_file(file?.or_copy(registry))),
             None => Self::find(registry, name).ok_or_else(|| {
-                format!("it is a run of `{name}`, and there is no such test here; `cargo lab list` shows all")
+                format!("the run's test, `{name}`, does not exist in this workspace; `cargo lab list` shows all tests")
             }),
         }
     }

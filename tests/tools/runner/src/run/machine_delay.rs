@@ -32,7 +32,7 @@ fn excused(mut run: Run, late: Duration) -> Run {
     run.warnings.retain(|warning| !is_excused(warning.kind));
     if let Some(finding) = run.finding().filter(|finding| is_excused(finding.kind)) {
         let (millis, sentence) = (late.as_millis(), finding.sentence());
-        run.outcome = Outcome::Unknown(format!("the machine let threads wait for {millis} ms; {sentence}"));
+        run.outcome = Outcome::Unknown(format!("the OS delayed threads by {millis} ms; {sentence}"));
     }
     run
 }
@@ -76,7 +76,7 @@ mod tests {
             assert!(excused(failed(kind), idle).failure().is_some(), "{kind:?}");
         }
         let unknown = excused(failed(Kind::Liveness), busy).outcome;
-        assert!(matches!(unknown, Outcome::Unknown(why) if why == "the machine let threads wait for 70 ms; no leader"));
+        assert!(matches!(unknown, Outcome::Unknown(why) if why == "the OS delayed threads by 70 ms; no leader"));
     }
 
     #[test]

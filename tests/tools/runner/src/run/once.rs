@@ -57,7 +57,7 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
         }
     }
     if let Outcome::Unknown(why) = &report.run.outcome {
-        report.run.remarks.push(format!("unknown after {TRIES_MAX} tries, and left out of the points: {why}"));
+        report.run.remarks.push(format!("inconclusive after {TRIES_MAX} attempts and excluded from the score: {why}"));
         report.run.warnings.clear();
     }
     Ok(report)
@@ -165,7 +165,9 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
             run.outcome = Outcome::Unknown(load::REFUSED.to_owned());
         }
         Err(_) => {
-            run.outcome = Finding::quoting(Code::HarnessFault, "the simulator itself failed, and printed why").into();
+            run.outcome =
+                Finding::quoting(Code::HarnessFault, "the simulator itself failed; see its output for the cause")
+                    .into();
         }
     }
     run.warnings = log.warnings();

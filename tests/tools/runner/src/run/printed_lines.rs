@@ -23,7 +23,10 @@ static CAPTURED: Mutex<Option<Arc<File>>> = Mutex::new(None);
 /// Calls `record`, which makes a recorded run, and adds the lines that the run prints to its record.
 pub(crate) fn with_printed_lines<T>(record: impl FnOnce() -> T) -> T {
     let _redirection = Redirection::begin().inspect_err(|error| {
-        eprintln!("note: printed lines get no server and no time ({error}); labsim::note! and log::info! have both");
+        eprintln!(
+            "note: cannot label printed lines with their server and time ({error}); use labsim::note! or \
+             log::info! instead"
+        );
     });
     record()
 }
@@ -70,7 +73,7 @@ impl Redirection {
 
     #[cfg(not(unix))]
     fn begin() -> io::Result<Self> {
-        Err(io::Error::other("this needs Linux, macOS or WSL"))
+        Err(io::Error::other("this requires Linux, macOS or WSL"))
     }
 }
 

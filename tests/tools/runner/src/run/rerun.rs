@@ -44,7 +44,8 @@ impl Pool {
             (rerun.run.stats.wall, rerun.run.stats.cpu, rerun.run.output) = (run.stats.wall, run.stats.cpu, run.output);
             return rerun;
         }
-        let ending = if fails_alike { "it fails in the same way after other steps".into() } else { rerun.run.ending() };
+        let ending =
+            if fails_alike { "it failed in the same way but took different steps".into() } else { rerun.run.ending() };
         Report { isolated_ending: Some(ending), ..run.into() }
     }
 }

@@ -56,7 +56,7 @@ impl Saved {
         });
         paths.sort();
         let read = |path: &PathBuf| {
-            let file = RunFile::read(path).map_err(|error| format!("{error}\nmend this saved run, or remove it"))?;
+            let file = RunFile::read(path).map_err(|error| format!("{error}\nfix or delete this saved run"))?;
             Ok(Self { path: path.strip_prefix(&root).unwrap_or(path).display().to_string(), file })
         };
         paths.iter().map(read).collect()

@@ -85,7 +85,7 @@ impl ScenarioFile {
             return Some(Ok(file));
         }
         let parts = path_in(path).zip(serde_json::from_str::<String>(&text[WITH_LINES.len()..]).ok());
-        let parts = parts.ok_or_else(|| "the lines of its scenario file are damaged".to_owned());
+        let parts = parts.ok_or_else(|| "the embedded scenario file is corrupt".to_owned());
         Some(parts.and_then(|(path, text)| Self::new(registry, &path, &text)).inspect(|file| *last = Some(file)))
     }
 
@@ -134,19 +134,21 @@ fn text_at(path: &str) -> Result<String, String> {
     let found = folders.flat_map(|folder| names.clone().map(|name| folder.join(name))).find(|there| there.exists());
     let there = found.as_deref().unwrap_or(Path::new(path));
     let unreadable = |error: std::io::Error| match error.kind() {
-        ErrorKind::NotFound => format!("there is no file {path}; tests/docs/scenarios.md says how to write one"),
+        ErrorKind::NotFound => {
+            format!("{path} does not exist; see tests/docs/scenarios.md for how to write a scenario file")
+        }
         _ => format!("{path} cannot be read: {error}"),
     };
     // Opening a pipe may wait for ever.
     let kind = there.metadata().map_err(unreadable)?.file_type();
     if !kind.is_file() {
         let what = if kind.is_dir() { "a folder" } else { "a device or a pipe" };
-        return Err(format!("{path} is {what}; name a text file"));
+        return Err(format!("{path} is {what}; expected a text file"));
     }
     // A character takes up to four bytes. The parser refuses a text that is cut off here, since it is too long.
     let (mut bytes, most) = (Vec::new(), 4 * (Script::BYTES_MAX as u64 + 2));
     File::open(there).and_then(|file| file.take(most).read_to_end(&mut bytes)).map_err(unreadable)?;
-    decoded(bytes).ok_or_else(|| format!("{path} is not plain text; save it as plain text, in UTF-8"))
+    decoded(bytes).ok_or_else(|| format!("{path} is not plain text; save it as UTF-8 text"))
 }
 
 /// Decodes a file in UTF-8, UTF-16, UTF-32 or an older code page. Returns `None` for a binary file or for rich text.

@@ -49,16 +49,20 @@ impl std::str::FromStr for SeedRange {
             None => Self { first: 0, end: parse_seed(text)? },
             Some((first, end)) => {
                 if end.starts_with('=') {
-                    return Err(format!("write {first}..B, where B is not run; `..=` is not read"));
+                    return Err(format!("`..=` is not supported; write {first}..B, which excludes B"));
                 }
                 Self { first: parse_seed(first)?, end: parse_up_to(end, SEED_MAX + 1)? }
             }
         };
         if range.first > range.end {
-            return Err(format!("the range {text} runs backwards; write {}..{}", range.end, range.first));
+            return Err(format!("the range {text} is reversed; write {}..{}", range.end, range.first));
         }
         if range.is_empty() {
-            return Err(format!("{text} holds no seed; write {}..{} for one", range.first, range.first + 1));
+            return Err(format!(
+                "{text} contains no seeds; write {}..{} to run a single seed",
+                range.first,
+                range.first + 1
+            ));
         }
         Ok(range)
     }
@@ -79,7 +83,7 @@ fn parse_up_to(text: &str, max: u64) -> Result<u64, String> {
         Some(hex) => u64::from_str_radix(hex, 16),
         None => text.parse(),
     };
-    let too_great = || format!("{text} is too great for a seed; the greatest is {SEED_MAX}");
+    let too_great = || format!("{text} is too large for a seed; the maximum is {SEED_MAX}");
     match parsed {
         Ok(seed) if seed <= max => Ok(seed),
         Ok(_) => Err(too_great()),
@@ -110,12 +114,12 @@ mod tests {
             ("", "not a seed"),
             ("-1", "not a seed"),
             ("1.5", "not a seed"),
-            ("18446744073709551615", "the greatest is 18446744073709551614"),
-            ("18446744073709551616", "the greatest is 18446744073709551614"),
+            ("18446744073709551615", "the maximum is 18446744073709551614"),
+            ("18446744073709551616", "the maximum is 18446744073709551614"),
             ("0", "write 0..1"),
             ("7..7", "write 7..8"),
             ("9..3", "write 3..9"),
-            ("1..=3", "`..=` is not read"),
+            ("1..=3", "`..=` is not supported"),
         ];
         for (text, part) in rows {
             let error = text.parse::<SeedRange>().unwrap_err();

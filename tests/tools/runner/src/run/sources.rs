@@ -133,7 +133,8 @@ impl Difference {
     pub fn refusal_of_tests(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         format!(
-            "{}\ncargo does not rebuild files that are older than its last build; so run this, and test again: {}",
+            "{}\ncargo does not rebuild files that are older than its last build; run this command, then test \
+             again: {}",
             self.why("this test"),
             self.rebuild(&here, SHELL)
         )
@@ -150,7 +151,10 @@ impl Difference {
         let words: Vec<_> = arguments.iter().map(|word| quoted(word)).collect();
         let words = words.join(" ");
         if !self.is_workspace {
-            return format!("{why}\nthat is no workspace: put them into a starter, and there run cargo lab {words}");
+            return format!(
+                "{why}\nthat folder is not a workspace; copy the files into a starter workspace and run: cargo lab \
+                 {words}"
+            );
         }
         let mut command = Vec::new();
         let mut here = std::env::current_dir().unwrap_or_default();
@@ -170,12 +174,15 @@ impl Difference {
             Some("release") => format!("cargo run --release -p tests --bin lab -- {words}"),
             Some(other) => format!("cargo run --profile {} -p tests --bin lab -- {words}", quoted(other)),
         });
-        format!("{why}\nthis runs what is there: {}", command.join(if shell == Shell::Unix { " && " } else { "; " }))
+        format!(
+            "{why}\nto rebuild and run the current code: {}",
+            command.join(if shell == Shell::Unix { " && " } else { "; " })
+        )
     }
 
     fn why(&self, program: &str) -> String {
         let root = self.root.display();
-        format!("{program} was built from other sources than those in {root}, which differ in {}", self.files())
+        format!("{program} was built from different source code than is in {root} (changed: {})", self.files())
     }
 }
 
@@ -464,7 +471,7 @@ mod tests {
         save(&root, "raft/src/log.rs", "unwritten", Duration::ZERO);
         let found = compare(&root, &packages(&list)).expect("it differs");
         let refusal = found.refusal(&["run".to_owned(), "a b".to_owned()]);
-        assert!(refusal.ends_with("put them into a starter, and there run cargo lab run 'a b'"), "{refusal}");
+        assert!(refusal.ends_with("copy the files into a starter workspace and run: cargo lab run 'a b'"), "{refusal}");
         fs::remove_dir_all(root).expect("it can go");
     }
 }

@@ -12,8 +12,8 @@ pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
         ("1" | "true", _) => Ok(Strictness::Strict),
         ("" | "0" | "false", _) => Ok(Strictness::Lenient),
         (_, Some(code)) if code.class() == Class::Warning => Ok(Strictness::only(code)),
-        (_, Some(code)) => Err(format!("`{code}` is no warning: it ends a run in any case")),
-        (_, None) => Err(format!("`{text}` is neither 1, 0 nor the code of a warning, such as `heartbeat-late`")),
+        (_, Some(code)) => Err(format!("`{code}` is not a warning; it always fails a run")),
+        (_, None) => Err(format!("`{text}` is not valid; expected 1, 0 or a warning code such as `heartbeat-late`")),
     }
 }
 
@@ -62,9 +62,9 @@ mod tests {
         for strictness in [Strictness::Lenient, Strictness::Strict, Strictness::Only(Code::HeartbeatLate)] {
             assert_eq!(parse(value(strictness).unwrap_or_default()), Ok(strictness));
         }
-        assert!(parse("two-leaders").unwrap_err().contains("is no warning"));
+        assert!(parse("two-leaders").unwrap_err().contains("is not a warning"));
         let until_harm = value(Strictness::UntilHarm).unwrap();
         assert!(parse(until_harm).is_err() && parse_recorded(until_harm) == Ok(Strictness::UntilHarm));
-        assert!(parse("late").unwrap_err().contains("neither 1, 0 nor the code"));
+        assert!(parse("late").unwrap_err().contains("expected 1, 0 or a warning code"));
     }
 }

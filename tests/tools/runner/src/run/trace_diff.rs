@@ -59,35 +59,35 @@ fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<Step>>> {
 /// Describes the first difference between two traces, and where to look for its cause. Fails if a trace is truncated,
 /// because its run ended abruptly.
 pub(super) fn first_difference(one: impl Read, other: impl Read, processes: Processes) -> io::Result<String> {
-    let mut before = "nobody had run before".to_owned();
+    let mut before = "no thread had run yet".to_owned();
     for (switch, (a, b)) in steps(one).zip(steps(other)).enumerate() {
         let (a, b) = match (a?, b?) {
             (Some(a), Some(b)) => (a, b),
             (None, None) => break,
             _ => {
                 return Ok(format!(
-                    "after switch {switch} one of them goes on and the other ends; {before}: look there"
+                    "after context switch {switch}, one run continues and the other ends; {before}, so check that code"
                 ));
             }
         };
         if a == b {
-            before = format!("{} had run until then", a.who);
+            before = format!("{} ran just before", a.who);
             continue;
         }
         let what = if (a.thread, &a.who) != (b.thread, &b.who) {
-            format!("{} goes on in one, and {} in the other", a.who, b.who)
+            format!("{} runs next in one run, but {} in the other", a.who, b.who)
         } else if a.nanos != b.nanos {
-            format!("{} goes on {} ns later in one", a.who, a.nanos.abs_diff(b.nanos))
+            format!("{} resumes {} ns later in one run", a.who, a.nanos.abs_diff(b.nanos))
         } else {
-            format!("{} goes on in both, but what was drawn before differs", a.who)
+            format!("{} runs next in both runs, but earlier random values differ", a.who)
         };
         return Ok(format!(
-            "they part at switch {switch}, at {}: {what}\n{before}: look there for {}",
+            "the runs diverge at context switch {switch}, at {}: {what}\n{before}; check that code for {}",
             seconds(Duration::from_nanos(a.nanos.min(b.nanos))),
             usual_causes(processes)
         ));
     }
-    Ok("traced, the two were the same: something outside labsim decides, and rarely".to_owned())
+    Ok("the runs were identical when traced; something outside labsim occasionally affects them".to_owned())
 }
 
 /// Returns the usual causes of nondeterminism in a program that bypasses labsim, as text for a report.
@@ -96,17 +96,17 @@ fn usual_causes(processes: Processes) -> &'static str {
     let std_obeys = cfg!(all(target_os = "linux", target_env = "gnu"));
     match (processes, std_obeys) {
         (Processes::One, true) => {
-            "a static that outlives the run, an order by address, a file, or std's atomics between runs"
+            "a static that outlives the run, ordering by address, file access, or std atomics shared between runs"
         }
         (Processes::Two, true) => {
-            "a static that outlives the run or is filled once for each process, an order by address, the process's id, \
-             a file, or std's atomics between runs"
+            "a static that outlives the run or is initialized once per process, ordering by address, the process \
+             ID, file access, or std atomics shared between runs"
         }
         (Processes::One, false) => {
-            "the order of a std HashMap, std's clocks, rand::rng(), or a static that outlives the run"
+            "std HashMap iteration, std's clocks, rand::rng(), or a static that outlives the run"
         }
         (Processes::Two, false) => {
-            "the order of a std HashMap, std's clocks, rand::rng(), a static, an order by address, or the process's id"
+            "std HashMap iteration, std's clocks, rand::rng(), a static, ordering by address, or the process ID"
         }
     }
 }
@@ -133,22 +133,28 @@ mod tests {
         let (here, there) = (Location::caller(), Location::caller());
         let start = (1, here, 1_000_000, 7);
         let rows = [
-            ((1, here, 2_000_000, 8), "traced, the two were the same".to_owned()),
-            ((2, here, 2_000_000, 8), format!("`main` at {here} goes on in one, and `other` at {here} in the other")),
-            ((1, there, 2_000_000, 8), format!("`main` at {here} goes on in one, and `main` at {there} in the other")),
-            ((1, here, 2_000_300, 8), format!("at 0.002s: `main` at {here} goes on 300 ns later in one")),
-            ((1, here, 2_000_000, 9), "goes on in both, but what was drawn before differs".to_owned()),
+            ((1, here, 2_000_000, 8), "the runs were identical when traced".to_owned()),
+            (
+                (2, here, 2_000_000, 8),
+                format!("`main` at {here} runs next in one run, but `other` at {here} in the other"),
+            ),
+            (
+                (1, there, 2_000_000, 8),
+                format!("`main` at {here} runs next in one run, but `main` at {there} in the other"),
+            ),
+            ((1, here, 2_000_300, 8), format!("at 0.002s: `main` at {here} resumes 300 ns later in one run")),
+            ((1, here, 2_000_000, 9), "runs next in both runs, but earlier random values differ".to_owned()),
         ];
         let one = recorded(&[start, (1, here, 2_000_000, 8)]);
         for (second, expected) in rows {
             let other = recorded(&[start, second]);
             let text = first_difference(&one[..], &other[..], Processes::Two).expect("they are whole");
             assert!(text.contains(&expected), "{expected}:\n{text}");
-            let is_parting = text.starts_with("they part at switch 1, ");
-            assert_eq!(is_parting, text.contains(&format!("\n`main` at {here} had run until then: look there for ")));
+            let is_parting = text.starts_with("the runs diverge at context switch 1, ");
+            assert_eq!(is_parting, text.contains(&format!("\n`main` at {here} ran just before; check that code for ")));
         }
         let text = first_difference(&one[..], &recorded(&[start])[..], Processes::One).expect("they are whole");
-        assert!(text.starts_with("after switch 1 one of them goes on and the other ends; `main` at "), "{text}");
+        assert!(text.starts_with("after context switch 1, one run continues and the other ends; `main` at "), "{text}");
     }
 
     #[test]

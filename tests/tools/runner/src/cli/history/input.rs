@@ -36,7 +36,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
         input.take(BYTES_MAX + 1).read_to_end(&mut bytes).map_err(cannot)?;
     }
     if length.max(bytes.len() as u64) > BYTES_MAX {
-        return Err(format!(" is longer than {} MB: judge a part of it", BYTES_MAX / 1_000_000));
+        return Err(format!(" is larger than {} MB; check a shorter history", BYTES_MAX / 1_000_000));
     }
     Ok(bytes)
 }

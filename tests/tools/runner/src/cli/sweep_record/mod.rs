@@ -290,7 +290,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             file.shards.extend(plan.shard.map(|label| (label, 0)));
             file.add_plan(plan).map_err(|why| format!("{name}, line {number}: {why}"))?;
         } else if number == 1 {
-            return Err(format!("{name} is no record of a sweep, and nothing that `cargo lab run --json` prints"));
+            return Err(format!("{name} is neither a sweep results file nor the output of `cargo lab run --json`"));
         } else {
             // A command that was killed may have left its last line incomplete.
             if line.ends_with(b"\n") && !line.trim_ascii().is_empty() {
@@ -302,7 +302,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
         file.end = position;
     }
     if file.end == 0 {
-        return Err(format!("{name} is empty, and has no runs"));
+        return Err(format!("{name} is empty"));
     }
     if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
         results.card.lacks_sights();
@@ -324,7 +324,10 @@ impl SweepFile {
     /// Prints a note if the results file was written with points or scoring weights that the course no longer has.
     pub(super) fn note_other_points(&self, name: &str) {
         if self.course.as_ref().is_some_and(|course| *course != points_digest()) {
-            eprintln!("note: {name} was made with other points or weights; this card uses today's tests/course.toml");
+            eprintln!(
+                "note: {name} was scored with different points or weights; this report card uses the current \
+                 tests/course.toml"
+            );
         }
     }
 
@@ -339,16 +342,18 @@ impl SweepFile {
         let mode = |file: &Self| file.plan.as_ref().map(|plan| plan.mode);
         match (&self.sources, &other.sources) {
             (Some(ours), Some(theirs)) if ours != theirs => {
-                Err("are from different sources, where one seed is two different runs: make a card of each".to_owned())
+                Err("come from different source code, so their seeds are not comparable; report on each file \
+                     separately"
+                    .to_owned())
             }
             (Some(_), Some(_)) if mode(self).zip(mode(other)).is_some_and(|(ours, theirs)| ours != theirs) => {
-                Err("were not made in the same way: one is of --real or --check-determinism".to_owned())
+                Err("were run with different options: only one used --real or --check-determinism".to_owned())
             }
             (Some(_), Some(_)) if self.strictness != other.strictness => {
-                Err("were not made in the same way: they differ in --strict".to_owned())
+                Err("were run with different options: their --strict settings differ".to_owned())
             }
             (Some(_), Some(_)) => Ok(()),
-            _ => Err("can't be joined: one of them doesn't say which sources its runs are from".to_owned()),
+            _ => Err("cannot be merged: one of them does not identify the source code that it tested".to_owned()),
         }
     }
 
@@ -364,7 +369,7 @@ impl SweepFile {
             {
                 SweepPlan { runs: before.runs.and(&plan.runs), ..plan }
             }
-            Some(_) => return Err("a sweep begins that is from other sources, or was made in another way".to_owned()),
+            Some(_) => return Err("the sweep that starts here used different source code or options".to_owned()),
         });
         Ok(())
     }
@@ -381,7 +386,7 @@ fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, Str
     }
     match serde_json::from_slice(line) {
         Ok(Version { version, .. }) if version > VERSION => {
-            Err(format!("it has version {version}: a later release of the labs has written this, and can read it"))
+            Err(format!("format version {version} is not supported; use a newer release of Raftlab to read this file"))
         }
         Ok(_) => serde_json::from_slice(line).map(Some).map_err(|error| error.to_string()),
         Err(_) => Ok(serde_json::from_slice::<PlanVersion1>(line).ok().map(|earlier| earlier.upgrade(registry))),
@@ -502,12 +507,12 @@ mod tests {
     fn what_is_no_record_is_refused() {
         let first = first_line("5", "0..4") + "\n";
         let rows = [
-            (vec![""], "has no runs"),
-            (vec!["once upon a time\n"], "is no record of a sweep"),
-            (vec![r#"{"version":4,"sources":"5","new":1}"#], "a later release"),
+            (vec![""], "is empty"),
+            (vec!["once upon a time\n"], "is neither a sweep results file"),
+            (vec![r#"{"version":4,"sources":"5","new":1}"#], "a newer release"),
             (
                 vec![&first, &first, r#"{"version":2,"sources":"6","mode":"simulated","runs":{}}"#],
-                "line 3: a sweep begins",
+                "line 3: the sweep that starts here",
             ),
         ];
         for (lines, why) in rows {

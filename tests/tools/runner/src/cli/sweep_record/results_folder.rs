@@ -112,7 +112,7 @@ impl SweepStore {
         numbers.sort_unstable();
         let numbers = numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let known = if numbers.is_empty() { "none".to_owned() } else { format!("only {numbers}") };
-        Err(format!("there is no sweep {word}: {} has {known}", self.folder.display()))
+        Err(format!("there is no sweep {word}: {} contains {known}", self.folder.display()))
     }
 
     /// Returns the path of the newest results file, for `--resume` or `--failed`. It passes over a file with a single

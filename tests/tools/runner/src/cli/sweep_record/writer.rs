@@ -28,7 +28,10 @@ impl RecordWriter {
     pub(in crate::cli) fn open(path: &Path) -> Result<Self, String> {
         let file = open_locked(path, &mut File::options()).map_err(|error| match error.kind() {
             ErrorKind::WouldBlock => {
-                format!("{} is of a sweep that still runs; wait until it is over, or stop it", path.display())
+                format!(
+                    "{} belongs to a sweep that is still running; wait for it to finish, or stop it",
+                    path.display()
+                )
             }
             _ => format!("{}: {error}", path.display()),
         })?;

@@ -16,15 +16,15 @@ impl Card {
             let rows =
                 self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
             let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
-            let cost = format!("{tests}: each figure with a warning about thrift costs a tenth of the test's points");
+            let cost = format!("{tests}: each measurement with an efficiency warning deducts 10% of the test's points");
             return Vec::from_iter((!tests.is_empty()).then_some(cost));
         };
         let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
         for part in self.points(registry, scoring) {
             let rules = Vec::from_iter(part.warned_rules.iter().map(String::as_str)).join(", ");
-            let cap = format!("a safety violation, which limits a part to {} %", weights.safety_cap_percent);
+            let cap = format!("a safety violation, which caps a part at {}%", weights.safety_cap_percent);
             for (reason, lost) in
-                [(format!("warnings of {rules}"), part.lost_to_warnings), (cap, part.lost_to_safety_cap)]
+                [(format!("warnings about {rules}"), part.lost_to_warnings), (cap, part.lost_to_safety_cap)]
             {
                 match reasons.iter_mut().find(|(known, ..)| *known == reason) {
                     _ if lost == 0 => {}
@@ -58,7 +58,7 @@ impl Card {
             }
         }
         let line = |(command, parts): (String, Vec<&str>)| {
-            format!("{}: provisional until a search for harm: {command}", parts.join(", "))
+            format!("{}: provisional score; to search for harm, run: {command}", parts.join(", "))
         };
         lines.into_iter().chain(provisional.into_iter().map(line)).collect()
     }
@@ -86,7 +86,7 @@ impl Card {
             let names = Vec::from_iter(tests.iter().map(|(case, _)| case.to_string())).join(", ");
             let needed = if *allowed == 0 { "none".to_owned() } else { format!("at most {allowed}") };
             let advice = advice(what).map_or(String::new(), |advice| format!(": {advice}"));
-            waste.push(format!("warning: {names}: up to {most} {what}; a frugal program needs {needed}{advice}"));
+            waste.push(format!("warning: {names}: up to {most} {what}; an efficient solution needs {needed}{advice}"));
         }
         (limits, waste)
     }
@@ -94,7 +94,7 @@ impl Card {
     pub(super) fn unknown_runs(&self, registry: &Registry) -> Vec<String> {
         let rows = self.rows(registry).into_iter().filter(|(_, row)| row.tally.unknown > 0);
         rows.map(|(case, Row { tally: Tally { unknown, runs, .. }, .. })| {
-            format!("{case}: {unknown} of {runs} runs are unknown, and left out of the points")
+            format!("{case}: {unknown} of {runs} runs were inconclusive and do not affect the score")
         })
         .collect()
     }
@@ -103,7 +103,8 @@ impl Card {
     /// they may have had no time to publish it.
     pub(super) fn lack_of_views(&self, registry: &Registry) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
-        let note = "note: no server shows its state (raft/docs/interface.md#what-you-show): fewer rules are checked, and later";
+        let note = "note: no server publishes its state (raft/docs/interface.md#what-you-show), so fewer rules are \
+             checked and bugs are detected later";
         let has_passed =
             self.rows(registry).iter().any(|(case, row)| case.test.setup.servers > 0 && row.tally.passed() > 0);
         (has_passed && !has_views && !self.lacks_goals).then(|| note.to_owned())

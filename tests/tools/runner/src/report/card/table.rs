@@ -122,9 +122,9 @@ impl Card {
                 continue; // A failed run ended before it could reach its goals, and a single scenario has none.
             }
             let test = case.test;
-            let advice = if tally.runs < test.seeds() { "try more seeds" } else { "that costs no points" };
+            let advice = if tally.runs < test.seeds() { "try more seeds" } else { "this does not affect your score" };
             for what in test.must_see.iter().filter(|goal| !goals.contains(goal)).map(|goal| goal.describe()) {
-                lines.push(format!("note: {} should test {what}, and no seed came to that: {advice}", test.name));
+                lines.push(format!("note: {} should test {what}, but no seed reached that case; {advice}", test.name));
             }
         }
         lines.extend(waste);

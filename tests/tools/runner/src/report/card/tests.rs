@@ -43,7 +43,7 @@ fn what_is_unknown_is_left_out_of_the_points() {
     let row = card.lines().nth(1).expect("there is a row").split_whitespace().take(3).collect::<Vec<_>>();
     let points = f64::from(grading::suites::find("reelection_2a").expect("it is a test").points);
     assert_eq!(row, ["reelection_2a", &format!("{:.1}/{points}", 0.75 * points), "3/4"], "{card}");
-    assert!(card.contains("reelection_2a: 2 of 6 runs are unknown, and left out of the points\n"), "{card}");
+    assert!(card.contains("reelection_2a: 2 of 6 runs were inconclusive and do not affect the score\n"), "{card}");
     assert_eq!(worst, Some(Kind::Liveness));
     assert_eq!(card_of("..?").1, None, "all that is known passed");
     let (card, worst) = card_of("???");
@@ -55,7 +55,7 @@ fn a_raft_that_shows_no_state_gets_a_note_unless_all_its_runs_failed() {
     let has_note = |test, finding: Option<Code>| {
         let mut card = Card::default();
         card.count(&(&Run::sample(test, 0, finding.map(Finding::new))).into());
-        card.long(&Registry::labs(), by_harm(), Duration::ZERO).contains("note: no server shows its state")
+        card.long(&Registry::labs(), by_harm(), Duration::ZERO).contains("note: no server publishes its state")
     };
     assert!(has_note("reelection_2a", None));
     assert!(!has_note("reelection_2a", Some(Code::NoProgress)));
@@ -115,11 +115,14 @@ fn only_harm_limits_a_part_and_the_card_is_provisional_until_its_search() {
     assert_eq!(due(&card), ["reelection_2a --seed 1"]);
     card.add_search(search("reelection_2a --seed 7", None));
     let (tenths, text) = graded(&card);
-    assert!(tenths == [170, 300] && text.contains("provisional until a search for harm: cargo lab run 2a"), "{text}");
+    assert!(
+        tenths == [170, 300] && text.contains("provisional score; to search for harm, run: cargo lab run 2a"),
+        "{text}"
+    );
 
     card.add_search(search("reelection_2a --seed 1", None));
     let (tenths, text) = graded(&card);
-    assert!(text.contains("2a: 3.0 points lost for broken safety rules; no harm was found in 71 runs"), "{text}");
+    assert!(text.contains("2a: 3.0 points lost for safety violations; no harm was found in 71 runs"), "{text}");
     assert!(tenths == [170, 300] && !text.contains("provisional") && due(&card).is_empty(), "{text}");
     assert_eq!(card.worst(), Some(Kind::Safety));
 
@@ -150,10 +153,10 @@ fn waste_costs_what_the_handout_says_and_names_each_test() {
     assert_eq!(lost, [0, wasteful, (wasteful + points("basic_agree_2b")).div_ceil(5)]);
     let text = card.long(&registry, Scoring::Thrift, Duration::ZERO);
     assert!(
-        text.contains("warning: backup_2b, count_2b: up to 9 leaders; a frugal program needs at most 7\n"),
+        text.contains("warning: backup_2b, count_2b: up to 9 leaders; an efficient solution needs at most 7\n"),
         "{text}"
     );
-    assert!(text.contains("backup_2b, count_2b: each figure"), "{text}");
+    assert!(text.contains("backup_2b, count_2b: each measurement"), "{text}");
 }
 
 #[test]
@@ -178,7 +181,7 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     assert_eq!(tenths, [100, 100, 192, 150, 299, 199, 0, 600, 400]);
     let text = card.short(&registry, by_harm(), Duration::ZERO);
     for part in [
-        "2a: 0.8 points lost for warnings of Leaders.1, LockHeld\n",
+        "2a: 0.8 points lost for warnings about Leaders.1, LockHeld\n",
         "2b: 15.0 points lost for a safety",
         "persist1_2c",
     ] {

@@ -41,11 +41,11 @@ pub(super) fn machine_fault(
     Setting { limits, mode, .. }: &Setting,
 ) -> Option<String> {
     if killed == Some(KillReason::Starved) {
-        return Some(format!("it had no processor for {} s", limits.wall_of(*mode).as_secs_f64()));
+        return Some(format!("the run got no CPU time for {} s", limits.wall_of(*mode).as_secs_f64()));
     }
     let was_killed = killed.is_none() && signal(status) == Some(SIGKILL);
     let kib = out_of_memory_at.filter(|kib| was_killed && *kib < limits.memory_kib / SMALL_PART)?;
-    Some(format!("the system had no memory left, and ended it at {}", size(kib >> 10 << 10)))
+    Some(format!("the system ran out of memory and killed the run, which was using {}", size(kib >> 10 << 10)))
 }
 
 /// Returns the finding that explains why a worker process died, or why the pool killed it.
@@ -55,15 +55,16 @@ pub(super) fn finding(status: ExitStatus, killed: Option<KillReason>, output: &O
         Some(KillReason::Timeout) => Finding::quoting(
             Code::ThreadStuck,
             format!(
-                "no end after {} s of wall time in which it had a processor or slept\nits steps are too slow to get \
-                 anywhere, or it waits for something that labsim cannot see",
+                "the run did not finish within {} s of wall time (excluding waits for a CPU)\nthe code is either \
+                 too slow or blocked on something outside labsim",
                 limits.wall_of(*mode).as_secs_f64()
             ),
         ),
         Some(KillReason::Memory) => limit("memory", format!("used more than {} of memory", size(limits.memory_kib))),
         Some(KillReason::Output) => limit("output", format!("printed more than {}", size(limits.output_kib))),
         Some(KillReason::Silent) => {
-            let mut finding = Finding::quoting(Code::OutsideWorld, "the program closed all its output, and went on");
+            let mut finding =
+                Finding::quoting(Code::OutsideWorld, "the program closed its output streams but kept running");
             finding.kind = Kind::Stuck;
             finding
         }
@@ -84,24 +85,25 @@ fn finding_of_exit(status: ExitStatus, output: &Output) -> Finding {
         return limit("memory", "ran out of memory: an allocation failed".to_owned());
     }
     if output.contains("stack overflow") || output.contains("has overflowed its stack") {
-        let message = "stack overflow: a thread calls itself without end, or keeps too much on its stack";
+        let message = "stack overflow: a thread recursed too deeply or stored too much data on its stack";
         return Finding::quoting(Code::Panic, message);
     }
     match (status.code(), signal(status)) {
         (Some(code), _) => outside(format!(
-            "the program ended itself with code {code}\nsomething called `process::exit`, or ended the process in \
-             another way; a server that has to stop returns"
+            "the program exited with code {code}\nsomething called `process::exit` or otherwise ended the process; \
+             to stop a server, return from its threads instead"
         )),
         (None, Some(SIGKILL)) => limit(
             "memory",
-            "the program was killed by SIGKILL, and not by us: the system does that when memory is short".to_owned(),
+            "the program was killed by an external SIGKILL, which usually means that the system is low on memory"
+                .to_owned(),
         ),
         // If the system has signals, a simulated thread that overflows its stack is caught and
         // named.
         (None, Some(SIGBUS | SIGSEGV)) => {
             let message = format!(
-                "the program was killed by {}: unsafe code touched memory that is not its own, or an OS thread \
-                 overflowed its stack",
+                "the program was killed by {}: unsafe code accessed invalid memory, or an OS thread overflowed its \
+                 stack",
                 describe(status)
             );
             Finding::quoting(Code::Panic, message)
@@ -125,7 +127,7 @@ pub(super) fn describe(status: ExitStatus) -> String {
     let signal = match (status.code(), signal(status)) {
         (Some(code), _) => return format!("code {code}"),
         (None, Some(signal)) => signal,
-        (None, None) => return "something unknown".to_owned(),
+        (None, None) => return "an unknown cause".to_owned(),
     };
     signal_hook::low_level::signal_name(signal)
         .map_or(format!("signal {signal}"), |name| format!("{name}, signal {signal}"))
@@ -148,13 +150,13 @@ mod tests {
     #[test]
     fn each_way_to_die_has_its_name() {
         let rows = [
-            (3 << 8, "", Kind::Panic, "ended itself with code 3"),
-            (0, "", Kind::Panic, "ended itself with code 0"),
+            (3 << 8, "", Kind::Panic, "exited with code 3"),
+            (0, "", Kind::Panic, "exited with code 0"),
             (6, "", Kind::Panic, "SIGABRT"),
             (6, "thread 'main' has overflowed its stack", Kind::Panic, "stack overflow"),
             (6, "memory allocation of 99 bytes failed", Kind::Limit, "out of memory"),
-            (11, "", Kind::Panic, "unsafe code touched memory that is not its own"),
-            (9, "", Kind::Limit, "memory is short"),
+            (11, "", Kind::Panic, "unsafe code accessed invalid memory"),
+            (9, "", Kind::Limit, "low on memory"),
             (15, "", Kind::Panic, "SIGTERM"),
         ];
         for (status, printed, kind, part) in rows {
@@ -171,7 +173,7 @@ mod tests {
             let finding = finding(status, Some(killed), &Output::default(), &Setting::of(1));
             (finding.kind, finding.sentence())
         };
-        let late = "no end after 60 s of wall time in which it had a processor or slept";
+        let late = "the run did not finish within 60 s of wall time (excluding waits for a CPU)";
         assert_eq!(says(KillReason::Timeout), (Kind::Stuck, late.to_owned()));
         assert_eq!(says(KillReason::Memory), (Kind::Limit, "used more than 2 GiB of memory".to_owned()));
         assert_eq!(says(KillReason::Output), (Kind::Limit, "printed more than 4 MiB".to_owned()));
@@ -184,9 +186,12 @@ mod tests {
         let says = |raw_status, killed, memory| {
             machine_fault(ExitStatus::from_raw(raw_status), killed, memory, &Setting::of(1))
         };
-        assert_eq!(says(9, Some(KillReason::Starved), None).as_deref(), Some("it had no processor for 60 s"));
+        assert_eq!(says(9, Some(KillReason::Starved), None).as_deref(), Some("the run got no CPU time for 60 s"));
         let small = Some(34 << 10);
-        assert_eq!(says(9, None, small).as_deref(), Some("the system had no memory left, and ended it at 34 MiB"));
+        assert_eq!(
+            says(9, None, small).as_deref(),
+            Some("the system ran out of memory and killed the run, which was using 34 MiB")
+        );
         assert_eq!(says(9, None, None), None, "nobody was ended for want of memory");
         assert_eq!(says(9, None, Some(Setting::of(1).limits.memory_kib / 2)), None, "it is what the memory went to");
         assert_eq!(says(9, Some(KillReason::Memory), small), None);

@@ -66,13 +66,14 @@ impl FailFast {
     /// Returns a failed result in place of running `job`, if its test is being skipped.
     pub(super) fn skipped_run(&mut self, job: Job, mode: Mode) -> Option<Run> {
         if self.is_past_deadline() {
-            let mut finding = Finding::quoting(Code::NotTried, "not tried: the grader's time limit was reached before");
+            let mut finding =
+                Finding::quoting(Code::NotTried, "not tried: the grader had already reached its time limit");
             finding.figure = Some("deadline".to_owned());
             return Some(Run::new(job, finding.into()));
         }
         let (kind, is_announced) = self.given_up.get_mut(&job.case.to_string())?;
-        let message = format!("not tried: {STOPPED_MAX} seeds in a row had to be stopped before");
-        let remark = format!("{message}; neither are the seeds after it, which count as failed");
+        let message = format!("not tried: the previous {STOPPED_MAX} seeds had to be stopped");
+        let remark = format!("{message}; the remaining seeds are also skipped and count as failed");
         let mut finding = Finding::quoting(Code::NotTried, message);
         finding.kind = *kind;
         let mut run = Run::new(job, finding.into());

@@ -130,7 +130,7 @@ impl WorkerSlot {
             }
         }
         Err(format!(
-            "{FALSE_STARTS_MAX} worker processes in a row died before they began a run, the last of them with {ending}"
+            "{FALSE_STARTS_MAX} worker processes in a row died before starting a run; the last one ended with {ending}"
         ))
     }
 }
