@@ -69,10 +69,10 @@ fn blocked_handlers(trace: &Trace<'_>) -> BTreeMap<String, String> {
         let waiting = handlers.filter(|thread| thread.at() >= arrival.at).min_by_key(|thread| thread.at());
         let has_returned = ended_threads.contains(&arrival.raw.thread);
         let (key, does) = match polls_at.or_else(|| waiting?.place.as_deref()).map(source_line) {
-            Some(place) if !has_returned => (place.clone(), format!("waits at {place}")),
+            Some(place) if !has_returned => (place.clone(), format!("is blocked at {place}")),
             // A long record may have dropped the reply.
             _ if has_returned && trace.record.dropped == 0 => {
-                (format!("responder of {}", request.method), "has returned without a reply".to_owned())
+                (format!("responder of {}", request.method), "returned without replying".to_owned())
             }
             _ => continue,
         };

@@ -111,7 +111,7 @@ fn mishaps(failed: &FailedRun<'_>, invoke: Event<'_>, during: &[TypedEvent<'_>],
 
     let lost_reply = during.iter().find_map(|event| {
         let reply = event.sent().filter(|reply| !reply.is_request && is_lost(reply.call))?;
-        Some(step(event, format!("{} answers {} to C{client}, and this reply is lost", reply.from, says(reply))))
+        Some(step(event, format!("{} answers {} to C{client}, but the reply is lost", reply.from, says(reply))))
     });
     let lost_request = during.iter().find_map(|loss| {
         let RaftEvent::Loss { call, is_request: true } = loss.what else { return None };
@@ -124,7 +124,7 @@ fn mishaps(failed: &FailedRun<'_>, invoke: Event<'_>, during: &[TypedEvent<'_>],
         let reply = (!arrived.insert(request.call)).then(|| failed.reply_to(event))??;
         Some(step(
             event,
-            format!("A copy of C{client}'s request reaches {}, which answers {}", request.to, says(reply)),
+            format!("A duplicate of C{client}'s request reaches {}, which answers {}", request.to, says(reply)),
         ))
     });
     let all = [(Weight::LostReply, lost_reply), (Weight::LostRequest, lost_request), (Weight::Copy, copy)];

@@ -113,24 +113,26 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     let wrong = calls.iter().find(|call| call.verdict(reader) == verdict);
     let hint = match verdict {
         Some(Verdict::TwiceAroundLateCopy) => Some(
-            "a late copy of an earlier call of this client lies between the call's two entries: such a copy must not \
-             change what the service knows of the client's later calls",
+            "a delayed duplicate of the client's earlier call was logged between this call's two entries; an old \
+             duplicate must not overwrite the service's record of newer calls",
         ),
         Some(Verdict::TwiceBesideSnapshot) => Some(
-            "the server that shows the call twice has its state from a snapshot that ends between the call's two \
-             entries: a snapshot has to carry which calls were executed",
+            "the server that executed the call twice restored a snapshot taken between the call's two entries; a \
+             snapshot must record which calls were executed",
         ),
-        Some(Verdict::Twice) => Some("the log has the call twice: the service must know which calls it has executed"),
+        Some(Verdict::Twice) => {
+            Some("the call is in the log twice; the service must track which calls it has executed")
+        }
         _ if finding.waited_since.is_some() && calls.iter().any(Served::is_left_waiting) => Some(
-            "a server has stopped leading with the call's entry, and has never answered: a call has to end then, or after \
-             a time limit",
+            "a server appended the call, lost leadership and never replied; the handler must return when \
+             leadership is lost or after a timeout",
         ),
         _ => None,
     };
     let headline = match verdict {
         Some(Verdict::Replaced) => "A call is answered although its entry was replaced",
-        _ if is_doubled => "One call of a client is executed twice",
-        _ if finding.code == Code::NotLinearizable => "No order explains the clients' calls",
+        _ if is_doubled => "A client call is executed twice",
+        _ if finding.code == Code::NotLinearizable => "The clients' calls are not linearizable",
         _ => "",
     };
     let mut story = Story {
@@ -200,7 +202,7 @@ pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
     let call = Served::find(failed, failed.trace.event(invoke)?)?;
     let result = step(
         call.result?,
-        format!("client {} has its answer after {} ms; no call took longer", call.client, took.as_millis()),
+        format!("client {} gets its reply after {} ms; no call took longer", call.client, took.as_millis()),
     );
     Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
 }
@@ -226,7 +228,7 @@ fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, S
 }
 
 fn takes_over((event, to): Restored<'_>) -> Option<Step> {
-    Some(step(event, format!("{} takes over a snapshot that ends with entry {to}", event.node?)))
+    Some(step(event, format!("{} installs a snapshot that ends with entry {to}", event.node?)))
 }
 
 /// Detects a stale read, and if there is one, rewrites the headline, hint and facts of `story` to say so. A read is
@@ -235,15 +237,15 @@ fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Optio
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
     write.result.filter(|result| result.number < read.invoke.number)?;
-    story.headline = format!("{server} answers a read without entry {entry}, whose client had its answer already");
+    story.headline = format!("{server} answers a read without entry {entry}, which was already acknowledged");
     story.hint = read.tries.iter().all(|one| one.entry.is_none()).then(|| {
-        "the read has no entry in the log; before a leader answers such a read, it asks a majority whether it still leads, \
-         and applies all that is committed"
+        "the read bypassed the log; before answering such a read, a leader must confirm its leadership with a \
+         majority and apply all committed entries"
             .to_owned()
     });
     story.facts = vec![
         fact(wrote, Field::Message, format!("{} has applied up to {has}", writer.server)),
-        fact(reply, Field::Message, format!("{server} answers later, and has applied up to {applied}")),
+        fact(reply, Field::Message, format!("{server} answers later but has applied only up to {applied}")),
     ];
     Some(())
 }
@@ -371,13 +373,13 @@ impl<'a> Served<'a> {
         let both = match verdict {
             Verdict::Replaced => [
                 (answered.replaced?.0, format!("the call's entry {} is replaced", answered.entry?.1.index)),
-                (reply, "the client gets an answer that it accepts".to_owned()),
+                (reply, "the client accepts the reply".to_owned()),
             ],
             Verdict::NotInLog => return None,
             _ => {
                 let ((_, first), (again, second)) = (kept.next()?, kept.last()?);
                 let twice =
-                    format!("it is appended as entries {} and {}, and takes effect again", first.index, second.index);
+                    format!("it is appended as entries {} and {} and takes effect twice", first.index, second.index);
                 [(self.invoke, "the client makes the call once".to_owned()), (again, twice)]
             }
         };
@@ -399,25 +401,25 @@ impl<'a> Served<'a> {
                 add(Weight::Entry, event, &format!("appends it as entry {index} of term {term}"));
                 // A server that has answered correctly may stop leading at any time.
                 if let Some(event) = one.deposed.filter(|_| one.answer.is_none() || one.replaced.is_some()) {
-                    add(Weight::Other, event, "stops leading");
+                    add(Weight::Other, event, "loses leadership");
                 }
                 if let Some((event, term)) = one.replaced {
-                    add(Weight::Entry, event, &format!("gets another entry {index}, of term {term}, in its place"));
+                    add(Weight::Entry, event, &format!("replaces it with entry {index} of term {term}"));
                 }
             } else if one.answer.is_none() {
-                add(Weight::Other, one.arrival, "has the request");
+                add(Weight::Other, one.arrival, "receives the request");
             }
             if let Some((event, applied)) = one.answer {
                 let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) {
-                    (Weight::Mistake, ", and has appended nothing for it")
+                    (Weight::Mistake, " without appending an entry")
                 } else if one.replaced.is_some_and(|(replaced, _)| replaced.number < event.number) {
                     (Weight::Mistake, ", although its entry was replaced")
                 } else {
                     (Weight::PlainAnswer, "")
                 };
-                add(weight, event, &format!("has applied up to {applied}, and answers {}{remark}", says(event)));
+                add(weight, event, &format!("has applied up to {applied} and answers {}{remark}", says(event)));
             } else if let Some(event) = one.crashed {
-                add(Weight::Other, event, "crashes before it has answered");
+                add(Weight::Other, event, "crashes before replying");
             } else {
                 silent.push((Weight::Other, failed.last_step(format!("{server} has not answered"))));
             }
@@ -427,7 +429,7 @@ impl<'a> Served<'a> {
                 step(
                     event,
                     format!(
-                        "{server} appends a late copy of an earlier call of client {} as entry {index}",
+                        "{server} appends a late duplicate of client {}'s earlier call as entry {index}",
                         self.client
                     ),
                 )
@@ -437,7 +439,7 @@ impl<'a> Served<'a> {
         steps.extend(between.map(|step| (Weight::Mistake, step)));
         steps.sort_by_key(|(_, step)| step.event);
         let left_out = tries.len().saturating_sub(TRIES_SHOWN);
-        let more = if left_out == 0 { String::new() } else { format!(" (and {left_out} more tries)") };
+        let more = if left_out == 0 { String::new() } else { format!(" (and {left_out} more attempts)") };
         let mut call = step(self.invoke, format!("client {} calls {}{more}", self.client, self.what));
         // That a server takes it into its log comes with the call.
         if steps.first().is_some_and(|(weight, _)| *weight == Weight::Entry) {

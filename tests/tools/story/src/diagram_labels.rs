@@ -191,15 +191,15 @@ impl Mark<'_> {
         let forms = |event: &Event<'_>| match &event.what {
             Crash => Some(vec![owned("crashes")]),
             Pause => Some(vec![owned("is paused"), owned("paused")]),
-            Resume => Some(vec![owned("goes on")]),
-            Restart => Some(vec![owned("is up again"), owned("is up")]),
+            Resume => Some(vec![owned("resumes")]),
+            Restart => Some(vec![owned("restarts"), owned("is up")]),
             Truncate(gone) => Some(vec![format!("drops {}", span(gone))]),
             Append { from, .. } => {
                 let new = span(&(*from..appended_to.take()?));
                 Some(vec![format!("{} {new}", if self.role == RoleName::Leader { "receives" } else { "stores" }), new])
             }
             Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snap.")]),
-            Members { text, .. } => Some(vec![format!("has to use {text}"), (*text).to_owned()]),
+            Members { text, .. } => Some(vec![format!("must use {text}"), (*text).to_owned()]),
             Values { changes, .. } => Some(vec![(*changes).to_owned()]),
             Commit { index, .. } => Some(vec![format!("commits {index}"), format!("c. {index}")]),
             _ => None,

@@ -26,7 +26,7 @@ pub(super) fn with_its_readers(failed: &FailedRun<'_>) -> Option<Story> {
     let in_log = match entries[..] {
         [] => "the log has no entry for it".to_owned(),
         [entry] => format!("it becomes entry {entry}"),
-        [first, .., last] => format!("its tries become entries {first} to {last}"),
+        [first, .., last] => format!("its attempts become entries {first} to {last}"),
     };
     let mut steps = vec![step(write.invoke, format!("client {} calls {}; {in_log}", write.client, write.what))];
     if let Some((server, reply)) = write.accepted_reply() {
@@ -44,7 +44,7 @@ pub(super) fn with_its_readers(failed: &FailedRun<'_>) -> Option<Story> {
     }
     let headline = match write.has_failed() {
         true => "A Get returns the value of a call that ended in an error",
-        false => "Two answers differ in whether they have a call",
+        false => "One reply reflects a write that another reply is missing",
     };
     Some(Story { headline: headline.to_owned(), ..story })
 }
@@ -78,8 +78,9 @@ pub(super) fn add_state_origins<'a: 'b, 'b>(
         let label = "the servers diverge here, when one applies a command to a restored state";
         failed.origin.set(exchange.and_then(|exchange| exchange.producing_section(label)));
         story.hint = Some(format!(
-            "the servers seem to differ in what entry {entry} did, which {} applied to a state from a snapshot: a snapshot \
-             has to carry the whole state, sessions included, and a restore has to replace all of the old state",
+            "the servers seem to disagree on the effect of entry {entry}, which {} applied after restoring a \
+             snapshot; a snapshot must contain the whole state, including sessions, and restoring it must replace \
+             all of the old state",
             listed(&restored)
         ));
     }

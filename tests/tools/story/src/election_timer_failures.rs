@@ -57,26 +57,25 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
         } else {
             "grants a vote".to_owned()
         };
-        reason_step.iter_mut().for_each(|step| step.text += "; its election timer stays as it is");
-        hint = Some(format!("{server} {does}, and does not restart its election timer"));
-        facts = Some([format!("{server} {does}"), "its election timer is not restarted".to_owned()]);
+        reason_step.iter_mut().for_each(|step| step.text += "; its election timer is not reset");
+        hint = Some(format!("{server} {does} but does not reset its election timer"));
+        facts = Some([format!("{server} {does}"), "its election timer is not reset".to_owned()]);
     } else if postponed.is_some_and(|request| request.is_of_leader()) {
         hint = Some(format!(
-            "{server} restarts its election timer for a leader of an earlier term; only the leader of its own term is a \
-             reason to wait"
+            "{server} resets its election timer for a leader of an earlier term; only the current term's leader \
+             should delay an election"
         ));
-        facts = Some([
-            format!("{server} refuses a leader of an earlier term"),
-            "it restarts its election timer".to_owned(),
-        ]);
+        facts =
+            Some([format!("{server} rejects a leader of an earlier term"), "it resets its election timer".to_owned()]);
     } else if postponed.is_some() {
         hint = Some(format!(
-            "{server} restarts its election timer when it refuses a vote; only a vote that it grants is a reason to wait"
+            "{server} resets its election timer when it denies a vote; a vote request should reset the timer only \
+             if the vote is granted"
         ));
-        facts = Some([format!("{server} refuses a vote"), "it restarts its election timer".to_owned()]);
+        facts = Some([format!("{server} denies a vote"), "it resets its election timer".to_owned()]);
     } else if let Some(due) = due(last).filter(|due| is_last && failed.finding.is_omission && *due < until.at) {
-        let rings = format!("{server}'s timer should ring at {} s", seconds(due));
-        facts = Some([rings, format!("at {} s it has started no election", seconds(until.at))]);
+        let rings = format!("{server}'s timer should expire at {} s", seconds(due));
+        facts = Some([rings, format!("at {} s it has not started an election", seconds(until.at))]);
     } else if shown.is_empty() {
         // A server that shows no timer: what else has reached it is all that is known.
         let refused =
@@ -123,7 +122,7 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
 /// an outdated leader, the sentence says so.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
     let message = arrival.arrived()?;
-    let refusal = if message.is_of_leader() { ", and refuses it: that term is over" } else { ", which it refuses" };
+    let refusal = if message.is_of_leader() { ", and rejects it as stale" } else { ", which is denied" };
     Some(heard(message) + if is_no_reason_to_wait(failed, arrival) { refusal } else { "" })
 }
 
@@ -132,8 +131,8 @@ fn setting(failed: &FailedRun<'_>, server: ServerId, event: Event<'_>) -> Step {
         Timer { .. } => Some(format!("{server} times out")),
         _ => arrived(failed, cause),
     });
-    let timer = due(event).map_or("it has no election timer now".to_owned(), |due| {
-        format!("its election timer will ring at {} s", seconds(due))
+    let timer = due(event).map_or("its election timer is now off".to_owned(), |due| {
+        format!("its election timer expires at {} s", seconds(due))
     });
     step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
 }

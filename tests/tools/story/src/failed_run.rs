@@ -180,7 +180,7 @@ impl<'a> FailedRun<'a> {
         let does = match (role, &event.what) {
             (_, Boot(_)) => "starts in",
             (RoleName::Leader, Role { .. }) => "becomes the leader of",
-            (RoleName::Leader, _) => "stays a leader in",
+            (RoleName::Leader, _) => "remains leader in",
             (RoleName::Candidate, _) => "becomes a candidate in",
             (RoleName::Follower, _) => "is a follower in",
         };
@@ -197,7 +197,7 @@ impl<'a> FailedRun<'a> {
         let source = self.last_before(server, before, |event| brought(event).is_some())?;
         let id = entry(EntryId { index, term: brought(source)?.term });
         let text = match self.restart_shown_by(source) {
-            Some(_) => format!("{server} starts again, and has {id} from its disk"),
+            Some(_) => format!("{server} restarts and loads {id} from disk"),
             None => format!("{server} adds {id} to its log"),
         };
         Some(step(source, text))
@@ -220,10 +220,10 @@ impl<'a> FailedRun<'a> {
         let cause = self.trace.origin(event)?;
         match cause.what {
             Deliver(_) => self.described(cause),
-            Call { server, .. } => Some(step(cause, format!("A client offers {server} a command"))),
+            Call { server, .. } => Some(step(cause, format!("A client submits a command to {server}"))),
             Timer { waited } => {
                 let (name, node) = (thread(self.trace.record, cause.raw), node(self.trace.record, cause.raw));
-                Some(step(cause, format!("A wait of `{name}` of {node} times out after {} ms", waited.as_millis())))
+                Some(step(cause, format!("Thread `{name}` of {node} times out after {} ms", waited.as_millis())))
             }
             _ => None,
         }
@@ -232,9 +232,8 @@ impl<'a> FailedRun<'a> {
     /// Builds the story of the failure from the lines in `steps`, and skips those that are `None`. It adds a last line
     /// that states the finding, and the finding's two contradictory facts if it has them.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
-        let gives_up = |since| {
-            format!("The test gives up, having waited for {:.1} s", self.end.at.saturating_sub(since).as_secs_f64())
-        };
+        let gives_up =
+            |since| format!("The test gives up after waiting {:.1} s", self.end.at.saturating_sub(since).as_secs_f64());
         self.story_until(
             steps,
             self.last_step(self.finding.waited_since.map_or_else(|| headline(self.finding), gives_up)),

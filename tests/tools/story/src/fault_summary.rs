@@ -79,7 +79,7 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
         Link { from, to, is_held: true, .. } => held.replace((from, to)).and(None),
         Link { from, to, is_held: false, .. } if event.raw.kind == "link" => held
             .take(&(from, to))
-            .map(|_| (event.at, format!("what was held back of {} is released", machine(record, from)))),
+            .map(|_| (event.at, format!("the held messages from {} are released", machine(record, from)))),
         Restart | Resume => Some((event.at, sentence(record, event)?)),
         _ => None,
     };
@@ -88,9 +88,9 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
         let text = if is_cut.is_empty() {
             "all links are repaired".to_owned()
         } else if is_cut.iter().all(|link| was_cut.contains(link)) {
-            format!("some links are repaired, and a partition remains: {}", groups(&after))
+            format!("some links are repaired, but a partition remains: {}", groups(&after))
         } else {
-            format!("another partition takes the place of the last one: {}", groups(&after))
+            format!("the partition changes to: {}", groups(&after))
         };
         was_cut.iter().any(|link| !is_cut.contains(link)).then_some((event.at, text))
     };
@@ -113,7 +113,7 @@ fn groups(cluster: &ClusterState) -> String {
     let open = pairs.filter(|(from, to)| group_of(from) != group_of(to) && !cut.contains(&(*from, *to)));
     let open: Vec<String> = open.map(|(from, to)| format!("{from}>{to}")).collect();
     if !open.is_empty() {
-        text += &format!(", and open: {}", open.join(" "));
+        text += &format!("; links still up: {}", open.join(" "));
     }
     text
 }
@@ -138,8 +138,8 @@ mod tests {
         assert_eq!(
             last_faults(&trace, &trace.events, &GroupRecord::all(&record, 3)[0]),
             [
-                "0.003 S0 | S1 S2, and open: S1>S0 S2>S0",
-                "0.004 S0 S2 | S1, and open: S1>S0 S1>S2 S2>S1",
+                "0.003 S0 | S1 S2; links still up: S1>S0 S2>S0",
+                "0.004 S0 S2 | S1; links still up: S1>S0 S1>S2 S2>S1",
                 "0.005 all links are up",
                 "0.006 S2 crashes",
             ]
@@ -162,8 +162,8 @@ mod tests {
             }
         }
         let lines: Vec<String> = repairs(&written.record(), 4).into_iter().map(|(_, line)| line).collect();
-        assert_eq!(lines[0], "another partition takes the place of the last one: S0 S1 | S2 | S3");
-        assert!(lines[1].starts_with("some links are repaired, and a partition remains: S0 S1 S3 | S2"), "{lines:?}");
+        assert_eq!(lines[0], "the partition changes to: S0 S1 | S2 | S3");
+        assert!(lines[1].starts_with("some links are repaired, but a partition remains: S0 S1 S3 | S2"), "{lines:?}");
         assert_eq!(lines[2..], ["all links are repaired"]);
     }
 }

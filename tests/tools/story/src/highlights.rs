@@ -48,7 +48,7 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
                     event.candidacy().filter(|term| !won.contains(term) && !cluster.isolated().contains(&server))?;
                 let all = candidates.entry(term).or_default();
                 all.push(server);
-                (all.len() == 2).then(|| format!("{} split the votes of term {term}", names(all, " and ")))?
+                (all.len() == 2).then(|| format!("{} split the vote in term {term}", names(all, " and ")))?
             }
         };
         Some((Topic::Change, step(event, text)))
@@ -81,7 +81,7 @@ fn partition(cluster: &ClusterState) -> String {
         return "All links are up".to_owned();
     }
     if cut.len() == links_between {
-        return format!("A partition: {}", Vec::from_iter(groups.iter().map(|group| names(group, " "))).join(" | "));
+        return format!("Partition: {}", Vec::from_iter(groups.iter().map(|group| names(group, " "))).join(" | "));
     }
     let cut_from = |from: ServerId| {
         let receivers = Vec::from_iter(cluster.ids().filter(|to| cut.contains(&(from, *to))));

@@ -67,8 +67,10 @@ pub(super) fn impossible(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server().filter(|_| failed.finding.kind == Kind::Panic)?;
     let Some(state) = failed.now(server) else {
         let base = failed.state_at_crash(server).map(|state| state.log.base.index).filter(|base| *base > 0)?;
-        let line =
-            format!("{server} has shown nothing since it restarted, and had {} in its snapshot", span(&(1..base + 1)));
+        let line = format!(
+            "{server} has published no view since it restarted; its snapshot contained {}",
+            span(&(1..base + 1))
+        );
         return Some(Story { beside: vec![line], ..along_causes(failed) });
     };
     let mut beside = oddities(server, state);
@@ -78,8 +80,8 @@ pub(super) fn impossible(failed: &FailedRun<'_>) -> Option<Story> {
         return Some(Story { beside, ..along_causes(failed) });
     };
     beside.push(match next {
-        0 => format!("{server}'s next index for {peer} is 0, and the first entry is 1"),
-        _ => format!("{server}'s next index for {peer} is {next}, and it has confirmed entry {matched}"),
+        0 => format!("{server}'s next index for {peer} is 0, but log indexes start at 1"),
+        _ => format!("{server}'s next index for {peer} is {next}, but {peer} has confirmed entry {matched}"),
     });
     let steps = changes(failed, server, *peer, "next index", |progress| progress.next);
     Some(Story { beside, ..failed.story(steps.into_iter().map(Some)) })
@@ -89,14 +91,14 @@ fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {
     let (base, last, commit) = (state.log.base.index, state.log.last().index, state.commit);
     let mut odd = Vec::new();
     if base > 0 {
-        let rest = if last > base { span(&(base + 1..last + 1)) } else { "no entry".to_owned() };
-        odd.push(format!("{server} has {} in its snapshot, and {rest} in its log", span(&(1..base + 1))));
+        let rest = if last > base { span(&(base + 1..last + 1)) } else { "no entries".to_owned() };
+        odd.push(format!("{server} has {} in its snapshot and {rest} in its log", span(&(1..base + 1))));
     }
     if commit < base {
-        odd.push(format!("its commit index is {commit}, and all that is in a snapshot is committed"));
+        odd.push(format!("its commit index is {commit}, but everything in a snapshot is committed"));
     }
     if commit > last {
-        odd.push(format!("its commit index is {commit}, and its log ends at index {last}"));
+        odd.push(format!("its commit index is {commit}, but its log ends at index {last}"));
     }
     odd
 }
@@ -133,11 +135,11 @@ fn reply(failed: &FailedRun<'_>, event: Event<'_>) -> Option<String> {
     let (request, sent) = (asked.sent()?, seconds(asked.at));
     Some(match request.body {
         Body::AppendRequest { prev, .. } if reply.is_refusal() => {
-            format!(", by its no to the request sent at {sent} with prev {}", prev.index)
+            format!(", after the request sent at {sent} with prev {} is rejected", prev.index)
         }
         Body::AppendRequest { .. } => {
-            format!(", by its yes to the request sent at {sent}, which went up to entry {}", request.indexes().end - 1)
+            format!(", after the request sent at {sent} (up to entry {}) is accepted", request.indexes().end - 1)
         }
-        _ => format!(", by its answer to the {} sent at {sent}", request.method),
+        _ => format!(", after the reply to the {} sent at {sent}", request.method),
     })
 }

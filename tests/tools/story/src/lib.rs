@@ -265,7 +265,7 @@ impl Story {
             let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();
             steps.extend(narrated_events::highlights(record));
             steps.sort_by_key(|step| step.event);
-            return Self { headline: "Every promise held".to_owned(), steps, ..Self::default() };
+            return Self { headline: "All checks passed".to_owned(), steps, ..Self::default() };
         };
         let mut story =
             narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));

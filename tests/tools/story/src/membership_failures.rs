@@ -20,7 +20,7 @@ pub(super) fn acted(failed: &FailedRun<'_>) -> Option<Story> {
             let last = failed
                 .last(server, is!(Boot(_) | Snapshot(_) | Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
             last.map(|event| {
-                failed.described(event).unwrap_or_else(|| step(event, format!("{server} starts from its disk")))
+                failed.described(event).unwrap_or_else(|| step(event, format!("{server} restarts from disk")))
             })
         }
         _ if failed.finding.is_omission => None,

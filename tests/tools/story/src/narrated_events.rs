@@ -37,7 +37,7 @@ pub(super) fn cited(record: &Record, finding: &Finding) -> Option<Story> {
     if let (Some(since), Some(end)) = (finding.waited_since, record.events.iter().rfind(|end| end.kind == "violation"))
     {
         let waited = end.at.saturating_sub(since).as_secs_f64();
-        steps.push(stepped(end, format!("The test gives up, having waited for {waited:.1} s")));
+        steps.push(stepped(end, format!("The test gives up after waiting {waited:.1} s")));
     }
     steps.sort_by_key(|step| step.event);
     steps.dedup();
@@ -71,8 +71,8 @@ fn add_restore(story: &mut Story, trace: &Trace<'_>, finding: &Finding) -> Optio
     };
     if let Some((kind, entry)) = story.steps.iter_mut().rev().find_map(is_in_snapshot) {
         story.hint = Some(format!(
-            "{} knows of the {kind} (entry {entry}) only from a snapshot: `snapshot` has to save, and `restore` has to bring \
-             back, all that a {kind} changes",
+            "{} learned of the {kind} (entry {entry}) only from a snapshot; `snapshot` and `restore` must preserve \
+             everything that a {kind} changes",
             name(server)
         ));
     }

@@ -103,8 +103,7 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
     if let Some(earliest) = faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk) {
-        let text =
-            format!("The first of {first} more crashes, restarts, snapshots and lost replies, which the page shows");
+        let text = format!("{first} more crashes, restarts, snapshots and lost replies start here (see the run page)");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
     for line in lines {
@@ -185,7 +184,7 @@ impl<'a> Run<'a> {
                 if boot.is_some_and(|boot| self.told.contains(&boot.number)) {
                     return None;
                 }
-                (boot.and_then(restart_words), Words::Verb("starts again", "start again"))
+                (boot.and_then(restart_words), Words::Verb("restarts", "restart"))
             };
             let details = details.filter(|_| self.is_own(event));
             Some(self.fault(event, details.map_or(verb, |details| Words::Sentence(format!("{name} {details}")))))
@@ -229,7 +228,7 @@ impl<'a> Run<'a> {
         needed.extend(of_blamed.max_by_key(|(_, event)| event.number).map(|(snapshot, _)| *snapshot));
         let describe = |snapshot @ (node, base): (ServerId, EntryId)| {
             let does = match senders.get(&snapshot) {
-                Some(sender) => format!("installs the snapshot of {}", machine(self.record, *sender)),
+                Some(sender) => format!("installs {}'s snapshot", machine(self.record, *sender)),
                 None => "takes a snapshot".to_owned(),
             };
             let text = format!("{} {does} up to entry {}", machine(self.record, node), base.index);
@@ -250,11 +249,11 @@ impl<'a> Run<'a> {
                     ("lost", _) => "is lost",
                     ("cut", Body::Other(_)) => "is lost on a cut link",
                     ("crashed", Body::Other(_)) => "is lost in a crash",
-                    ("late", Body::Other(_)) => "comes after its caller has given up",
+                    ("late", Body::Other(_)) => "arrives after the caller has given up",
                     _ => return None,
                 };
                 let [from, to] = [reply.from, reply.to].map(|node| machine(self.record, node));
-                let words = Words::Sentence(format!("The reply of {from} to the {} of {to} {fate}", reply.method));
+                let words = Words::Sentence(format!("{from}'s {} reply to {to} {fate}", reply.method));
                 let weight = match reply.body {
                     Body::Other(_) if self.own.contains(&reply.from) || self.own.contains(&reply.to) => {
                         Weight::OwnFault
@@ -282,7 +281,7 @@ impl<'a> Run<'a> {
                     _ => return None,
                 };
                 let [from, to] = [request.from, request.to].map(|node| machine(self.record, node));
-                Some(self.fault(sent, Words::Sentence(format!("The {} of {from} to {to} {fate}", request.method))))
+                Some(self.fault(sent, Words::Sentence(format!("The {} from {from} to {to} {fate}", request.method))))
             }
             _ => None,
         };

@@ -84,7 +84,7 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     let later = disk.filter(|disk| disk.number > change.number).and_then(on_disk);
     let confirmation = failed.just(server, is!(Commit { .. })).and_then(|commit| failed.occasion(commit));
     let story = about_entry(failed.story([occasion, Some(made), later, confirmation]), failed.finding.index);
-    Some(Story { headline: format!("{server} promises what a restart would forget"), ..story })
+    Some(Story { headline: format!("{server} makes a promise before persisting it"), ..story })
 }
 
 /// Explains a failure in which a server restarted without a term, vote or log entry that it had before its crash.
@@ -152,8 +152,8 @@ fn mixed_vote(failed: &FailedRun<'_>, server: ServerId, now: &ServerState) -> Op
     let had_both = failed.last(server, is!(Vote { candidate, term } if candidate == Some(vote) && term == now.term));
     had_both.is_none().then(|| {
         format!(
-            "{server} has never shown term {} together with a vote for {vote}, so its disk has the term of one state and \
-             the vote of another. A crash may come between any two syncs",
+            "{server} never published term {} together with a vote for {vote}, so the term and vote on its disk \
+             come from different saves. A crash can occur between any two syncs",
             now.term
         )
     })
@@ -176,7 +176,7 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
         let cause = failed.trace.origin(change).filter(|cause| cause.node == change.node).unwrap_or(change);
         let after = failed.cluster_after(|event| event.at <= change.at).server(server)?.log.last();
         let does = match &change.what {
-            Truncate(gone) => format!("{server} removes {}, and has {}", span(gone), log(after)),
+            Truncate(gone) => format!("{server} removes {}, leaving {}", span(gone), log(after)),
             _ => failed.described(change)?.text,
         };
         // The view shows the change only after the writes, so the step has the time of its cause.
@@ -226,9 +226,7 @@ pub(super) fn until_restart(
 pub(super) fn shown_at_restart(failed: &FailedRun<'_>) -> Option<String> {
     let server = failed.server().filter(|_| !failed.finding.is_omission)?;
     failed.restart_shown_by(failed.end).filter(|boot| boot.node == Some(server))?;
-    Some(format!(
-        "this is {server}'s first view after a restart: look at what it saves, and at how `Raft::new` reads that"
-    ))
+    Some(format!("this is {server}'s first view after a restart; check what it saves and how `Raft::new` restores it"))
 }
 
 /// Describes the crash of a server that has written files since its last sync, as words that follow its name. `earlier`
@@ -239,7 +237,7 @@ pub(super) fn crash_words<'a>(earlier: impl DoubleEndedIterator<Item = Event<'a>
         unsynced.filter_map(|event| if let Write { file, .. } = event.what { Some(file) } else { None }).collect();
     files.sort_unstable();
     files.dedup();
-    (!files.is_empty()).then(|| format!("crashes before it has synced what it wrote to `{}`", files.join("`, `")))
+    (!files.is_empty()).then(|| format!("crashes before syncing its writes to `{}`", files.join("`, `")))
 }
 
 /// Describes `boot`, the first view of a server after a restart, as words that follow its name.
@@ -251,7 +249,7 @@ pub(super) fn restart_words(boot: Event<'_>) -> Option<String> {
     parts.extend((base > 0).then(|| format!("a snapshot up to entry {base}")));
     parts.extend((base == 0 || state.log.last().index > base).then(|| Part::Log.words(state)));
     let last = parts.pop()?;
-    Some(format!("starts again from its disk, with {} and {last}", parts.join(", ")))
+    Some(format!("restarts from disk with {} and {last}", parts.join(", ")))
 }
 
 /// Explains a failure in which a server cannot restart from its synced disk. It shows the last sync and the writes
@@ -273,7 +271,7 @@ pub(super) fn on_disk(event: Event<'_>) -> Option<Step> {
 fn disk_words(event: Event<'_>) -> Option<String> {
     match &event.what {
         Write { file, before, after } => Some(format!("writes the file `{file}`: {before} -> {after} bytes")),
-        Sync { files } if files.is_empty() => Some("syncs its disk, and has written nothing".to_owned()),
+        Sync { files } if files.is_empty() => Some("syncs its disk with no pending writes".to_owned()),
         Sync { files } => Some(format!("syncs `{}`", files.join("`, `"))),
         _ => None,
     }

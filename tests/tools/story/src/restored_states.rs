@@ -24,15 +24,12 @@ impl Restore<'_> {
     /// Says what the server does, as the words after its name. `name` gives the name of another server.
     pub(super) fn words(&self, name: impl Fn(ServerId) -> String) -> String {
         match (self.sender, self.index) {
-            (None, 0) => "restarts without a snapshot, and has to apply its whole log again".to_owned(),
+            (None, 0) => "restarts without a snapshot and must reapply its whole log".to_owned(),
             (None, index) => {
-                format!("restarts, and restores its service from its snapshot, which ends with entry {index}")
+                format!("restarts and restores its service from its snapshot, which ends with entry {index}")
             }
             (Some(sender), index) => {
-                format!(
-                    "restores its running service from a snapshot of {}, which ends with entry {index}",
-                    name(sender)
-                )
+                format!("restores its running service from {}'s snapshot, which ends with entry {index}", name(sender))
             }
         }
     }

@@ -24,7 +24,7 @@ pub(super) fn kept(failed: &FailedRun<'_>) -> Option<Story> {
         failed.role(server, change),
         winner.and_then(|winner| failed.described(winner)),
         failed.occasion(change),
-        Some(step(change, format!("{server} takes term {term} on, and stays a leader"))),
+        Some(step(change, format!("{server} adopts term {term} but remains leader"))),
     ]);
     let Some(winner) = winner else { return Some(story) };
     let leads = |event: Event<'_>| Some(fact(event, Field::Role, format!("{} leads term {term}", event.node?)));

@@ -44,25 +44,25 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
         1 => "after 1 event".to_owned(),
         _ => format!("after {same} events"),
     };
-    let text = format!("they part {after} (seconds):\n{}", lines(first, "the run has ended"));
+    let text = format!("the runs diverge {after} (times in seconds):\n{}", lines(first, "the run has ended"));
     Some(match first_change(runs) {
         Some(change) if change == first => text,
         Some(change) => {
-            text + "what the first server or client that goes another way does next:\n" + &lines(change, "nothing more")
+            text + "the first difference in a server's or client's behavior:\n" + &lines(change, "nothing more")
         }
-        None => text + "each server does the same things in both, as long as both last\n",
+        None => text + "every server behaves identically until one of the runs ends\n",
     })
 }
 
 /// Describes briefly the first action that happens in only one of two runs, of which one failed and one passed.
 pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     let (run, record, event) = match first_change([failed, passed])? {
-        [Some(own), other] if other.is_none_or(|other| own.at <= other.at) => ("with", failed, own),
-        [_, other] => ("without", passed, other?),
+        [Some(own), other] if other.is_none_or(|other| own.at <= other.at) => ("failing", failed, own),
+        [_, other] => ("passing", passed, other?),
     };
-    let what = if is_end(event) { "the rule is broken".to_owned() } else { sentence(record, event) };
+    let what = if is_end(event) { "the rule is violated".to_owned() } else { sentence(record, event) };
     let what = what.strip_prefix("The ").map_or(what.clone(), |rest| format!("the {rest}"));
-    Some(format!("the runs first differ at {}s: only {run} it, {what}", seconds(event.at)))
+    Some(format!("the runs first differ at {}s: {what} ({run} run only)", seconds(event.at)))
 }
 
 /// Returns the events of each of two runs, without those that cannot be compared. The recorder drops early events of a

@@ -18,26 +18,26 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
     Some(match &event.what {
         RaftEvent::Crash => format!("{} crashes", machine(record, server)),
         RaftEvent::Pause => format!("{} is paused", machine(record, server)),
-        RaftEvent::Resume => format!("{} goes on after its pause", machine(record, server)),
+        RaftEvent::Resume => format!("{} resumes after its pause", machine(record, server)),
         RaftEvent::Kill => format!("The test calls `kill` on {server}"),
-        RaftEvent::Restart => format!("{} starts again", machine(record, server)),
+        RaftEvent::Restart => format!("{} restarts", machine(record, server)),
         RaftEvent::Role { role, term, .. } => match role {
             RoleName::Leader => format!("{server} becomes the leader of term {term}"),
             RoleName::Candidate => format!("{server} becomes a candidate in term {term}"),
             RoleName::Follower => format!("{server} is a follower in term {term}"),
         },
-        RaftEvent::Term { term, .. } => format!("{server} is in term {term} now"),
+        RaftEvent::Term { term, .. } => format!("{server} enters term {term}"),
         RaftEvent::Vote { candidate: Some(candidate), term } => {
             format!("{server} votes for {} in term {term}", whom(server, *candidate))
         }
-        RaftEvent::Vote { term, .. } => format!("{server} withdraws its vote of term {term}"),
+        RaftEvent::Vote { term, .. } => format!("{server} withdraws its vote in term {term}"),
         RaftEvent::Append { from, entries } => {
             format!("{server} adds {} to its log", span(&(*from..from + entries.len() as Index)))
         }
         RaftEvent::Truncate(indexes) => format!("{server} removes {} from its log", span(indexes)),
         RaftEvent::Snapshot(base) => format!("{server}'s snapshot covers its log up to entry {}", base.index),
-        RaftEvent::Members { text, .. } => format!("By its log, {server} has to use the configuration {text}"),
-        RaftEvent::Installed { index } => format!("{server}'s service takes over a snapshot up to entry {index}"),
+        RaftEvent::Members { text, .. } => format!("{server}'s log requires it to use the configuration {text}"),
+        RaftEvent::Installed { index } => format!("{server}'s service installs a snapshot up to entry {index}"),
         RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
         RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),
         RaftEvent::Applied { index, .. } => format!("{server} sets its last applied index to {index}"),
@@ -52,25 +52,21 @@ fn contents(record: &Record, message: Message<'_>) -> String {
     let (from, to, term) = (machine(record, message.from), machine(record, message.to), message.term);
     match message.body {
         Body::VoteRequest { last } => {
-            format!("{from} asks {to} for its vote in term {term}, and says that it has {}", log(last))
+            format!("{from} asks {to} for its vote in term {term}, reporting {}", log(last))
         }
         Body::VoteReply { granted: true } => format!("{from} grants {to} its vote in term {term}"),
-        Body::VoteReply { .. } => format!("{from} refuses {to} its vote, in term {term}"),
+        Body::VoteReply { .. } => format!("{from} denies {to} its vote in term {term}"),
         Body::AppendRequest { prev, terms, .. } => {
             let what = if terms.is_empty() { "a heartbeat".to_owned() } else { span(&message.indexes()) };
             let after = if prev.index == 0 { String::new() } else { format!(", after {}", entry(prev)) };
             format!("{from} sends {to} {what}{after}")
         }
-        Body::AppendReply { success: true } => format!("{from} accepts a request of {to}, in term {term}"),
-        Body::AppendReply { .. } => format!("{from} refuses a request of {to}, in term {term}"),
+        Body::AppendReply { success: true } => format!("{from} accepts a request from {to} in term {term}"),
+        Body::AppendReply { .. } => format!("{from} rejects a request from {to} in term {term}"),
         Body::SnapshotRequest { last } => format!("{from} sends {to} a snapshot up to entry {}", last.index),
-        Body::SnapshotReply => format!("{from} answers the snapshot of {to}, in term {term}"),
+        Body::SnapshotReply => format!("{from} replies to {to}'s snapshot in term {term}"),
         Body::Other(_) => {
-            format!(
-                "{from} sends {to} a {} of {}",
-                if message.is_request { "request" } else { "reply" },
-                message.method
-            )
+            format!("{from} sends {to} a {} ({})", if message.is_request { "request" } else { "reply" }, message.method)
         }
     }
 }
@@ -80,10 +76,10 @@ pub(super) fn heard(message: Message<'_>) -> String {
     let Message { from, to, term, method, .. } = message;
     match message.body {
         Body::VoteRequest { .. } => format!("{from} asks {to} for its vote in term {term}"),
-        Body::VoteReply { granted: true } => format!("{from}'s vote for {to} arrives, in term {term}"),
+        Body::VoteReply { granted: true } => format!("{from}'s vote for {to} arrives in term {term}"),
         _ if message.is_of_leader() => format!("{to} receives an {method} from {from}, the leader of term {term}"),
         Body::Other(_) => format!("{to} receives {method} from {from}"),
-        _ => format!("{from} replies to the {method} of {to} with term {term}"),
+        _ => format!("{from} replies to {to}'s {method} with term {term}"),
     }
 }
 

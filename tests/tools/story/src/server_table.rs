@@ -21,7 +21,7 @@ const TERMS_SHOWN: usize = 4;
 /// The column headings of the table of servers. A last column, about links, has no heading: its cells explain
 /// themselves.
 const HEADING: [&str; 11] =
-    ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "heard a leader", "refused"];
+    ["", "role", "term", "voted", "log", "on disk", "commit", "applied", "election timer", "leader contact", "refused"];
 /// The table columns that are about the log. They are hidden if all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
 /// The column of what is on disk. It is hidden if the run has nothing to do with disks, as in the parts before 2C.
@@ -50,7 +50,7 @@ pub(super) fn table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
 }
 
 fn no_state(cluster: &ClusterState, server: ServerId) -> String {
-    if cluster.is_down(server) { "down" } else { "shows nothing" }.to_owned()
+    if cluster.is_down(server) { "down" } else { "has no view" }.to_owned()
 }
 
 /// Formats the servers' Raft state as a heading and a row for each. It is empty if no server has published its state.
@@ -113,7 +113,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
     });
     let refused = events().find_map(|event| {
         let reply = event.sent().filter(|reply| reply.is_refusal())?;
-        let what = if matches!(reply.body, Body::VoteReply { .. }) { "vote for" } else { "entries of" };
+        let what = if matches!(reply.body, Body::VoteReply { .. }) { "vote for" } else { "entries from" };
         Some(format!("{what} {} {}", reply.to, seconds(event.at)))
     });
     let settings: Vec<Event<'_>> = events().filter(is!(Boot(_) | Deadline(_))).collect();
@@ -166,7 +166,7 @@ fn timer(failed: &FailedRun<'_>, server: ServerId, settings: &[Event<'_>], role:
         None => Some(format!("OFF since {}", seconds(last.at))),
         // The deadline is a time of the server's own clock.
         Some(_) if failed.events_of(server).any(|event| event.raw.kind == "clock") => Some("set".to_owned()),
-        Some(due) => Some(format!("{} {}", if due < failed.end.at { "was due" } else { "rings" }, seconds(due))),
+        Some(due) => Some(format!("{} {}", if due < failed.end.at { "was due" } else { "expires" }, seconds(due))),
     }
 }
 

@@ -13,7 +13,7 @@ use crate::events::{Body, Message};
 pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server().or_else(|| failed.before.iter().rfind(is!(Snapshot(_)))?.node)?;
     if failed.finding.code == Code::SnapshotDiffers {
-        failed.origin.set(Some(Origin::unknown("look at the code that stores, sends and delivers a snapshot")));
+        failed.origin.set(Some(Origin::unknown("check the code that stores, sends and delivers snapshots")));
     }
     let events = failed.events_of(server).rev().filter(is!(Snapshot(_)
         | Installed { .. }
@@ -34,7 +34,7 @@ pub(super) fn not_delivered(failed: &FailedRun<'_>) -> Option<Story> {
     Some(failed.story([
         failed.last_before(server, boot, is!(Snapshot(_))).and_then(|snapshot| failed.described(snapshot)),
         failed.described_last(server, is!(Crash)),
-        Some(step(boot, format!("{server} starts from its disk, with a snapshot up to entry {base}"))),
+        Some(step(boot, format!("{server} restarts from disk with a snapshot up to entry {base}"))),
         first.and_then(|first| failed.described(first)),
     ]))
 }
@@ -48,13 +48,13 @@ pub(super) fn longest_log(failed: &FailedRun<'_>) -> Option<Story> {
     let (base, applied) = (state.log.base.index, state.applied);
     let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
     let grown = failed.last(server, is!(Append { .. })).zip(held).map(|(append, held)| {
-        step(append, format!("{server} has {} in its log, and applies up to entry {applied}", span(&held)))
+        step(append, format!("{server} has {} in its log and applies up to entry {applied}", span(&held)))
     });
     let steps = [
         failed.described_last(server, is!(Snapshot(_))),
         grown,
         failed.last(server, is!(Write { .. })).and_then(on_disk),
     ];
-    let hint = format!("{server} has applied {applied} entries, and has made no snapshot: its log can only grow");
+    let hint = format!("{server} has applied {applied} entries without taking a snapshot, so its log keeps growing");
     Some(Story { hint: (base == 0 && applied > 0).then_some(hint), ..failed.story(steps) })
 }

@@ -40,18 +40,16 @@ pub(super) fn trace_back(failed: &FailedRun<'_>) -> Option<Story> {
     let sync = interrupted.and_then(|_| failed.last_before(holder, crash, is!(Sync { .. })));
     let origin =
         sync.and_then(|sync| Origin::at(sync, "place", "after this sync, the snapshot and its index disagree"));
-    failed.origin.set(origin.or_else(|| Some(Origin::unknown("look at the code that saves and restores a snapshot"))));
+    failed.origin.set(origin.or_else(|| Some(Origin::unknown("check the code that saves and restores snapshots"))));
 
     let mut steps = until_restart(failed, last_syncs(failed, None, crash), crash, boot)?;
     steps.extend(arrivals.iter().rev().filter_map(|arrival| failed.described(arrival)));
     steps.push(failed.last_step(headline(failed.finding)));
     let advice = match interrupted {
-        Some(_) => {
-            ", after a crash in the middle of a save. A snapshot and the log that goes with it have to reach the disk in one step"
-        }
-        None => ": look at what it saves, and at how `Raft::new` reads that",
+        Some(_) => " after a crash in the middle of a save. A snapshot and its matching log must be saved atomically",
+        None => "; check what it saves and how `Raft::new` restores it",
     };
-    let hint = format!("{holder} has read this snapshot from its disk{advice}");
+    let hint = format!("{holder} read this snapshot from its disk{advice}");
     Some(Story { steps, hint: Some(hint), ..failed.story([]) })
 }
 
@@ -63,7 +61,7 @@ fn mixed_request(failed: &FailedRun<'_>, source: Event<'_>, sent: Event<'_>, arr
     let data_index = failed.finding.actual.filter(|actual| *actual > index)?;
     let newer =
         failed.last_before(leader, sent, |event| event.number > source.number && sets_base(event, data_index))?;
-    let text = format!("{leader} sends the data of its snapshot up to entry {data_index} with the index {index}");
+    let text = format!("{leader} sends snapshot data up to entry {data_index} but labels it with index {index}");
     failed.origin.set(Origin::at(sent, "site", "the snapshot's data and index first disagree in this request"));
     let steps = [source, newer].into_iter().chain(arrivals.iter().copied()).map(|event| failed.described(event));
     let hint = "read a snapshot's index, term and data in one critical section".to_owned();

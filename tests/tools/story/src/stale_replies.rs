@@ -18,12 +18,12 @@ pub(super) fn stale(failed: &FailedRun<'_>) -> Option<Story> {
     let counts = if failed.end.at.saturating_sub(arrival.at).as_millis() > 50 { "has counted" } else { "counts" };
     let steps = [
         Some(step(asked, format!("{server} calls {} on {peer} in term {then}", request.method))),
-        failed.end_of_office(server, asked, &format!("gives up term {then}")),
+        failed.end_of_office(server, asked, &format!("steps down from term {then}")),
         failed.role(server, arrival).filter(|role| role.event > asked.number),
-        Some(step(arrival, format!("{peer}'s answer arrives"))),
+        Some(step(arrival, format!("{peer}'s reply arrives"))),
     ];
     Some(Story {
-        headline: format!("{server} counts an answer of term {then} in term {now}"),
+        headline: format!("{server} counts a reply from term {then} in term {now}"),
         facts: vec![
             fact(asked, Field::Role, format!("asked in term {then}")),
             fact(arrival, Field::Role, format!("counted in term {now}")),

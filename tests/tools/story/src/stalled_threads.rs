@@ -24,7 +24,7 @@ pub(super) fn sentences<'a>(record: &Record, events: &'a [TypedEvent<'a>]) -> Ve
             [only] => format!("; meanwhile {server} has {only}"),
             [others @ .., last] => format!("; meanwhile {server} has {} and {last}", others.join(", ")),
         };
-        Some((event, format!("{server}'s thread `{thread}` goes on{changes}")))
+        Some((event, format!("{server}'s thread `{thread}` resumes{changes}")))
     };
     events.iter().enumerate().filter_map(describe).collect()
 }

@@ -25,7 +25,7 @@ fn one_try(failed: &FailedRun<'_>, event: Event<'_>) -> Option<Step> {
         |event: &Event<'_>| event.arrived().is_some_and(|reply| !reply.is_request && reply.call == request.call);
     let reply =
         failed.before.iter().find(is_its_reply).and_then(|arrival| failed.trace.event(*arrival.raw.causes.last()?));
-    let end = reply.map_or_else(|| "and gets no reply".to_owned(), |reply| format!("which answers {}", says(reply)));
+    let end = reply.map_or_else(|| "but gets no reply".to_owned(), |reply| format!("which answers {}", says(reply)));
     let clerk = machine(failed.trace.record, request.from);
     Some(step(event, format!("{clerk} sends {} to {}, {end}", request.method, request.to)))
 }

@@ -93,19 +93,19 @@ fn an_entry_of_an_older_term_is_followed_from_its_client_to_its_commit() {
         end(written, 1, 0, &finding(Code::CommitOfOldTerm, 1).term(4).index(1))
     };
     let story = written(2, true);
-    assert_eq!(story.headline, "S1 leads term 4 and commits an entry of term 2");
+    assert_eq!(story.headline, "S1 leads term 4 and commits an entry from term 2");
     assert_eq!(
         texts(&story),
         [
             "S0 receives entry 1 in term 2",
             "S0 crashes",
-            "S1 becomes the leader of term 4, and has entry 1 in its log",
-            "S2 confirms entry 1, so that a majority has it",
-            "S1 commits entry 1, though it is of term 2",
+            "S1 becomes the leader of term 4 with entry 1 in its log",
+            "S2 confirms entry 1, so a majority now has it",
+            "S1 commits entry 1, though it is from term 2",
         ]
     );
     assert_eq!(story.steps[4].place.as_deref(), Some("raft/src/a.rs:7"));
-    assert_eq!(facts(&story), ["S1 leads term 4", "entry 1 is of term 2"]);
+    assert_eq!(facts(&story), ["S1 leads term 4", "entry 1 is from term 2"]);
     assert_eq!(story.hint, None, "nothing was checked that a hint could rest on");
     // What is not so is not said.
     assert_eq!(texts(&written(2, false))[2], "S1 becomes the leader of term 4");
@@ -140,9 +140,9 @@ fn an_answer_of_an_earlier_term_is_late() {
         texts(&end(written, 0, 0, &finding(Code::StaleMatchIndex, 0).peer(S1))),
         [
             "S0 calls Ask on S1 in term 2",
-            "S0 gives up term 2",
+            "S0 steps down from term 2",
             "S0 becomes the leader of term 4",
-            "S1's answer arrives",
+            "S1's reply arrives",
             "S0 counts it in term 4",
         ]
     );
@@ -164,10 +164,7 @@ fn an_unsaved_promise_is_reported_with_its_causes_2c() {
     let sent = written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &term(4));
     assert_eq!(
         lead_up(&end(written, 0, sent, &finding(Code::VoteNotSaved, 0))),
-        [
-            "S1 asks S0 for its vote in term 4, and says that it has an empty log",
-            "S0 votes for S1 in term 4, in memory only"
-        ]
+        ["S1 asks S0 for its vote in term 4, reporting an empty log", "S0 votes for S1 in term 4, in memory only"]
     );
 }
 
@@ -186,7 +183,7 @@ fn a_wrong_snapshot_has_what_its_server_did_2d() {
         [
             "S2's snapshot covers its log up to entry 9",
             "S2 crashes",
-            "S2 starts again",
+            "S2 restarts",
             "The snapshot up to index 9 on S2 is none",
         ]
     );
@@ -209,8 +206,8 @@ fn too_many_messages_are_summed_up_2b() {
     assert_eq!(
         texts(&end(written, 0, 0, &with(found, |found| found.sent_since = Some(Duration::from_millis(begun))))),
         [
-            "S0 sends 3 messages to S1, 60 bytes in all; the largest: Ask request: 30 bytes long",
-            "S0 sends 1 message to S2, 40 bytes in all; the largest: Ask request: 40 bytes long",
+            "S0 sends 3 messages to S1, 60 bytes in total; the largest: Ask request: 30 bytes long",
+            "S0 sends 1 message to S2, 40 bytes in total; the largest: Ask request: 40 bytes long",
         ]
     );
 }
@@ -232,7 +229,7 @@ fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
         [
             "S0 becomes the leader of term 2",
             "S0 sends S2 its last message",
-            "S0 calls AppendEntries on S1, and has no reply yet",
+            "S0 calls AppendEntries on S1 and has no reply yet",
             "S0 has sent S2 nothing for 3 ms",
         ]
     );
@@ -283,7 +280,7 @@ fn a_run_that_passed_has_chapters() {
     assert_eq!(
         texts(&Story::of(&written.record(), 3, None)),
         [
-            "S0 and S1 split the votes of term 1",
+            "S0 and S1 split the vote in term 1",
             "S0 leads term 2",
             "S1 removes entries 4 to 5, which its leader does not have",
             "S2 crashes",

@@ -64,7 +64,7 @@ pub(super) fn lock_cycle(failed: &FailedRun<'_>) -> Option<Story> {
     let mut story = Story::default();
     for thread in &cycle {
         let locks = [named(thread.holds.first()?)?, named(thread.holds.get(1)?)?];
-        let does = format!("holds {}, and {verb} {}", locks[0].name, locks[1].name);
+        let does = format!("holds {} and {verb} {}", locks[0].name, locks[1].name);
         let step = thread.step(failed, &does, Some(&locks[1].place))?;
         story.facts.extend((cycle.len() == 2).then(|| fact(failed.end, Field::Message, step.text.clone())));
         story.steps.push(step);
@@ -72,7 +72,7 @@ pub(super) fn lock_cycle(failed: &FailedRun<'_>) -> Option<Story> {
     }
     story.headline = match cycle.len() {
         2 => "Two threads take two locks in opposite orders".to_owned(),
-        count => format!("{count} threads take {count} locks in a circle"),
+        count => format!("{count} threads take {count} locks in a cycle"),
     };
     Some(Story { steps: at_most(story.steps), ..story })
 }
@@ -249,10 +249,10 @@ impl Thread {
             (Wait::Lock, _) => "for a lock",
             (Wait::Condvar, _) => "on a Condvar",
             (Wait::Receive, _) => "for a message",
-            (Wait::Send, _) => "in a send on a channel",
+            (Wait::Send, _) => "to send on a channel",
             (Wait::Thread, _) => "for another thread",
             (Wait::Time, _) => return None,
         };
-        self.step(failed, &format!("begins to wait {what}, and still waits at the end"), self.place.as_deref())
+        self.step(failed, &format!("starts waiting {what} and never resumes"), self.place.as_deref())
     }
 }

@@ -40,7 +40,7 @@ pub(super) fn unfinished(failed: &FailedRun<'_>) -> Option<Story> {
             Invoke { client, what } => format!("C{client}'s {what}"),
             _ => return None,
         };
-        Some(step(event, format!("{call} is called, and has not returned at the end")))
+        Some(step(event, format!("{call} is called and never returns")))
     };
     let open: Vec<Step> = failed.before.iter().rev().filter_map(open_call).take(OPEN_CALLS_SHOWN).collect();
     let wait = thread_failures::wait_of_test(failed);
@@ -48,10 +48,15 @@ pub(super) fn unfinished(failed: &FailedRun<'_>) -> Option<Story> {
     let check = check
         .and_then(|check| Some(step(check, format!("The test's last check passes: {}", check.raw.text_of("what")?))));
     let waits = match (open.last(), &wait) {
-        (Some(call), _) => format!("the test waits for a call: at {}s, {}", seconds(call.at), call.text),
-        (None, Some(wait)) => format!("the test waits for its own thread: at {}s, {}", seconds(wait.at), wait.text),
+        (Some(call), _) => format!("the test is waiting for a call: at {}s, {}", seconds(call.at), call.text),
+        (None, Some(wait)) => {
+            format!("the test is waiting for its own thread: at {}s, {}", seconds(wait.at), wait.text)
+        }
         (None, None) => {
-            format!("the test is in no call of a server or a clerk, and has completed {} such calls", returned.len())
+            format!(
+                "the test is not waiting for a server or clerk call; it has completed {} such calls",
+                returned.len()
+            )
         }
     };
     let since = open.last().or(wait.as_ref()).and_then(|step| micros(step.at));

@@ -55,11 +55,11 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
         failed.described(won),
         last.map(|sent| step(sent, format!("{leader} sends {peer} its last message"))),
         open.map(|(event, sent)| {
-            step(event, format!("{leader} calls {} on {}, and has no reply yet", sent.method, sent.to))
+            step(event, format!("{leader} calls {} on {} and has no reply yet", sent.method, sent.to))
         }),
     ];
     Some(Story {
-        headline: format!("{leader} leads, and {peer} does not hear from it"),
+        headline: format!("{leader} is the leader, but {peer} does not hear from it"),
         facts: vec![
             fact(won, Field::Role, format!("{leader} leads term {term}")),
             fact(failed.end, Field::Message, silence.clone()),
@@ -133,14 +133,14 @@ fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
         let causes = all.iter().filter_map(|(event, _)| failed.trace.origin(event)?.arrived());
         let answers = match causes.filter(|cause| !cause.is_request).count() {
             0 => String::new(),
-            count => format!(", {count} of them when an answer came"),
+            count => format!(", {count} of them triggered by a reply"),
         };
         let (count, messages) = (all.len(), if all.len() == 1 { "message" } else { "messages" });
         let [from, to] = [largest.from, largest.to].map(|node| machine(failed.trace.record, node));
         let says = message(largest);
         Some(step(
             event,
-            format!("{from} sends {count} {messages} to {to}{answers}, {bytes} bytes in all; the largest: {says}"),
+            format!("{from} sends {count} {messages} to {to}{answers}, {bytes} bytes in total; the largest: {says}"),
         ))
     };
     let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();

@@ -44,10 +44,10 @@ pub(super) fn vote_changed(failed: &FailedRun<'_>) -> Option<Story> {
     let (candidate, then) = vote(first)?;
     let (does, relation) = match change.what {
         Vote { candidate: None, term } if term == then => {
-            (format!("withdraws its vote of term {term}"), Relation::Differs)
+            (format!("withdraws its vote in term {term}"), Relation::Differs)
         }
         Vote { candidate: Some(same), term } if same == candidate => {
-            (format!("has that vote in term {term} too"), Relation::Same)
+            (format!("carries that vote into term {term}"), Relation::Same)
         }
         _ => return None,
     };
@@ -69,11 +69,11 @@ pub(super) fn miscounted(failed: &FailedRun<'_>) -> Option<Story> {
     // The vote and the role may come later, in the same critical section.
     let begun = failed.last(server, is!(RaftEvent::Term { term: begun, .. } if begun == term))?;
     let mut steps =
-        vec![Some(step(begun, format!("{server} becomes a candidate in term {term}, and votes for itself")))];
+        vec![Some(step(begun, format!("{server} becomes a candidate in term {term} and votes for itself")))];
     steps.extend(failed.events_of(server).filter(|event| event.number > begun.number).map(|event| {
         let reply = granted(event)?;
         let given = Some(term_of_vote(failed, reply)).filter(|given| *given <= term)?;
-        let of = if given == term { String::new() } else { format!(" of term {given}") };
+        let of = if given == term { String::new() } else { format!(" from term {given}") };
         let with = if given == reply.term { String::new() } else { format!(", in a reply with term {}", reply.term) };
         Some(step(event, format!("{}'s vote{of} arrives{with}", reply.from)))
     }));
@@ -85,11 +85,11 @@ pub(super) fn miscounted(failed: &FailedRun<'_>) -> Option<Story> {
     let last = match failed.last(server, |event| event.won_term() == Some(term)).filter(|_| !is_unused) {
         Some(won) => step(won, format!("{server} becomes the leader with {given} of {all} votes{of_which}")),
         None if is_unused => {
-            failed.last_step(format!("{server} has {given} of {all} votes, and does not become the leader"))
+            failed.last_step(format!("{server} has {given} of {all} votes but does not become the leader"))
         }
         None => failed.last_step(format!("{server} acts as the leader with {given} of {all} votes{of_which}")),
     };
-    let though = if is_unused { "it does not lead, though " } else { "" };
+    let though = if is_unused { "it is not the leader, though " } else { "" };
     let texts = [format!("{server} has {given} of {all} votes"), format!("{though}a majority is {}", majority_of(all))];
     Some(Story { facts: failed.facts(Field::Role, texts), ..failed.story_until(steps, last) })
 }
@@ -199,7 +199,7 @@ mod tests {
             described(&story("Candidates.2", &[(0, &[])], &[0])),
             (
                 vec![
-                    "S0 becomes a candidate in term 2, and votes for itself",
+                    "S0 becomes a candidate in term 2 and votes for itself",
                     "S0 becomes the leader with 1 of 3 votes"
                 ],
                 vec!["S0 has 1 of 3 votes", "a majority is 2"]

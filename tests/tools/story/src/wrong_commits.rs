@@ -24,22 +24,22 @@ pub(super) fn committed_too_early(failed: &FailedRun<'_>) -> Option<Story> {
         );
     }
     let has = failed.state_after(leader, won).is_some_and(|then| then.log.at(index) == Some(entry));
-    let with = if has { format!(", and has entry {index} in its log") } else { String::new() };
+    let with = if has { format!(" with entry {index} in its log") } else { String::new() };
     steps.push(Some(step(won, format!("{leader} becomes the leader of term {term}{with}"))));
     steps.push(failed.trace.origin(commit).and_then(|arrival| {
         let peer = arrival.arrived().filter(|reply| !reply.is_request && !reply.is_refusal())?.from;
         let has_matched = |server| state.progress.iter().any(|other| other.server == server && other.matched >= index);
         let has_it = |server| server == leader || server == peer || has_matched(server);
         let is_enough = by_majority(&failed.cluster.configuration(leader), has_it);
-        let enough = if is_enough { ", so that a majority has it" } else { "" };
+        let enough = if is_enough { ", so a majority now has it" } else { "" };
         Some(step(arrival, format!("{peer} confirms entry {index}{enough}")))
     }));
-    let last = step(commit, format!("{leader} commits entry {index}, though it is of term {}", entry.term));
+    let last = step(commit, format!("{leader} commits entry {index}, though it is from term {}", entry.term));
     Some(Story {
-        headline: format!("{leader} leads term {term} and commits an entry of term {}", entry.term),
+        headline: format!("{leader} leads term {term} and commits an entry from term {}", entry.term),
         facts: vec![
             fact(won, Field::Role, format!("{leader} leads term {term}")),
-            entry_fact(commit, leader, index, format!("entry {index} is of term {}", entry.term)),
+            entry_fact(commit, leader, index, format!("entry {index} is from term {}", entry.term)),
         ],
         ..failed.story_until(steps, last)
     })

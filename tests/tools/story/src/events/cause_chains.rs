@@ -33,7 +33,7 @@ pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Resul
     ];
     let Some((_, kinds)) = FIELDS.iter().find(|(name, _)| *name == field) else {
         let names: Vec<&str> = FIELDS.iter().map(|(name, _)| *name).collect();
-        return Err(format!("no field is called `{field}`; there are {}", names.join(", ")));
+        return Err(format!("unknown field `{field}`; the fields are {}", names.join(", ")));
     };
     let mut lines = Vec::new();
     for event in &record.events {

@@ -33,15 +33,15 @@ pub fn words(record: &Record, event: &Event) -> String {
             format!("{} -> {} in term {term}", role_name(before), role_name(role))
         }
         RaftEvent::Vote { candidate: Some(candidate), term } => format!("votes for {candidate} in term {term}"),
-        RaftEvent::Vote { term, .. } => format!("withdraws its vote of term {term}"),
+        RaftEvent::Vote { term, .. } => format!("withdraws its vote in term {term}"),
         RaftEvent::Truncate(gone) => {
-            format!("{} {} gone", span(&gone), if gone.end == gone.start + 1 { "is" } else { "are" })
+            format!("{} {} removed", span(&gone), if gone.end == gone.start + 1 { "is" } else { "are" })
         }
         RaftEvent::Append { from, entries } => {
             let terms: Vec<Term> = entries.iter().map(|entry| entry.term).collect();
-            format!("{} appended, of {}", span(&(from..from + terms.len() as Index)), of_terms(&terms))
+            format!("{} appended ({})", span(&(from..from + terms.len() as Index)), of_terms(&terms))
         }
-        RaftEvent::Snapshot(base) => format!("its snapshot goes up to {}, of term {}", base.index, base.term),
+        RaftEvent::Snapshot(base) => format!("its snapshot ends at entry {} of term {}", base.index, base.term),
         RaftEvent::Commit { index, before } => format!("commit index {before} -> {index}"),
         RaftEvent::Applied { index, before } => format!("applied {before} -> {index}"),
         RaftEvent::Saved { index, .. } => format!("its log is on disk up to {index}"),
@@ -50,14 +50,14 @@ pub fn words(record: &Record, event: &Event) -> String {
             all.into_iter().map(one).collect::<Vec<_>>().join(", ")
         }
         RaftEvent::Apply { index, command, .. } => format!("applies `{command}` at index {index}"),
-        RaftEvent::Members { index, text, .. } => format!("has to count by {text} of index {index}"),
+        RaftEvent::Members { index, text, .. } => format!("must use configuration {text} from index {index}"),
         RaftEvent::Installed { index } => format!("installs a snapshot up to index {index}"),
         RaftEvent::Call { server, command, .. } => {
-            format!("a client offers `{command}` to {}", machine(record, server))
+            format!("a client submits `{command}` to {}", machine(record, server))
         }
         RaftEvent::Invoke { what, .. } => what.to_owned(),
         RaftEvent::Write { file, before, after } => format!("writes {file}: {before} -> {after} bytes"),
-        RaftEvent::Sync { files } if files.is_empty() => "its disk is synced, and nothing was written".to_owned(),
+        RaftEvent::Sync { files } if files.is_empty() => "its disk is synced with no pending writes".to_owned(),
         RaftEvent::Sync { files } => format!("its disk is synced: {}", files.join(", ")),
         RaftEvent::Link { from, to, .. } => {
             let how = if event.kind == "link" { " changes".to_owned() } else { format!(": {}", event.kind) };
@@ -68,8 +68,8 @@ pub fn words(record: &Record, event: &Event) -> String {
         RaftEvent::Crash => "crashes".to_owned(),
         RaftEvent::Restart | RaftEvent::Pause | RaftEvent::Resume => format!("{}s", event.kind),
         RaftEvent::Deadline(None) => "its election timer is off".to_owned(),
-        RaftEvent::Deadline(Some(due)) => format!("its election timer will ring at {}", exactly(due)),
-        RaftEvent::Timer { waited } => format!("a timer rings after {} ms", waited.as_millis()),
+        RaftEvent::Deadline(Some(due)) => format!("its election timer expires at {}", exactly(due)),
+        RaftEvent::Timer { waited } => format!("a timer expires after {} ms", waited.as_millis()),
         RaftEvent::ThreadEnd => "ends".to_owned(),
         _ => fields_in_words(event),
     }
@@ -83,13 +83,13 @@ fn fields_in_words(event: &Event) -> String {
     let first_line = text("message").lines().next().unwrap_or_default();
     match event.kind {
         "loss" => format!("{} {} of call {call} is lost: {}", text("method"), text("leg"), text("why")),
-        "clock" => format!("its clock runs at {} % of the true speed", event.number_of("percent").unwrap_or_default()),
-        "duplicate" => format!("{} of call {call} comes twice", text("method")),
+        "clock" => format!("its clock runs at {}% of normal speed", event.number_of("percent").unwrap_or_default()),
+        "duplicate" => format!("{} of call {call} is duplicated", text("method")),
         "return" => match event.number_of("index").zip(event.number_of("term")) {
-            Some((index, term)) => format!("taken: index {index}, term {term}"),
-            None => "not taken".to_owned(),
+            Some((index, term)) => format!("accepted: index {index}, term {term}"),
+            None => "not accepted".to_owned(),
         },
-        "order" => format!("one order explains {} calls of clients, and no order more", numbers(event, "calls").len()),
+        "order" => format!("the longest valid ordering covers {} client calls", numbers(event, "calls").len()),
         "group" if text("name").is_empty() => "the test adds its servers".to_owned(),
         "group" => format!("the test adds group {}", text("name")),
         "check" => text("what").to_owned(),
@@ -97,10 +97,10 @@ fn fields_in_words(event: &Event) -> String {
         "result" => format!("is answered: {}", text("outcome")),
         "note" => format!("{}: {}", text("topic"), text("text")),
         "thread" => format!("begins `{}`", text("name")),
-        "preempt" => format!("others run first, at {}", text("place")),
+        "preempt" => format!("is preempted at {}", text("place")),
         "stall" => format!("stalls after the critical section at {}", text("place")),
-        "stall_end" => "goes on after its stall".to_owned(),
-        "lock_wait" => format!("waits for the lock at {}, which `{}` has", text("place"), text("holder")),
+        "stall_end" => "resumes after stalling".to_owned(),
+        "lock_wait" => format!("waits for the lock at {}, held by `{}`", text("place"), text("holder")),
         "fail" => first_line.to_owned(),
         "violation" => format!("{}: {first_line}", event.text_of("rule").unwrap_or("violation")),
         "warning" => format!("warning {}: {first_line}", text("code")),
@@ -125,7 +125,7 @@ pub(crate) fn message(message: &Message<'_>) -> String {
         Body::SnapshotRequest { last } => {
             format!("{method}: term {term}, up to entry {} of term {}", last.index, last.term)
         }
-        Body::SnapshotReply => format!("answer to {method}: term {term}"),
+        Body::SnapshotReply => format!("reply to {method}: term {term}"),
         Body::Other(says) => {
             let leg = if message.is_request { "request" } else { "reply" };
             says.map_or_else(|| format!("{method} {leg}"), |says| format!("{method} {leg}: {says}"))

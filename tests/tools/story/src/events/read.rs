@@ -49,12 +49,12 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     let mut lines = from.lines();
     let first = lines.next().transpose().map_err(|error| format!("line 1: {error}"))?.unwrap_or_default();
     let header: serde_json::Map<String, Json> = serde_json::from_str(first.trim_start_matches('\u{feff}'))
-        .map_err(|error| format!("line 1: this is no record that --ndjson has written: {error}"))?;
-    let version = header.get("version").and_then(Json::as_u64).ok_or("line 1: it has no `version`")?;
+        .map_err(|error| format!("line 1: not an event file written by --ndjson: {error}"))?;
+    let version = header.get("version").and_then(Json::as_u64).ok_or("line 1: missing field `version`")?;
     if version > VERSION.into() {
         return Err(format!(
-            "it is of version {version} of the format, and this program reads up to {VERSION}: use the release that \
-             wrote it, or a later one"
+            "the file uses format version {version}, but this program supports only versions up to {VERSION}; use \
+             the release that wrote it, or a later one"
         ));
     }
     let mut record = Record {
@@ -65,7 +65,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     };
     let servers = header.get("servers").and_then(Json::as_u64).unwrap_or_default();
     if servers > record.nodes.len() as u64 {
-        return Err(format!("line 1: it has {servers} servers, and {} nodes", record.nodes.len()));
+        return Err(format!("line 1: the header lists {servers} servers but only {} nodes", record.nodes.len()));
     }
     let mut ends_at = None;
     for (line, number) in lines.zip(2..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())) {
@@ -81,7 +81,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     }
     let last = record.events.last().map_or(0, |event| event.number);
     if let Some(all) = header.get("events").and_then(Json::as_u64).filter(|all| *all > last) {
-        ends_at.get_or_insert(format!("event {}: the file ends there, and the run had {all} events", last + 1));
+        ends_at.get_or_insert(format!("event {}: the file ends there, but the run had {all} events", last + 1));
     }
     complete(&mut record, servers as usize);
     Ok(Recorded { header, record, ends_at })
@@ -95,14 +95,14 @@ fn thread(thread: &Json) -> ThreadName {
 
 fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> {
     let Line { number, at_us, node, thread, kind, causes, fields } =
-        serde_json::from_str(line).map_err(|error| format!("this is no event: {error}"))?;
+        serde_json::from_str(line).map_err(|error| format!("invalid event: {error}"))?;
     if number <= last {
         return Err(format!("event {number} comes after event {last}"));
     }
     if let Some(cause) = causes.iter().find(|cause| **cause >= number) {
-        return Err(format!("event {number} names event {cause} as a cause"));
+        return Err(format!("event {number} lists event {cause} as a cause, but a cause must come earlier"));
     }
-    let at = from_micros(at_us).ok_or_else(|| format!("at_us is {at_us}, which is no moment of a run"))?;
+    let at = from_micros(at_us).ok_or_else(|| format!("at_us is {at_us}, which is not a valid time"))?;
     if at < last_at {
         return Err(format!("event {number} has an earlier time than event {last}"));
     }
@@ -129,7 +129,7 @@ fn whole(event: Event) -> Result<Event, String> {
         "order" => matches!(event.field("calls"), Some(Value::Numbers(_))),
         _ => true,
     };
-    if is_whole { Ok(event) } else { Err(format!("this `{}` event lacks a field", event.kind)) }
+    if is_whole { Ok(event) } else { Err(format!("this `{}` event is missing a field", event.kind)) }
 }
 
 /// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.
@@ -237,8 +237,8 @@ mod tests {
         let ends_at = |text: &str| read_ndjson(text.as_bytes()).expect("it has a header").ends_at.unwrap_or_default();
         assert_eq!(ends_at(&text.replace('\n', "\r\n\r\n")), "");
         let cut: String = text.split_inclusive('\n').take(2).collect();
-        assert_eq!(ends_at(&cut), "event 2: the file ends there, and the run had 2 events");
-        assert_eq!(ends_at(&text.replace("\"note\"", "\"append\"")), "line 3: this `append` event lacks a field");
+        assert_eq!(ends_at(&cut), "event 2: the file ends there, but the run had 2 events");
+        assert_eq!(ends_at(&text.replace("\"note\"", "\"append\"")), "line 3: this `append` event is missing a field");
     }
 
     #[test]
@@ -247,19 +247,19 @@ mod tests {
         bytes.truncate(bytes.len() - 9);
         let read = read_ndjson(&bytes[..]).expect("it has a header");
         assert_eq!(read.record.events, record.events[..1]);
-        assert!(read.ends_at.is_some_and(|why| why.starts_with("line 3: this is no event: EOF while parsing")));
+        assert!(read.ends_at.is_some_and(|why| why.starts_with("line 3: invalid event: EOF while parsing")));
         let twice = [&written(1).1[..], b"{\"number\":1,\"at_us\":1,\"node\":null,\"kind\":\"note\"}"].concat();
         let ends_at = read_ndjson(&twice[..]).expect("it has a header").ends_at;
         assert_eq!(ends_at.as_deref(), Some("line 4: event 1 comes after event 2"));
         let own_cause =
             [&written(1).1[..], b"{\"number\":7,\"at_us\":1,\"node\":null,\"kind\":\"a\",\"causes\":[7]}"].concat();
         let ends_at = read_ndjson(&own_cause[..]).expect("it has a header").ends_at;
-        assert_eq!(ends_at.as_deref(), Some("line 4: event 7 names event 7 as a cause"));
+        assert_eq!(ends_at.as_deref(), Some("line 4: event 7 lists event 7 as a cause, but a cause must come earlier"));
         for (text, expected) in [
-            ("", "line 1: this is no record"),
-            ("{\"version\":99}\n", "it is of version 99 of the format, and this program reads up to"),
-            ("{}", "line 1: it has no `version`"),
-            ("{\"version\":1,\"servers\":9000000000}", "line 1: it has 9000000000 servers, and 0 nodes"),
+            ("", "line 1: not an event file"),
+            ("{\"version\":99}\n", "the file uses format version 99, but this program supports only versions up to"),
+            ("{}", "line 1: missing field `version`"),
+            ("{\"version\":1,\"servers\":9000000000}", "line 1: the header lists 9000000000 servers but only 0 nodes"),
         ] {
             let error = read_ndjson(text.as_bytes()).expect_err(text);
             assert!(error.starts_with(expected), "{error}");

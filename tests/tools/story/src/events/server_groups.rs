@@ -52,7 +52,7 @@ pub fn find_server(record: &Record, servers: usize, name: &str) -> Result<usize,
         };
         match &topology.groups[..] {
             [] => "this run has no servers".to_owned(),
-            groups => format!("this run has the servers {}", Vec::from_iter(groups.iter().map(range)).join(", ")),
+            groups => format!("the servers in this run are {}", Vec::from_iter(groups.iter().map(range)).join(", ")),
         }
     })
 }

@@ -89,8 +89,8 @@ fn an_answer_to_a_call_whose_entry_was_replaced_is_found_3a() {
     let story = run.story(Code::NotLinearizable);
     let steps = [
         "client 7 calls Get; S0 appends it as entry 1 of term 1",
-        "S0 gets another entry 1, of term 2, in its place",
-        "S0 has applied up to 1, and answers Ok, although its entry was replaced",
+        "S0 replaces it with entry 1 of term 2",
+        "S0 has applied up to 1 and answers Ok, although its entry was replaced",
     ];
     assert_eq!((texts(&story), story.mistake.as_deref()), (steps.to_vec(), Some("Replaced")));
 }
@@ -109,8 +109,8 @@ fn a_call_that_is_never_answered_is_followed_to_its_end_3a() {
     let steps = [
         "client 7 calls Get; S0 appends it as entry 2 of term 1",
         "S1 appends it as entry 2 of term 1",
-        "S0 stops leading",
-        "S1 crashes before it has answered",
+        "S0 loses leadership",
+        "S1 crashes before replying",
         "S0 has not answered",
     ];
     let story = run.story(Code::NoProgress);
@@ -126,7 +126,7 @@ fn a_call_that_waits_at_a_deposed_leader_has_a_hint_3a() {
         if is_deposed {
             run.written.add(0, "role", 0, &[("before", "leader".into())]);
         }
-        assert_eq!(run.story(Code::NoProgress).hint.is_some_and(|hint| hint.contains("stopped leading")), is_deposed);
+        assert_eq!(run.story(Code::NoProgress).hint.is_some_and(|hint| hint.contains("lost leadership")), is_deposed);
     }
 }
 
@@ -140,16 +140,16 @@ fn only_a_read_without_an_entry_has_the_hint_about_reads_3a() {
         run.story(Code::NotLinearizable)
     };
     let local = story(None);
-    assert_eq!(local.headline, "S1 answers a read without entry 1, whose client had its answer already");
+    assert_eq!(local.headline, "S1 answers a read without entry 1, which was already acknowledged");
     let steps = [
         "client 7 calls Append; S0 appends it as entry 1 of term 1",
-        "S0 has applied up to 1, and answers Ok",
+        "S0 has applied up to 1 and answers Ok",
         "S1 becomes the leader of term 4",
         "client 7 calls Get",
-        "S1 has applied up to 0, and answers Ok, and has appended nothing for it",
+        "S1 has applied up to 0 and answers Ok without appending an entry",
     ];
     assert_eq!(texts(&local), steps);
-    assert!(local.hint.is_some_and(|hint| hint.contains("asks a majority whether it still leads")));
+    assert!(local.hint.is_some_and(|hint| hint.contains("confirm its leadership with a majority")));
     assert_eq!(story(Some(2)).hint, None);
 }
 
@@ -177,11 +177,11 @@ fn a_late_copy_between_two_entries_of_a_call_is_shown_3a() {
     let story = doubled(true, |written| _ = written.boots(1, 1, 3), |_| ()).story(Code::ExecutedTwice);
     let steps = [
         "client 7 calls Append; S0 appends it as entry 2 of term 1",
-        "S0 appends a late copy of an earlier call of client 7 as entry 3",
+        "S0 appends a late duplicate of client 7's earlier call as entry 3",
         "S0 appends it as entry 4 of term 1",
     ];
     assert_eq!(texts(&story)[..3], steps);
-    assert!(story.hint.is_some_and(|hint| hint.starts_with("a late copy") && !hint.contains("snapshot")));
+    assert!(story.hint.is_some_and(|hint| hint.starts_with("a delayed duplicate") && !hint.contains("snapshot")));
 }
 
 #[test]
@@ -234,14 +234,14 @@ fn a_value_of_a_refused_call_is_traced_to_the_state_of_its_server_3b() {
     let story =
         Story::of_finding(&run.written.record(), 2, Some(&Finding::new(Code::NotLinearizable).evidence(evidence)));
     let steps = [
-        "S1 restores its running service from a snapshot of S0, which ends with entry 2",
+        "S1 restores its running service from S0's snapshot, which ends with entry 2",
         "client 7 calls Put; it becomes entry 3",
         "S0 answers Ok to that call, and the clerk returns an error",
         "S1 answers client 7's Get with that call's value",
         "S0 answers client 7's Get without that call's value",
     ];
     assert_eq!(texts(&story), steps);
-    assert!(story.hint.is_some_and(|hint| hint.contains("entry 3 did, which S1 applied")));
+    assert!(story.hint.is_some_and(|hint| hint.contains("effect of entry 3, which S1 applied")));
 }
 
 #[test]
@@ -255,7 +255,7 @@ fn a_lost_write_is_traced_to_the_server_that_has_applied_it_3b() {
     let restores =
         Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("restores")).map(|text| &text[..2]));
     assert_eq!(restores, ["S0", "S1"]);
-    assert!(story.hint.is_some_and(|hint| hint.contains("entry 3 did, which S0 applied")));
+    assert!(story.hint.is_some_and(|hint| hint.contains("effect of entry 3, which S0 applied")));
 }
 
 /// In a run with several groups, S0 answers a step that is entry 5, restarts from a snapshot, and gives a wrong answer.
@@ -280,7 +280,7 @@ fn a_narrated_story_has_the_snapshot_and_the_restart_of_its_server_4a() {
         "It freezes, which is entry 5 of its log",
         "g1/S0 saves a snapshot that ends with entry 5",
         "g1/S0 crashes",
-        "g1/S0 restarts, and restores its service from its snapshot, which ends with entry 5",
+        "g1/S0 restarts and restores its service from its snapshot, which ends with entry 5",
         "It serves",
     ];
     assert_eq!(texts(&story(5)), steps);

@@ -52,13 +52,13 @@ fn any_story_of_a_shrunk_run_has_its_crashes_snapshots_and_lost_replies() {
         end(written, 2, 0, &finding(Code::HarnessFault, 2).subject("it fails"))
     };
     let own = [
-        "S2 crashes before it has synced what it wrote to `log`",
-        "S2 starts again from its disk, with term 3, no vote and a log that ends with entry 1 of term 1",
+        "S2 crashes before syncing its writes to `log`",
+        "S2 restarts from disk with term 3, no vote and a log that ends with entry 1 of term 1",
     ];
     let others = [
         "S0 takes a snapshot up to entry 9",
-        "S1 installs the snapshot of S0 up to entry 9",
-        "The reply of S1 to the Put of S0 is lost, 2 times",
+        "S1 installs S0's snapshot up to entry 9",
+        "S1's Put reply to S0 is lost, 2 times",
         "S0 and S1 crash",
     ];
     assert_eq!(lead_up(&story(shrunk())), [&others[..], &own].concat());
@@ -90,7 +90,7 @@ fn a_value_from_the_disk_is_traced_to_the_restart() {
     let because = events::why(&Written(written.0.clone()).record(), 3, 1, "log").unwrap().pop().unwrap();
     assert!(because.contains("because") && because.ends_with("restarts"), "{because}");
     let story = end_at_once(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
-    assert!(texts(&story).contains(&"S1 starts again, and has entry 1 of term 2 from its disk"), "{story:?}");
+    assert!(texts(&story).contains(&"S1 restarts and loads entry 1 of term 2 from disk"), "{story:?}");
     assert!(texts(&story).iter().all(|text| !text.contains("S0 sends") && !text.contains("adds")), "{story:?}");
     assert!(story.hint.is_some_and(|hint| hint.contains("first view after a restart")));
 }
@@ -115,14 +115,14 @@ fn a_vote_that_does_not_fit_its_term_has_the_syncs_before_the_crash() {
         [
             "S1 votes for itself in term 1",
             "S1 syncs `term`",
-            "S2 asks S1 for its vote in term 2, and says that it has an empty log",
+            "S2 asks S1 for its vote in term 2, reporting an empty log",
             "S1 votes for S2 in term 2",
             "S1 syncs `vote`",
-            "S1 crashes before it has synced what it wrote to `term`",
-            "S1 starts again from its disk, with term 1, a vote for S2 and an empty log",
+            "S1 crashes before syncing its writes to `term`",
+            "S1 restarts from disk with term 1, a vote for S2 and an empty log",
         ]
     );
-    assert!(story.hint.is_some_and(|hint| hint.contains("never shown term 1 together with a vote for S2")));
+    assert!(story.hint.is_some_and(|hint| hint.contains("never published term 1 together with a vote for S2")));
 }
 
 #[test]
@@ -141,11 +141,11 @@ fn a_log_that_the_server_never_had_has_the_save_that_should_have_cut_it() {
         texts(&end_at_once(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
         [
             "S1 adds entry 2 of term 1 to its log",
-            "S0 sends S1 entry 1; S1 removes entries 1 to 2, and has a log that ends with entry 1 of term 2",
+            "S0 sends S1 entry 1; S1 removes entries 1 to 2, leaving a log that ends with entry 1 of term 2",
             "S1 writes the file `log`: 0 -> 9 bytes",
             "S1 syncs `log`",
             "S1 crashes",
-            "S1 starts again from its disk, with term 2, no vote and a log that ends with entry 2 of term 1",
+            "S1 restarts from disk with term 2, no vote and a log that ends with entry 2 of term 1",
         ]
     );
 }
@@ -178,8 +178,8 @@ fn an_unfinished_test_names_the_call_that_it_waits_for() {
     written.add(2, "return", 0, &numbers([("call", returned)]));
     written.add(2, "call", 0, &numbers([("server", 1)]));
     let story = end(written, 2, 0, &Finding::new(Code::TimeLimit));
-    assert_eq!(lead_up(&story), ["`start` on S1 is called, and has not returned at the end"]);
-    assert!(story.beside[0].starts_with("the test waits for a call: at 0.006s"), "{story:?}");
+    assert_eq!(lead_up(&story), ["`start` on S1 is called and never returns"]);
+    assert!(story.beside[0].starts_with("the test is waiting for a call: at 0.006s"), "{story:?}");
 }
 
 #[test]
@@ -252,10 +252,10 @@ fn a_wrong_snapshot_is_followed_through_its_leaders_to_the_save_that_a_crash_has
     }
     let story = end(written, 2, 0, &finding(Code::SnapshotDiffers, 2).index(9).subject("is another"));
     let steps = texts(&story);
-    assert_eq!(steps[..2], ["S0 syncs `snapshot`", "S0 crashes before it has synced what it wrote to `state`"]);
+    assert_eq!(steps[..2], ["S0 syncs `snapshot`", "S0 crashes before syncing its writes to `state`"]);
     let sent = ["S0 sends S1 a snapshot up to entry 9", "S1 sends S2 a snapshot up to entry 9"];
     assert!(sent.iter().all(|step| steps.contains(step)), "{steps:?}");
-    assert!(story.hint.is_some_and(|hint| hint.starts_with("S0 has read this snapshot from its disk, after a crash")));
+    assert!(story.hint.is_some_and(|hint| hint.starts_with("S0 read this snapshot from its disk after a crash")));
 }
 
 #[test]
@@ -272,5 +272,5 @@ fn a_stall_is_told_with_its_line_and_with_the_changes_of_its_own_server() {
     let step = |words: &str| story.steps.iter().find(|step| step.text.ends_with(words)).cloned();
     let place = step("stalls after this critical section").and_then(|step| step.place);
     assert!(place.is_some_and(|place| place.ends_with("lib.rs:7")), "{story:?}");
-    assert!(step("goes on; meanwhile S1 has entered term 2 and become follower").is_some(), "{story:?}");
+    assert!(step("resumes; meanwhile S1 has entered term 2 and become follower").is_some(), "{story:?}");
 }

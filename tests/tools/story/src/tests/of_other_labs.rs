@@ -19,7 +19,7 @@ fn a_machine_that_is_no_server_restarts_under_its_own_name() {
     written.add(2, "restart", 0, &[]);
     let mut record = written.record();
     record.nodes[2] = "W0".to_owned();
-    assert_eq!(repairs(&record, 2)[0].1, "W0 starts again");
+    assert_eq!(repairs(&record, 2)[0].1, "W0 restarts");
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn two_runs_differ_at_their_first_narrated_difference() {
         written.record()
     });
     let effect = first_effect(&failed, &passed).unwrap();
-    assert_eq!(effect, "the runs first differ at 0.001s: only with it, W0 empties a file");
+    assert_eq!(effect, "the runs first differ at 0.001s: W0 empties a file (failing run only)");
 }
 
 #[test]

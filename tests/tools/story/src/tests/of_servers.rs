@@ -55,7 +55,7 @@ fn a_leader_that_stays_has_the_other_leader() {
     let mut written = cluster();
     becomes(&mut written, 1, "leader", 3);
     written.add(0, "term", 0, &numbers([("term", 3)]));
-    let steps = [WON, "S1 becomes the leader of term 3", "S0 takes term 3 on, and stays a leader"];
+    let steps = [WON, "S1 becomes the leader of term 3", "S0 adopts term 3 but remains leader"];
     check(written, &finding(Code::TwoLeaders, 0), &steps, &["S1 leads term 3", "S0 leads term 3"]);
 }
 
@@ -175,7 +175,7 @@ fn a_refusal_that_nothing_follows_has_its_request() {
     heartbeat(&mut written, "send", (2, 2));
     answer(&mut written, 2, false);
     written.add(2, "timer", 0, &[]);
-    let steps = [WON, "S0 sends S1 a heartbeat, after entry 2 of term 2", "S1 refuses a request of S0, in term 2"];
+    let steps = [WON, "S0 sends S1 a heartbeat, after entry 2 of term 2", "S1 rejects a request from S0 in term 2"];
     check(
         written,
         &finding(Code::RetryLate, 0).peer(S1),
@@ -202,7 +202,7 @@ fn a_leader_that_steps_down_has_the_reply_that_made_it() {
     written.add(0, "role", no, &[("role", "follower".into())]);
     let facts = ["S0, which leads term 2, becomes a follower", "no message with a higher term has reached it"];
     let found = finding(Code::NeedlessStepDown, 0).term(2).subject("a follower");
-    check(written, &found, &[WON, "S1 refuses a request of S0, in term 2"], &facts);
+    check(written, &found, &[WON, "S1 rejects a request from S0 in term 2"], &facts);
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
     written.add(0, "term", arrival, &numbers([("term", 4)]));
     written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &numbers([("term", 0), ("delivery", arrival)]));
     let found = finding(Code::ReplyTermStale, 0).peer(S1).subject("a RequestVote").actual(0).expected(4);
-    let steps = ["S1 asks S0 for its vote in term 4, and says that it has an empty log", "S0 is in term 4 now"];
+    let steps = ["S1 asks S0 for its vote in term 4, reporting an empty log", "S0 enters term 4"];
     check(written, &found, &steps, &["S0 replies to a RequestVote of S1 with term 0", "its term is 4"]);
 }
 
@@ -235,7 +235,7 @@ fn a_higher_term_that_is_ignored_has_its_reply_and_the_request() {
     answer(&mut written, 5, false);
     answer(&mut written, 2, true);
     let story = end(written, 2, 0, &finding(Code::HigherTermIgnored, 0).peer(S1).expected(5).by_omission());
-    assert_eq!(lead_up(&story), [WON, "S0 sends S1 a heartbeat", "S1 replies to the AppendEntries of S0 with term 5"]);
+    assert_eq!(lead_up(&story), [WON, "S0 sends S1 a heartbeat", "S1 replies to S0's AppendEntries with term 5"]);
 }
 
 fn progress(written: &mut Written, cause: u64, next: u64, matched: u64) {
@@ -263,8 +263,8 @@ fn a_match_index_that_goes_back_has_the_replies() {
         progress(&mut written, reply, 9, call);
     }
     let steps = [
-        "S0's match index for S1: 0 -> 2, by its yes to the request sent at 0.012, which went up to entry 2",
-        "S0's match index for S1: 2 -> 1, by its yes to the request sent at 0.011, which went up to entry 1",
+        "S0's match index for S1: 0 -> 2, after the request sent at 0.012 (up to entry 2) is accepted",
+        "S0's match index for S1: 2 -> 1, after the request sent at 0.011 (up to entry 1) is accepted",
     ];
     check(written, &finding(Code::MatchIndexFalls, 0).peer(S1), &steps, &[]);
 }
@@ -286,10 +286,10 @@ fn a_panic_has_the_impossible_index_and_its_changes() {
     let no = answer(&mut written, 2, false);
     progress(&mut written, no, 0, 0);
     let story = end(written, 0, 0, &Finding::quoting(Code::Panic, "overflow"));
-    assert_eq!(story.beside[..1], ["S0's next index for S1 is 0, and the first entry is 1"]);
+    assert_eq!(story.beside[..1], ["S0's next index for S1 is 0, but log indexes start at 1"]);
     assert_eq!(
         texts(&story),
-        ["S0's next index for S1: 1 -> 0, by its no to the request sent at 0.011 with prev 0", "Overflow"]
+        ["S0's next index for S1: 1 -> 0, after the request sent at 0.011 with prev 0 is rejected", "Overflow"]
     );
 }
 
@@ -304,9 +304,12 @@ fn a_panic_has_the_snapshot_and_the_log_behind_it() {
         }
         end(written, 0, 0, &Finding::quoting(Code::Panic, "out of range")).beside
     };
-    assert_eq!(beside(&[1, 1], false), ["S0 has entries 1 to 9 in its snapshot, and entries 10 to 11 in its log"]);
-    assert_eq!(beside(&[], false), ["S0 has entries 1 to 9 in its snapshot, and no entry in its log"]);
-    assert_eq!(beside(&[], true), ["S0 has shown nothing since it restarted, and had entries 1 to 9 in its snapshot"]);
+    assert_eq!(beside(&[1, 1], false), ["S0 has entries 1 to 9 in its snapshot and entries 10 to 11 in its log"]);
+    assert_eq!(beside(&[], false), ["S0 has entries 1 to 9 in its snapshot and no entries in its log"]);
+    assert_eq!(
+        beside(&[], true),
+        ["S0 has published no view since it restarted; its snapshot contained entries 1 to 9"]
+    );
 }
 
 #[test]
@@ -317,7 +320,7 @@ fn a_snapshot_that_is_not_delivered_has_the_restart_and_the_first_command() {
     written.boots(1, 1, 9);
     written.add(1, "apply", 0, &[("index", 10_u64.into()), ("command", "x".into())]);
     let story = end(written, 1, 0, &finding(Code::SnapshotNotDelivered, 1).index(9).by_omission());
-    let last = ["S1 starts from its disk, with a snapshot up to entry 9", "S1's service executes entry 10: x"];
+    let last = ["S1 restarts from disk with a snapshot up to entry 9", "S1's service executes entry 10: x"];
     assert_eq!(lead_up(&story)[2..], last);
 }
 
@@ -336,8 +339,8 @@ fn a_log_that_is_too_long_has_no_count_of_messages_and_says_if_no_snapshot_was_m
         end(written, 9, 0, &Finding::new(code).figure("bytes"))
     };
     let long = story(Code::LimitExceeded, false);
-    assert_eq!(lead_up(&long), ["S0 has entries 1 to 2 in its log, and applies up to entry 2"]);
-    assert!(long.hint.is_some_and(|hint| hint.contains("has made no snapshot")));
+    assert_eq!(lead_up(&long), ["S0 has entries 1 to 2 in its log and applies up to entry 2"]);
+    assert!(long.hint.is_some_and(|hint| hint.contains("without taking a snapshot")));
     assert_eq!(story(Code::LimitExceeded, true).hint, None);
     assert!(texts(&story(Code::MessageStorm, false))[0].starts_with("S0 sends 600 messages to S1"));
 }

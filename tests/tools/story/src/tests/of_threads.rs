@@ -31,9 +31,9 @@ fn three_locks_in_a_circle_have_names_and_moments() {
     assert_eq!(
         texts(&story),
         [
-            "`a` of S0 holds lock A, and takes lock B",
-            "`b` of S0 holds lock B, and takes lock C",
-            "`c` of S0 holds lock C, and takes lock A",
+            "`a` of S0 holds lock A and takes lock B",
+            "`b` of S0 holds lock B and takes lock C",
+            "`c` of S0 holds lock C and takes lock A",
         ]
     );
     assert_eq!(story.steps.iter().map(|step| step.at.as_millis()).collect::<Vec<_>>(), [10, 20, 30]);
@@ -50,7 +50,7 @@ fn threads_that_do_wait_for_each_other_have_their_circle() {
     });
     assert_eq!(
         facts(&story),
-        ["`a` of S0 holds lock A, and waits for lock B", "`b` of S0 holds lock B, and waits for lock A"]
+        ["`a` of S0 holds lock A and waits for lock B", "`b` of S0 holds lock B and waits for lock A"]
     );
     let [held, wanted] = &story.lock_orders[0].locks;
     assert!(held.place.starts_with(file!()) && held.place != wanted.place, "{story:?}");
@@ -63,7 +63,7 @@ fn a_lock_that_is_held_across_a_wait_has_both_lines() {
         let _held = locks[0].lock();
         thread::sleep(Duration::from_secs(1));
     });
-    assert_eq!(texts(&story)[0], "A wait of `a` of S0 times out after 10 ms");
+    assert_eq!(texts(&story)[0], "Thread `a` of S0 times out after 10 ms");
     assert_eq!(facts(&story)[0], format!("`a` of S0 holds the lock that it took at {}:{}", file!(), line + 2));
     assert_eq!(facts(&story)[1], format!("it is about to wait, at {}:{}", file!(), line + 3));
 }
@@ -71,7 +71,7 @@ fn a_lock_that_is_held_across_a_wait_has_both_lines() {
 #[test]
 fn a_thread_that_is_never_notified_has_the_start_of_its_wait() {
     let story = story(&["a"], |_, locks| Condvar::new().wait(&mut locks[0].lock()));
-    assert_eq!(texts(&story)[1], "`a` of S0 begins to wait on a Condvar, and still waits at the end");
+    assert_eq!(texts(&story)[1], "`a` of S0 starts waiting on a Condvar and never resumes");
     assert_eq!(story.since_us.map(|since| since / 1000), Some(10));
 }
 
@@ -91,5 +91,5 @@ fn a_stuck_thread_is_shown_with_the_other_waiting_threads_of_its_server() {
     let mut stuck = finding(Code::ThreadStuck, 0);
     stuck.thread = Some("applier".to_owned());
     let text = texts(&Story::of_finding(&outcome.record, 1, Some(&stuck))).concat();
-    assert!(text.contains("`applier` of S0 begins to wait") && text.contains("`service` of S0 begins"), "{text}");
+    assert!(text.contains("`applier` of S0 starts waiting") && text.contains("`service` of S0 begins"), "{text}");
 }

@@ -32,7 +32,7 @@ fn an_early_election_has_the_request_that_did_not_restart_the_timer() {
             asked(&mut written, method, true);
             campaigns(&mut written, 0, 4);
             let story = end(written, 0, 0, &finding(Code::ElectionTooEarly, 0).term(4));
-            let stays = if shows_timer { "; its election timer stays as it is" } else { "" };
+            let stays = if shows_timer { "; its election timer is not reset" } else { "" };
             let arrives = format!("S0 receives an {method} from S1, the leader of term 3{stays}");
             assert_eq!(lead_up(&story).last(), Some(&&*arrives));
             assert_eq!(story.hint.is_some_and(|hint| hint.contains(method)), shows_timer);
@@ -51,11 +51,9 @@ fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
         end(written, 2, 0, &finding(Code::NoNewElection, 0).by_omission())
     };
     let restarted = story(false, true);
-    let refused = "S1 asks S0 for its vote in term 3, which it refuses";
-    assert_eq!(lead_up(&restarted)[1], format!("{refused}; its election timer will ring at 0.450 s"));
-    assert!(
-        restarted.hint.is_some_and(|hint| hint.starts_with("S0 restarts its election timer when it refuses a vote"))
-    );
+    let refused = "S1 asks S0 for its vote in term 3, which is denied";
+    assert_eq!(lead_up(&restarted)[1], format!("{refused}; its election timer expires at 0.450 s"));
+    assert!(restarted.hint.is_some_and(|hint| hint.starts_with("S0 resets its election timer when it denies a vote")));
     assert_eq!(story(true, true).hint, None);
     let unseen = story(false, false);
     assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
@@ -78,9 +76,9 @@ fn a_timer_is_in_the_table_only_if_its_last_setting_is_recorded() {
         let rows = Story::of_finding(record, 4, Some(&Finding::new(Code::NoLeader))).servers;
         assert!(rows[1..].iter().zip(cells).all(|(row, cell)| row.contains(cell)), "{rows:#?}");
     };
-    check(&record, ["OFF since 0.005", "OFF since 0.007", "rings 0.009", "was due 0.001"]);
+    check(&record, ["OFF since 0.005", "OFF since 0.007", "expires 0.009", "was due 0.001"]);
     record.dropped = 1;
-    check(&record, ["not recorded", "OFF since 0.007", "rings 0.009", "not recorded"]);
+    check(&record, ["not recorded", "OFF since 0.007", "expires 0.009", "not recorded"]);
 }
 
 #[test]
@@ -99,7 +97,7 @@ fn a_late_election_has_the_request_of_an_outdated_leader() {
             sets(&mut written, arrival, 450);
         }
         let story = end(written, 2, 0, &finding(Code::NoElection, 0).by_omission());
-        assert!(lead_up(&story).last().is_some_and(|text| text.contains("of term 2, and refuses it")), "{story:?}");
+        assert!(lead_up(&story).last().is_some_and(|text| text.contains("of term 2, and rejects it")), "{story:?}");
         assert_eq!(story.hint.is_some_and(|hint| hint.contains("a leader of an earlier term")), shows_timer);
     }
 }

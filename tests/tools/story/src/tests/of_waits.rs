@@ -31,7 +31,7 @@ fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
     assert_eq!(texts(&story)[0], "S0 is cut off from a majority");
     assert_eq!(lead_up(&story)[1..], rounds);
     assert_eq!(story.headline, "No agreement after 10 s; the test gives up");
-    assert_eq!(texts(&story)[4], "The test gives up, having waited for 0.0 s");
+    assert_eq!(texts(&story)[4], "The test gives up after waiting 0.0 s");
     assert_eq!(facts(&story), ["S1 asks for votes every 3 ms", "S2 asks for votes every 3 ms"]);
     assert_eq!(story.faults.last().map(String::as_str), Some("0.007 S0 | S1 S2"));
 }
@@ -57,7 +57,7 @@ fn a_majority_is_that_of_the_configuration() {
         let shaded = labelled(&record, 5).events.iter().rev().find_map(|event| event.field("isolated").cloned());
         let chapters = Story::of_finding(&record, 5, None);
         let story = Story::of_finding(&record, 5, Some(&waited(Code::NoLeader, since)));
-        (shaded, texts(&story)[0].to_owned(), texts(&chapters).contains(&"S0 and S1 split the votes of term 1"))
+        (shaded, texts(&story)[0].to_owned(), texts(&chapters).contains(&"S0 and S1 split the vote in term 1"))
     };
     assert_eq!(run(None), (Some(vec![2].into()), "S2 is cut off from a majority".to_owned(), true));
     assert_eq!(
