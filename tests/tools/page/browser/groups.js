@@ -40,9 +40,9 @@ const aStepOpensTheGroupThatHidesIt = async (page) => {
   await click(page, "#steps button", "controller: S0 crashes");
   assert.deepEqual(await openParties(page), [], "a closed group shows a crash");
   assert.match((await texts(page, "#states .closed"))[0], /S0 down/);
-  await click(page, "#steps button", "controller: A partition");
+  await click(page, "#steps button", "controller: Partition");
   assert.deepEqual(await openParties(page), ["controller"]);
-  await click(page, "#steps button", "shard: A partition");
+  await click(page, "#steps button", "shard: Partition");
   assert.match(await text(page, "#about"), /partition: .*S2 \| .*S3/);
   assert.deepEqual(await openParties(page), ["shard"]);
   await press(page, "g");

@@ -186,7 +186,7 @@ const itStopsAtEachLine = async (page) => {
   await seek(page, "play&speed=16");
   await page.keyboard.press("Home");
   // After the end, it plays from the start again.
-  for (const line of [...lines, "The run ends. Every promise held", lines[0]]) {
+  for (const line of [...lines, "The run ends. All checks passed", lines[0]]) {
     await page.keyboard.press("k");
     assert.equal((await film(page)).at(-1)?.line, line);
   }

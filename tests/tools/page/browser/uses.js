@@ -17,10 +17,10 @@ const twoOrdersOfLocksAreDrawn = async (page) => {
 };
 
 const theNeighbourIsMarked = async (page) => {
-  assert.match(await text(page, "#neighbour"), /^It passes without this: S1 crashes; the runs first differ at/);
+  assert.match(await text(page, "#neighbour"), /^The run passes without: S1 crashes; the runs first differ at/);
   await page.locator("#neighbour").click();
   assert.equal(await count(page, "#picture path.parting"), 1);
-  assert.equal(await text(page, "#picture text.parting"), "it passes without this: S1 crashes");
+  assert.equal(await text(page, "#picture text.parting"), "the run passes without: S1 crashes");
   assert.match(await text(page, "#again"), /^cargo lab replay planted.run/);
 };
 
@@ -113,7 +113,7 @@ const bothThemesAreLegible = async (page) => {
 const aWarningIsMarked = async (page) => {
   await drawn(page);
   await page.locator("#picture text.warning", { hasText: "thrift" }).hover();
-  assert.match(await text(page, "#about"), /7 biscuits, where a frugal program needs at most 2/);
+  assert.match(await text(page, "#about"), /7 biscuits; an efficient solution needs at most 2/);
 };
 
 // `what_if_lines.rs` has played these lines, and has found that each hits its message.
@@ -149,7 +149,7 @@ const aPauseIsDrawn = async (page) => {
   await page.locator("#steps button", { hasText: "is paused" }).click();
   assert.equal(await count(page, "#picture rect.paused"), 1);
   assert.match(await text(page, "#states"), /paused/);
-  assert.match(await text(page, "#picture"), /is paused.*goes on/s);
+  assert.match(await text(page, "#picture"), /is paused.*resumes/s);
 };
 
 const thePossibleCauseComesFirst = async (page) => {

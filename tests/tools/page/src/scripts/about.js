@@ -3,10 +3,10 @@
 const nameOf = ({ header }, node) => header.nodes?.[node] ?? (node < header.servers ? `S${node}` : `node ${node}`);
 
 // What a message says, where there is room for it.
-const sayingOf = (sent) => sent.label ?? (sent.leg === "request" ? sent.method : "an answer");
+const sayingOf = (sent) => sent.label ?? (sent.leg === "request" ? sent.method : "a reply");
 
 const whyLost = {
-  cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable", late: "its caller waits no longer",
+  cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable", late: "the caller stopped waiting",
 };
 
 // A message that takes this many microseconds has waited: an unreliable network alone takes less.
@@ -31,7 +31,7 @@ const aboutMessage = (run, message) => {
   const arrives = (event, at) => `${at > 0 ? "a copy " : ""}arrives after ${((event.at - sent.at) / 1000).toFixed(1)} ms${event.overtaken ? ", overtaken by a later message" : ""}`;
   const fates = [...arrived.map(arrives), ...losses.map(({ why }) => `lost: ${whyLost[why] ?? why}`)];
   const what = [`${sent.method} ${sent.leg}`, ...contents.filter(Boolean)].join(", ");
-  return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still on its way when the run ended"}`;
+  return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still in flight when the run ended"}`;
 };
 
 const aboutMark = (run, { event, changes, labels }) => {

@@ -280,7 +280,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (parting) {
       const y = axis.heightOf(parting);
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`it passes without this: ${parting.text}`], Math.floor((width - GUTTER) / 8)));
+      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`the run passes without: ${parting.text}`], Math.floor((width - GUTTER) / 8)));
     }
     drawPins(add, columnX, widthOf, chosen);
   };

@@ -1,7 +1,7 @@
 // What is drawn of a run with named groups. `marks.js` finds the changes of each server, and here they get their
 // columns. A closed group keeps only its leaders, its crashes and its messages to and from other parties.
 
-const FAULT_WORDS = { crash: "crashes", restart: "is up again", pause: "is paused", resume: "goes on" };
+const FAULT_WORDS = { crash: "crashes", restart: "restarts", pause: "is paused", resume: "resumes" };
 
 // The words for a server's mark in the column of its closed group. Undefined if the mark is hidden there.
 const closedWords = (run, { column: node, event, changes, labels }) => {

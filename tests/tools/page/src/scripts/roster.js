@@ -23,7 +23,7 @@ const rosterOf = (target, run, colour) => {
   /** @type {(server: NodeInFrame, first: number, frame: Frame) => Element} */
   const logOf = ({ node, state: { life, isDown, last, tail } }, first, { isWhole, facts }) => {
     if (!life && !(isDown && last > 0)) return html("div", "slots values", isDown ? "" : "has published no state");
-    if (!isWhole) return html("div", "slots values", "the page lacks this part of the log");
+    if (!isWhole) return html("div", "slots values", "this part of the log is omitted");
     if (last < first) return html("div", "slots values", last === 0 ? "empty log" : `last entry ${last}`);
     const log = html("div", isDown ? "slots former" : "slots");
     for (const index of indexesFrom(first).filter((other) => other <= last)) {

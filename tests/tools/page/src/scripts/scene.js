@@ -88,7 +88,7 @@ const sceneOf = (run, colour, withHeartbeats) => {
       drawCaption(position, line);
       setText(elementOf("clock"), `${momentOf(run, at)} s`);
       setText(elementOf("latest"), latestAt(place));
-      const what = frame.isWhole ? "of idle time" : "that the page leaves out";
+      const what = frame.isWhole ? "of idle time" : "omitted from this page";
       setText(elementOf("skipping"), skipped >= SLOW ? `\u00bb skipping ${momentOf(run, skipped, 2)} s ${what}` : "");
     },
   };

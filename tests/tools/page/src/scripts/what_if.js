@@ -12,16 +12,16 @@ const momentOfMessage = (run, { from, to, method, leg, nth }) => {
 // What the dialog says about a message: a text, and the lines to copy if there are any.
 const offerOf = (run, message, fate) => {
   const { before, after, whole } = run.header.what_if ?? {};
-  if (run.header.groups?.every((group) => !group.is_raft)) return { help: "Scenario files work only for runs of Raft." };
-  if (whole) return { help: "This run is shrunk, so its seed alone gives other messages. Choose a message on the page of the whole run:", lines: whole };
-  if (before === undefined) return { help: "This record does not number its messages. Make the run again with `cargo lab replay`." };
+  if (run.header.groups?.every((group) => !group.is_raft)) return { help: "Scenario files work only for Raft runs." };
+  if (whole) return { help: "This run was shrunk, so its seed alone produces different messages. Open the original run and choose a message there:", lines: whole };
+  if (before === undefined) return { help: "This recording has no message numbers. Record the run again with `cargo lab replay`." };
   if (!message) return { help: "First choose a message: click on its arrow, or press the right arrow key." };
-  if (message.arrived.length === 0 && message.losses.length > 0) return { help: "This message is lost already. Choose a message that arrives." };
+  if (message.arrived.length === 0 && message.losses.length > 0) return { help: "This message is already lost. Choose a message that arrives." };
   const moment = momentOfMessage(run, message.sent);
-  if (!moment) return { help: "A scenario file cannot name this message. Choose another message." };
+  if (!moment) return { help: "A scenario file cannot refer to this message. Choose another message." };
   const flag = / --(strict|harm)\S*$/.exec(run.header.rerun)?.[0] ?? "";
   return {
-    help: `Save these lines as what-if.scenario, and run \`cargo lab replay what-if.scenario${flag} --open\`. While your code stays the same, that run equals this run up to the message.`,
+    help: `Save these lines as what-if.scenario and run \`cargo lab replay what-if.scenario${flag} --open\`. If your code is unchanged, the new run is identical to this one up to the selected message.`,
     lines: `${before}when ${moment}: ${fate}\n${after}`,
     hasFate: true,
   };
