@@ -76,11 +76,11 @@ impl<C: Display, R: Display> Clients<C, R> {
             Verdict::Impossible(index) => {
                 let bad = &history[index];
                 let message =
-                    format!("{bad} at {}, and no order of the calls so far gives that reply", at(bad.moment()));
+                    format!("{bad} at {}, but no ordering of the calls so far explains that reply", at(bad.moment()));
                 wrong.into().finding(message).evidence(moments_up_to(&history, bad))
             }
             Verdict::Undecided(index) => CodeDefinition::from(Code::HarnessFault).finding(format!(
-                "the history cannot be judged, since too many calls are open when {}; let the test use fewer clients",
+                "cannot check the history, because too many calls were pending when {}; use fewer clients in the test",
                 history[index]
             )),
         };

@@ -36,7 +36,7 @@ pub fn says(rule: &str) -> &'static str {
 
 /// Returns the [`Rule::common_mistakes`] of the rule with this id, as one line of a report.
 pub fn often(rule: &str) -> Option<String> {
-    Some(format!("common mistakes: {}", Rule::from_id(rule)?.common_mistakes()?))
+    Some(format!("common bugs: {}", Rule::from_id(rule)?.common_mistakes()?))
 }
 
 /// A description from which a crate above the testbed starts a kind of group.

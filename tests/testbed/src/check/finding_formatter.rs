@@ -122,11 +122,11 @@ mod tests {
         let finding = full(Code::VoteTakenBack).detail("; more");
         assert_eq!(
             finding.message(),
-            "S1 voted for S2 in term 3 at 1.000s, and has no vote in that term any more at 2.500s; more"
+            "S1 voted for S2 in term 3 at 1.000s, but it cleared that vote in the same term at 2.500s; more"
         );
-        assert_eq!(finding.headline(), "S1 voted for S2 in term 3, and has no vote in that term any more");
-        assert_eq!(finding.facts().unwrap(), ["S1 voted for S2 in term 3", "has no vote in that term any more"]);
-        assert_eq!(full(Code::NoElection).headline(), "S1 is a follower in term 3 and has not become a candidate");
+        assert_eq!(finding.headline(), "S1 voted for S2 in term 3, but it cleared that vote in the same term");
+        assert_eq!(finding.facts().unwrap(), ["S1 voted for S2 in term 3", "it cleared that vote in the same term"]);
+        assert_eq!(full(Code::NoElection).headline(), "S1, a follower in term 3, did not start an election");
     }
 
     #[test]

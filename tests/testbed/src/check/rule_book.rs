@@ -1,7 +1,7 @@
 //! Finds the rules of all labs on their pages, and the codes that labs have registered.
 //!
 //! A page of rules has a section `## Id` for each rule. Its first paragraph states the rule in one sentence, and a
-//! paragraph that begins with `Common mistakes: ` lists what usually breaks it.
+//! paragraph that begins with `Common bugs: ` or `Common mistakes: ` lists what usually breaks it.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -47,17 +47,19 @@ impl RuleBook {
         let lab = self.lab;
         for (id, _) in sections_of(self.page) {
             if rules.iter().filter(|other| **other == id).count() > 1 {
-                return Err(format!("lab {lab} has a rule `{id}`, and so has another page of rules; rename it"));
+                return Err(format!(
+                    "lab {lab} defines the rule `{id}`, which is already defined elsewhere; rename the rule"
+                ));
             }
         }
         for code in self.codes {
             if codes.iter().filter(|other| other.name() == code.name()).count() > 1 {
-                return Err(format!("lab {lab} has a code `{code}`, and that name is taken; rename the code"));
+                return Err(format!("lab {lab} defines the code `{code}`, but that name is taken; rename the code"));
             }
             if let Some(rule) = code.rule().filter(|rule| !rules.contains(&rule.as_str())) {
                 return Err(format!(
-                    "the code `{code}` of lab {lab} names the rule `{rule}`; add a section `## {rule}` to the lab's page of \
-                     rules, or correct the name"
+                    "the code `{code}` in lab {lab} refers to the unknown rule `{rule}`; add a section `## {rule}` \
+                     to the lab's rules page, or correct the name"
                 ));
             }
         }
@@ -97,6 +99,12 @@ fn sections_of(page: &str) -> Vec<(String, String)> {
     // The compiler keeps the line ends of an included file, and an editor on Windows may have changed them.
     let page = format!("\n{}", page.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
     page.split("\n## ").skip(1).map(section).collect()
+}
+
+/// Returns the list in `paragraph`, if the paragraph starts with one of the two labels for common bugs.
+fn listed_bugs(paragraph: &str) -> Option<&str> {
+    let list = paragraph.strip_prefix("Common bugs: ").or_else(|| paragraph.strip_prefix("Common mistakes: "))?;
+    Some(list.trim_end_matches('.'))
 }
 
 /// The id of a rule of any lab, such as `Leaders.4`.
@@ -145,9 +153,7 @@ impl RuleId {
 
     /// Returns the mistakes that commonly break the rule, if its page lists any.
     pub fn common_mistakes(self) -> Option<String> {
-        let listed =
-            |paragraph: String| Some(paragraph.strip_prefix("Common mistakes: ")?.trim_end_matches('.').to_owned());
-        self.paragraphs().find_map(listed)
+        self.paragraphs().find_map(|paragraph| listed_bugs(&paragraph).map(str::to_owned))
     }
 
     fn paragraphs(self) -> impl Iterator<Item = String> {
@@ -188,10 +194,18 @@ mod tests {
     #[test]
     fn every_list_of_common_mistakes_is_found() {
         for rule in RuleId::all() {
-            let has_list = rule.text().to_lowercase().contains("common mistake");
+            let text = rule.text().to_lowercase();
+            let has_list = text.contains("common bug") || text.contains("common mistake");
             assert_eq!(rule.common_mistakes().is_some(), has_list, "{rule}");
         }
-        assert!(Rule::Candidates4.common_mistakes().unwrap().starts_with("each RequestVote that arrives"));
+        assert!(Rule::Candidates4.common_mistakes().unwrap().starts_with("resetting the timer on every RequestVote"));
+    }
+
+    #[test]
+    fn both_labels_introduce_a_list_of_bugs() {
+        assert_eq!(listed_bugs("Common bugs: one; two."), Some("one; two"));
+        assert_eq!(listed_bugs("Common mistakes: one; two."), Some("one; two"));
+        assert_eq!(listed_bugs("Other text."), None);
     }
 
     #[test]
@@ -200,7 +214,7 @@ mod tests {
         let book = RuleBook::new("mine", "## Prompt\n\nIt is prompt.", &[LATE]);
         assert_eq!(book.check(&[LATE], &["Prompt"]), Ok(()));
         assert!(book.check(&[LATE, LATE], &["Prompt"]).unwrap_err().contains("that name is taken"));
-        assert!(book.check(&[LATE], &["Prompt", "Prompt"]).unwrap_err().contains("so has another page"));
+        assert!(book.check(&[LATE], &["Prompt", "Prompt"]).unwrap_err().contains("already defined elsewhere"));
         assert!(book.check(&[LATE], &[]).unwrap_err().contains("add a section `## Prompt`"));
     }
 }

@@ -43,7 +43,7 @@ impl Violation {
     ///
     /// If `rule` is not the id of a rule.
     pub fn new(kind: Kind, rule: &'static str, message: impl Into<String>) -> Self {
-        assert!(RuleId::find(rule).is_some(), "{rule} is no id of a rule or a promise");
+        assert!(RuleId::find(rule).is_some(), "{rule} is not a known rule id");
         Self { rule: Some(rule), ..Self::unnamed(kind, message) }
     }
 

@@ -33,7 +33,7 @@ impl Testbed {
             self.log().is_excused.store(true, Ordering::Relaxed);
             finding_log::end_run_quietly(
                 self.in_scope(finding),
-                "the test ends here: what it expects needs a fault that this run leaves out",
+                "the test stopped early, because its next check depends on a fault that this run omits",
             );
             unreachable!("the run is over")
         }
@@ -100,7 +100,7 @@ impl Testbed {
     /// `message` says what is wrong.
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
-            let rule = RuleId::find(rule).unwrap_or_else(|| panic!("{rule} is no id of a rule"));
+            let rule = RuleId::find(rule).unwrap_or_else(|| panic!("{rule} is not a known rule id"));
             let mut finding = Finding::quoting(Code::ExpectationMissed, message());
             finding.set_rule(Some(rule));
             self.end(finding);

@@ -99,7 +99,7 @@ impl Testbed {
     ///
     /// If the test has other servers.
     pub fn only_group(&self, servers: usize, constructor: impl Fn(&Host) -> Service + Send + Sync + 'static) -> Group {
-        assert_eq!(self.next_group(), 0, "the test has other servers");
+        assert_eq!(self.next_group(), 0, "cannot call `only_group` in a test that already has servers");
         let program = |_: &GroupLayout| Arc::new(Constructor(Box::new(constructor)));
         let (group, _) = self.add_group(None, servers, false, Duration::ZERO, program);
         group.start_all();
@@ -133,8 +133,8 @@ impl Testbed {
         if let Some(name) = name {
             let is_word =
                 !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_".contains(letter));
-            assert!(is_word, "`{name}` is no name for a group: use letters, digits, `-` and `_`");
-            assert!(self.state.topology.lock().find(name).is_none(), "there is a group `{name}` already");
+            assert!(is_word, "`{name}` is not a valid group name: use letters, digits, `-` and `_`");
+            assert!(self.state.topology.lock().find(name).is_none(), "a group named `{name}` already exists");
             assert!(servers > 0, "group `{name}` has no servers");
         }
         let mut layout = GroupLayout { name: name.map(str::to_owned), is_raft, ..GroupLayout::unnamed(servers) };

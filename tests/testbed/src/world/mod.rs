@@ -114,7 +114,7 @@ impl Testbed {
                 }
             });
         }
-        let seed = labsim::seed().expect("a testbed is set up in a world");
+        let seed = labsim::seed().expect("a testbed must be created inside a simulation");
         let state = TestbedState {
             seed,
             network,

@@ -111,7 +111,7 @@ impl Testbed {
         let limit = *self.state.time_limit.lock();
         self.wait_for(client, || {
             if labsim::elapsed() + 2 * CHECK_INTERVAL >= limit {
-                let message = format!("the run ends at {} s, and client {name} is not done", limit.as_secs());
+                let message = format!("client {name} had not finished when the run ended at {} s", limit.as_secs());
                 self.end(Finding::quoting(Code::TestFails, message).waited_since(since));
             }
         })
@@ -143,7 +143,7 @@ impl Testbed {
             Ok(result) => Some(result),
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => {
-                let message = format!("{} has ended and returned nothing", client.node.name());
+                let message = format!("{} exited without returning a result", client.node.name());
                 self.end(Finding::quoting(Code::HarnessFault, message))
             }
         }

@@ -109,10 +109,11 @@ pub fn check_calling_thread(observed: &ObservedMessage<'_>) {
 fn report_foreign_thread(node: Node) {
     let caller = node.name();
     let owner = Node::current().map_or("the test".into(), Node::name);
-    let finding = Finding::new(Code::CallFromOtherNode).subject(format!("{caller} is made by a thread of {owner}"));
+    let finding =
+        Finding::new(Code::CallFromOtherNode).subject(format!("{caller} was made by a thread that belongs to {owner}"));
     let finding = finding.detail(format!(
-        ", where that thread was spawned: it would outlive a crash of {caller}. Spawn the thread in a constructor or a \
-         method of {caller}, and share no thread between nodes"
+        ", so the thread would survive a crash of {caller}. Spawn it in a constructor or method of {caller}, and \
+         do not share threads between nodes"
     ));
     finding_log::end_run(finding.on_node(Some(node.id())).located());
 }

@@ -29,7 +29,7 @@ impl Student for Idle {
         Box::new(|| Arc::new(Self))
     }
     fn clerk(&self, _: Vec<ClientEnd>) -> Box<dyn Clerk> {
-        panic!("no server would answer a clerk")
+        panic!("cannot create a clerk, because these servers run no service")
     }
     fn subscribe(&self, _: Listener) {}
     fn read(&self, _: &dyn Message) -> Option<Contents> {

@@ -24,7 +24,7 @@ pub static STUDENTS: [&'static dyn Student];
 
 /// Returns the student's implementation that is under test.
 pub fn student() -> &'static dyn Student {
-    *STUDENTS.first().expect("the crate `tests` contains the programs under test, and calls this one")
+    *STUDENTS.first().expect("no implementation is registered; run the tests through the `tests` crate")
 }
 
 /// The entry points of a student's Raft and key-value service, as the tests call them.

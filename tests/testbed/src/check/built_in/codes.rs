@@ -123,88 +123,103 @@ impl std::fmt::Display for Code {
 }
 
 // Texts that several codes have.
-const OTHER_COMMIT: &str = "{node} commits index {index} with an entry of term {actual}[ at {at}]|; |{peer} committed one of term {expected} there[ at {since}]";
-const NEW_ENTRY: &str = "{node} has a new entry {index} of term {actual}[ at {at}], in term {term}";
-const GOES_BACK: &str = "{node}'s {figure} goes back from {expected} to {actual}[ at {at}]";
-const LAST_ENTRY: &str = "{node} asks {peer} for its vote in term {term}[ at {at}], and says that its last entry is {index} of term {actual}|; |it is {subject}";
-const FEW_VOTES: &str =
-    "{node} leads term {term}[ at {at}]|, and |was given {actual} of {subject} votes in it, its own included";
-const MATCH_INDEX: &str = "{node} leads term {term}, and its match index for {peer} is {actual}[ at {at}]";
-const FEW_COPIES: &str = "{node} leads term {term} and commits index {index}[ at {at}]|; |it takes {expected} servers";
+const OTHER_COMMIT: &str = "{node} committed entry {index} of term {actual}[ at {at}]|, but |{peer} committed \
+     entry {index} of term {expected}[ at {since}]";
+const NEW_ENTRY: &str = "{node} appended entry {index} of term {actual}[ at {at}] while in term {term}";
+const GOES_BACK: &str = "{node}'s {figure} decreased from {expected} to {actual}[ at {at}]";
+const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] gave its last entry as {index} \
+     of term {actual}|, but |it was actually {subject}";
+const FEW_VOTES: &str = "{node} became the leader of term {term}[ at {at}]|, but |it had only {actual} of \
+     {subject} votes, including its own";
+const MATCH_INDEX: &str = "{node}, the leader of term {term}, had match index {actual} for {peer}[ at {at}]";
+const FEW_COPIES: &str =
+    "leader {node} committed index {index} in term {term}[ at {at}]|, but |that requires {expected} servers";
 
 codes! {
     StaleAppendAccepted = "stale-append-accepted", Some(Rule::AppendEntries1), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} of term {actual}|, and |its own term is {expected}";
+        "{node} accepted {peer}'s AppendEntries from term {actual}[ at {at}]|, but |its own term was {expected}";
     GapAccepted = "gap-accepted", Some(Rule::AppendEntries2), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} whose prev is entry {index} of term {expected}|, and |{subject}";
+        "{node} accepted {peer}'s AppendEntries[ at {at}] with prev entry {index} of term {expected}|, but |{subject}";
     CommitAfterGap = "commit-after-gap", Some(Rule::AppendEntries2), Safety, Safety,
         OTHER_COMMIT;
     AppendRefused = "append-refused", Some(Rule::AppendEntries2), Warning, Liveness,
-        "{node} refuses an AppendEntries of {peer}[ at {at}], the 3rd in a row[ since {since}]|; |the entry before the new ones is {subject}, and its log has that";
+        "{node} rejected 3 AppendEntries in a row from {peer}[ between {since} and {at}]|, although |it had the \
+         prev entry, {subject}";
     ConflictKept = "conflict-kept", Some(Rule::AppendEntries3), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} that brings entry {index} of term {expected}|, and |it keeps one of term {actual} there";
+        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |it kept a conflicting entry \
+         from term {actual}";
     CommitOfConflict = "commit-of-conflict", Some(Rule::AppendEntries3), Safety, Safety,
         OTHER_COMMIT;
     EntriesRemoved = "entries-removed", Some(Rule::AppendEntries3), Safety, Safety,
-        "{node} removes {subject} from its log[ at {at}]";
+        "{node} removed {subject} from its log[ at {at}]";
     EntriesNotAppended = "entries-not-appended", Some(Rule::AppendEntries4), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} that brings entry {index} of term {expected}|, and |its log ends at {actual}";
+        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |its log still ended at \
+         index {actual}";
     EntryNotSent = "entry-not-sent", Some(Rule::AppendEntries4), Safety, Safety,
         NEW_ENTRY;
     CommitPastLog = "commit-past-log", Some(Rule::AppendEntries5), Safety, Safety,
-        "{node} commits index {index}[ at {at}]|, and |its log ends at {expected}";
+        "{node} committed index {index}[ at {at}]|, but |its log ended at index {expected}";
     CommitOfOtherEntry = "commit-of-other-entry", Some(Rule::AppendEntries5), Safety, Safety,
         OTHER_COMMIT;
     FollowerCommitsFirst = "follower-commits-first", Some(Rule::AppendEntries5), Safety, Safety,
-        "{node} commits index {index}[ at {at}] as a follower|, and |no leader has committed it";
+        "{node} committed index {index}[ at {at}] as a follower|, but |no leader had committed it";
     StaleVoteGranted = "stale-vote-granted", Some(Rule::RequestVote1), Safety, Safety,
-        "{node} votes for {peer} in term {actual}[ at {at}]|, and |its own term is {expected}";
+        "{node} voted for {peer} in term {actual}[ at {at}]|, but |its own term was {expected}";
     VoteForShorterLog = "vote-for-shorter-log", Some(Rule::RequestVote2), Safety, Safety,
-        "{node} votes for {peer} in term {term}[ at {at}], whose last entry is {index} of term {actual}|; |its own is {subject}, which is more up to date";
+        "{node} voted in term {term}[ at {at}] for {peer}, whose last entry was {index} of term {actual}|, but \
+         |its own log was more up to date ({subject})";
     VoteRefused = "vote-refused", Some(Rule::RequestVote2), Warning, Liveness,
-        "{node} refuses {peer} its vote in term {term}[ at {at}, and refused one at {since} already]|; |it has voted for nobody in this term";
+        "{node} refused to vote for {peer} in term {term}[ at {at} (after another refusal at {since})]|, although \
+         |it had not voted in that term";
     StaleSnapshotInstalled = "stale-snapshot-installed", Some(Rule::InstallSnapshot1), Warning, Safety,
-        "{node} installs the snapshot up to entry {index}[ at {at}], which a leader of term {actual} has sent|; |its own term is {expected}";
+        "{node} installed a snapshot up to entry {index}[ at {at}] from the leader of term {actual}|, but |its own \
+         term was {expected}";
     OldSnapshotInstalled = "old-snapshot-installed", Some(Rule::InstallSnapshot5), Safety, Safety,
         GOES_BACK;
     SuffixDropped = "suffix-dropped", Some(Rule::InstallSnapshot6), Safety, Safety,
-        "{node} removes {subject} from its log[ at {at}]";
+        "{node} removed {subject} from its log[ at {at}]";
     SuffixKept = "suffix-kept", Some(Rule::InstallSnapshot7), Safety, Safety,
-        "{node} keeps its entries {subject}[ at {at}]|: |its snapshot ends with entry {index} of term {expected}, and they followed one of term {actual}";
+        "{node} kept entries {subject}[ at {at}]|, but |they followed entry {index} of term {actual}, and its \
+         snapshot ends in term {expected}";
     AppliedPastCommit = "applied-past-commit", Some(Rule::AllServers1), Safety, Safety,
-        "{node} has applied {actual} and committed {expected}[ at {at}]";
+        "{node} applied index {actual}[ at {at}], but its commit index was only {expected}";
     AppliedWithOtherTerm = "applied-with-other-term", Some(Rule::AllServers1), Safety, Safety,
-        "{node}'s service receives[ at {at}] the command at index {index} as one of term {actual}|; |in its log it is of term {expected}";
+        "{node} delivered index {index} to its service with term {actual}[ at {at}]|, but |that log entry is from \
+         term {expected}";
     PanicBelowSnapshot = "panic-below-snapshot", Some(Rule::AllServers1), Failure, Panic,
-        "{node} panicked: {subject}, with {figure} {actual} and a snapshot of entries 1 to {expected}";
+        "{node} panicked: {subject}; its {figure} was {actual}, but its snapshot covered entries 1 to {expected}";
     AppendAcceptedInLowerTerm = "append-accepted-in-lower-term", Some(Rule::AllServers2), Safety, Safety,
-        "{node} accepts[ at {at}] {subject} of {peer} of term {expected}|, and |stays in term {actual}";
+        "{node} accepted {subject} from {peer} for term {expected}[ at {at}]|, but |it stayed in term {actual}";
     ReplyTermStale = "reply-term-stale", Some(Rule::AllServers2), Warning, Safety,
-        "{node} replies to {subject} of {peer}[ at {at}] with term {actual}|, and |its term is {expected}";
+        "{node} replied to {subject} from {peer}[ at {at}] with term {actual}|, but |its term was {expected}";
     HigherTermIgnored = "higher-term-ignored", Some(Rule::AllServers2), Warning, Safety,
-        "{node} {subject} term {actual} still[ at {at}]|; |{peer} has answered it with term {expected}[ at {since}]";
+        "{node} was still {subject} term {actual}[ at {at}]|, although |{peer} had replied with term {expected}[ \
+         at {since}]";
     HigherTermNotAdopted = "higher-term-not-adopted", Some(Rule::AllServers2), Warning, Safety,
-        "{node} sends a message in term {actual}[ at {at}]|, and |received one in term {expected}[ at {since}]";
+        "{node} sent a message in term {actual}[ at {at}]|, although |it had seen term {expected}[ at {since}]";
     RoleKeptInNewTerm = "role-kept-in-new-term", Some(Rule::AllServers2), Warning, Safety,
-        "{node} {subject} term {term}[ since {since}]|, and |has not voted for itself in it: it has learned of that term, and has to follow";
+        "{node} was {subject} term {term}[ at {since}]|, but |it only adopted that term and should have become a \
+         follower";
     TermsDisagree = "terms-disagree", Some(Rule::AllServers2), Failure, Liveness,
-        "servers disagree on the term: {node} is in {actual}, {peer} in {expected}";
+        "the servers disagree on the term: {node} is in term {actual}, but {peer} is in term {expected}";
     OldLeaderRemains = "old-leader-remains", Some(Rule::AllServers2), Failure, Safety,
-        "expected no leader without a quorum, but {node} says it leads term {term}";
+        "expected no leader without a quorum, but {node} claimed to lead term {term}";
     ElectionTooEarly = "election-too-early", Some(Rule::Followers2), Warning, Liveness,
-        "{node} becomes a candidate in term {term}[ at {at}], too early: {subject} {actual} ms before";
+        "[at {at}, ]{node} started the election for term {term} too early, {actual} ms after {subject}";
     ElectionTooLate = "election-too-late", Some(Rule::Followers2), Warning, Liveness,
-        "{node} becomes a candidate in term {term}[ at {at}], too late: {subject} {actual} ms before";
+        "[at {at}, ]{node} started the election for term {term} too late, {actual} ms after {subject}";
     NoElection = "no-election", Some(Rule::Followers2), Warning, Liveness,
-        "{node} is a follower in term {term}[; {subject} at {since}, and has had no reason to wait since then; at {at} it]< and> has not become a candidate";
+        "{node}, a follower in term {term}, did not start an election[ by {at}; its timer should have been running \
+         since {subject} at {since}]";
     CandidateWithoutOwnVote = "candidate-without-own-vote", Some(Rule::Candidates1), Safety, Safety,
-        "{node} {subject} term {term}[ since {since}]|, and |has not voted for itself in it";
+        "{node} was {subject} term {term}[ at {since}]|, but |it did not vote for itself in that term";
     VoteRequestOfFollower = "vote-request-of-follower", Some(Rule::Candidates1), Warning, Safety,
-        "{node} asks for votes in term {term}[ at {at}]|, and |was never a candidate in it";
+        "{node} requested votes in term {term}[ at {at}]|, but |it was never a candidate in that term";
     VoteRequestWithoutCandidacy = "vote-request-without-candidacy", Some(Rule::Candidates1), Warning, Safety,
-        "{node} asks {peer} for its vote in term {actual}[ at {at}]|, and |is no candidate in that term: its own term is {expected}";
+        "{node} requested {peer}'s vote for term {actual}[ at {at}]|, but |it was not a candidate in that term \
+         (its own term was {expected})";
     CandidateInOldTerm = "candidate-in-old-term", Some(Rule::Candidates1), Warning, Safety,
-        "{node} shows itself as a candidate[ at {at}]|, and |has not incremented its term, {term}";
+        "{node} became a candidate[ at {at}]|, but |it did not increment its term from {term}";
     LastEntryOverstated = "last-entry-overstated", Some(Rule::Candidates1), Safety, Safety,
         LAST_ENTRY;
     LastEntryUnderstated = "last-entry-understated", Some(Rule::Candidates1), Warning, Safety,
@@ -212,41 +227,48 @@ codes! {
     TooFewVotes = "too-few-votes", Some(Rule::Candidates2), Safety, Safety,
         FEW_VOTES;
     LeaderWithoutQuorum = "leader-without-quorum", Some(Rule::Candidates2), Safety, Safety,
-        "expected no leader without a quorum, but {node} says it leads term {term}";
+        "expected no leader without a quorum, but {node} claimed to lead term {term}";
     MajorityNotUsed = "majority-not-used", Some(Rule::Candidates2), Warning, Liveness,
-        "{node} became a candidate in term {term}[ at {at}]|, and |was given {subject}";
+        "{node} became a candidate in term {term}[ at {at}]|, although |it had won {subject}";
     CandidateIgnoresLeader = "candidate-ignores-leader", Some(Rule::Candidates3), Warning, Safety,
-        "{node} answers {peer}, which leads term {term},[ at {at},] and is still a candidate in that term";
+        "{node} remained a candidate in term {term} after replying to that term's leader, {peer}[, at {at}]";
     NoNewElection = "no-new-election", Some(Rule::Candidates4), Warning, Liveness,
-        "{node} is a candidate in term {term}[; {subject} at {since}, and has had no reason to wait since then; at {at} it]< and> has not started another election";
+        "{node}, a candidate in term {term}, did not start another election[ by {at}; its timer should have been \
+         running since {subject} at {since}]";
     LeaderMessageOfNonLeader = "leader-message-of-non-leader", Some(Rule::Leaders1), Safety, Safety,
-        "{node} sends a message as the leader of term {term}[ at {at}]|, and |was never the leader in it";
+        "{node} sent a message as the leader of term {term}[ at {at}]|, but |it was never the leader of that term";
     FirstHeartbeatLate = "first-heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
-        "{node} leads term {term}[ since {since}]|, and [up to {at} ]|it has sent {peer} nothing";
+        "{node} became the leader of term {term}[ at {since}]|, but [by {at} ]|it had sent nothing to {peer}";
     HeartbeatLate = "heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
-        "{node} leads term {term}|, and [up to {at} ]|it has sent {peer} nothing[ since {since}]< for an election timeout>";
+        "{node} was the leader of term {term}|, but |it sent nothing to {peer}[ from {since} to {at}]< for an \
+         election timeout>";
     EntryNotOfLeader = "entry-not-of-leader", Some(Rule::Leaders2), Safety, Safety,
         NEW_ENTRY;
     EntryDiffersFromOwn = "entry-differs-from-own", Some(Rule::Leaders3), Safety, Safety,
-        "{node}, which leads term {term}, sends {index} of term {actual} to {peer}[ at {at}]|; |the one in its own log is of term {expected}";
+        "{node}, the leader of term {term}, sent entry {index} of term {actual} to {peer}[ at {at}]|, but |its own \
+         entry there was from term {expected}";
     MatchIndexTooHigh = "match-index-too-high", Some(Rule::Leaders3), Safety, Safety,
         MATCH_INDEX;
     UnstoredSnapshotCounted = "unstored-snapshot-counted", Some(Rule::Leaders3), Warning, Safety,
-        "{node}'s match index for {peer} is {actual}[ at {at}]|, and |{peer} has replied to that snapshot without having stored it";
+        "{node}'s match index for {peer} was {actual}[ at {at}]|, but |{peer} had replied without storing that \
+         snapshot";
     CommitByNextIndex = "commit-by-next-index", Some(Rule::Leaders3), Safety, Safety,
         FEW_COPIES;
     LostRequestNotResent = "lost-request-not-resent", Some(Rule::Leaders3), Warning, Limit,
-        "{node} has not sent {peer} entry {index} again[ up to {at}]|: |the AppendEntries that carried it[ at {since}] got no reply";
+        "{node} did not resend entry {index} to {peer}[ by {at}]|, although |the AppendEntries that carried it[ at \
+         {since}] got no reply";
     CommitWithoutMajority = "commit-without-majority", Some(Rule::Leaders4), Safety, Safety,
         FEW_COPIES;
     CommitOfOldTerm = "commit-of-old-term", Some(Rule::Leaders4), Safety, Safety,
-        "{node} leads term {term} and commits index {index}[ at {at}]|; |the last entry that a majority has confirmed to it is {subject}, of term {actual}";
+        "leader {node} committed index {index} in term {term}[ at {at}]|, but |a majority had acknowledged only up \
+         to entry {subject} of term {actual}";
     AppliedWithoutMajority = "applied-without-majority", Some(Rule::Leaders4), Safety, Safety,
-        "{actual} servers have applied index {index}, which no majority can have stored";
+        "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
-        "{node} has synced its disk[ at {at}]: a restart would have an entry of term {actual} at index {index}, and a snapshot up to {subject}|; |the entry there was always another one, of term {expected}";
+        "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
+         of term {actual}|, but |the entry at that index was a different one, from term {expected}";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
-        "{node} could not restart from its disk[ as it is at {at}]";
+        "{node} could not restart from the state on its disk[ at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,
         "{subject}";
     StaleVotesCounted = "stale-votes-counted", Some(Rule::StaleReply), Safety, Safety,
@@ -258,37 +280,40 @@ codes! {
     TwoLeaders = "two-leaders", Some(Rule::ElectionSafety), Safety, Safety,
         "two leaders in term {term}";
     LeaderRemovesEntries = "leader-removes-entries", Some(Rule::LeaderAppendOnly), Safety, Safety,
-        "{node} removes {subject} from its log[ at {at}]";
+        "{node} removed {subject} from its log[ at {at}]";
     EntriesSentDiffer = "entries-sent-differ", Some(Rule::LogMatching), Safety, Safety,
-        "two entries of term {term} at index {index}";
+        "two different entries at index {index} in term {term}";
     CommandStoredDiffers = "command-stored-differs", Some(Rule::LogMatching), Safety, Safety,
-        "{node} accepts[ at {at}] an AppendEntries of {peer} that brings entry {index} of term {expected}|, and |has another command there than the leader of that term";
+        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |it stored a different \
+         command than that term's leader";
     CommandCommittedDiffers = "command-committed-differs", Some(Rule::LogMatching), Safety, Safety,
         OTHER_COMMIT;
     LeaderLacksCommittedEntry = "leader-lacks-committed-entry", Some(Rule::LeaderCompleteness), Safety, Safety,
-        "{node} leads term {term}[ at {at}] and {subject}|; |{peer} committed index {index}, an entry of term {expected}";
+        "{node} led term {term}[ at {at}] with {subject}|, but |{peer} had committed entry {index} (term {expected})";
     ElectableWithoutEntry = "electable-without-entry", Some(Rule::LeaderCompleteness), Safety, Safety,
-        "{node} commits index {index}, an entry of term {expected}[, at {at}]|; |{peer} does not have it";
+        "{node} committed entry {index} of term {expected}[ at {at}]|; |{peer} lacks that entry";
     CommittedCommandLost = "committed-command-lost", Some(Rule::LeaderCompleteness), Safety, Safety,
         "{subject}";
     LeaderCommitsOtherEntry = "leader-commits-other-entry", Some(Rule::StateMachineSafety), Safety, Safety,
         OTHER_COMMIT;
     CommandsAppliedDiffer = "commands-applied-differ", Some(Rule::StateMachineSafety), Safety, Safety,
-        "two commands at index {index}";
+        "two different commands at index {index}";
     NeedlessStepDown = "needless-step-down", Some(Rule::Figure4), Warning, Liveness,
-        "{node}, which leads term {term}, becomes {subject}[ at {at}]|; |no message with a higher term has reached it";
+        "{node}, the leader of term {term}, became {subject}[ at {at}]|, although |it had not seen a higher term";
     SecondVote = "second-vote", Some(Rule::OneVotePerTerm), Safety, Safety,
         "{node} voted for S{expected} and then for {peer} in term {term}[, at {since} and {at}]";
     VoteTakenBack = "vote-taken-back", Some(Rule::OneVotePerTerm), Safety, Safety,
-        "{node} voted for {peer} in term {term}[ at {since}]|, and |has no vote in that term any more[ at {at}]";
+        "{node} voted for {peer} in term {term}[ at {since}]|, but |it cleared that vote in the same term[ at {at}]";
     VoteLeftOver = "vote-left-over", Some(Rule::OneVotePerTerm), Warning, Safety,
-        "{node} is in term {term}[ at {at}]|, and |still has the vote for {peer} that it gave in term {actual}";
+        "{node} was in term {term}[ at {at}]|, but |it still had its vote for {peer} from term {actual}";
     TermFalls = "term-falls", Some(Rule::Monotone), Safety, Safety,
         GOES_BACK;
     AcceptsInPastTerm = "accepts-in-past-term", Some(Rule::Monotone), Safety, Safety,
-        "{node} accepts a request of term {actual}[ at {at}]|, and |sent a message in term {expected}[ at {since}]";
+        "{node} accepted a request from term {actual}[ at {at}]|, although |it had sent a message in term \
+         {expected}[ at {since}]";
     MessageOfPastTerm = "message-of-past-term", Some(Rule::Monotone), Warning, Safety,
-        "{node} sends a message in term {actual}[ at {at}]|, and |sent one in term {expected}[ at {since}]";
+        "{node} sent a message in term {actual}[ at {at}]|, although |it had already sent one in term {expected}[ \
+         at {since}]";
     CommitIndexFalls = "commit-index-falls", Some(Rule::Monotone), Warning, Safety,
         GOES_BACK;
     AppliedIndexFalls = "applied-index-falls", Some(Rule::Monotone), Safety, Safety,
@@ -296,53 +321,63 @@ codes! {
     SnapshotIndexFalls = "snapshot-index-falls", Some(Rule::Monotone), Safety, Safety,
         GOES_BACK;
     MatchIndexFalls = "match-index-falls", Some(Rule::Monotone), Warning, Safety,
-        "{node}'s match index for {peer} goes back from {expected} to {actual} in term {term}[ at {at}]";
+        "{node}'s match index for {peer} decreased from {expected} to {actual} in term {term}[ at {at}]";
     TermNotSaved = "term-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} tells {peer} that its term is {term}[ at {at}]|; |after a crash it would know {subject}";
+        "{node} told {peer} that its term was {term}[ at {at}]|, but |after a crash it would have {subject}";
     VoteNotSaved = "vote-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} tells {peer} its vote of term {term} to S{actual}[ at {at}]|; |after a crash it would know {subject}";
+        "{node} told {peer} that it voted for S{actual} in term {term}[ at {at}]|, but |after a crash it would \
+         have {subject}";
     EntryNotSaved = "entry-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} tells {peer} that it has entry {index} of term {expected}[ at {at}]|; |after a crash it would know {subject}";
+        "{node} told {peer} that it had entry {index} of term {expected}[ at {at}]|, but |after a crash it would \
+         have {subject}";
     SnapshotNotSaved = "snapshot-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} tells {peer} that it has the snapshot up to entry {index} of term {expected}[ at {at}]|; |after a crash it would know {subject}";
+        "{node} told {peer} that it had the snapshot up to entry {index} of term {expected}[ at {at}]|, but |after \
+         a crash it would have {subject}";
     TermForgotten = "term-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} said that its term is {term}[ at {since}]|; |it restarts[ at {at}] and knows {subject}";
+        "{node} announced term {term}[ at {since}]|, but |it restarted[ at {at}] with {subject}";
     VoteForgotten = "vote-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} voted for {peer} in term {term}[, and said so at {since}]|; |it restarts[ at {at}] and knows {subject}";
+        "{node} voted for {peer} in term {term}[ and announced it at {since}]|, but |it restarted[ at {at}] with \
+         {subject}";
     EntryForgotten = "entry-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} said that it has entry {index} of term {expected}[ at {since}]|; |it restarts[ at {at}] and knows {subject}";
+        "{node} acknowledged entry {index} of term {expected}[ at {since}]|, but |it restarted[ at {at}] with \
+         {subject}";
     OwnUnsavedEntryCounted = "own-unsaved-entry-counted", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} commits index {index}[ at {at}]: {actual} of the others have confirmed it, so it counts itself|; |but its own entry {index} is not on its disk";
+        "{node} committed index {index}[ at {at}] by counting itself and {actual} of its followers|, but |entry \
+         {index} was not on its own disk";
     CommitNotDurable = "commit-not-durable", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} commits index {index}, an entry of term {expected}[, at {at}]|; |it is on {actual} of {subject} disks";
+        "{node} committed entry {index} of term {expected}[ at {at}]|, but |it was on only {actual} of {subject} disks";
     ApplyOutOfOrder = "apply-out-of-order", Some(Rule::ApplyOrder), Safety, Safety,
-        "{node} applied index {actual}[ at {at}]|, and |{expected} comes next";
+        "{node} applied index {actual}[ at {at}]|, but |index {expected} was next";
     SnapshotBehindService = "snapshot-behind-service", Some(Rule::ApplyOrder), Safety, Safety,
-        "{node}'s service receives a snapshot up to index {index}|, after |it had applied {expected}[, at {at}]";
+        "{node}'s service received a snapshot up to index {index}[ at {at}]|, but |it had already applied index \
+         {expected}";
     SnapshotNotDelivered = "snapshot-not-delivered", Some(Rule::ApplyOrder), Warning, Safety,
-        "{node} has restarted with a snapshot up to index {index}|, and |has not given that snapshot to its service";
+        "{node} restarted with a snapshot up to index {index}|, but |it did not deliver the snapshot to its service";
     SnapshotDiffers = "snapshot-differs", Some(Rule::SnapshotMatches), Safety, Safety,
-        "the snapshot up to index {index} on {node} {subject}[, at {at}]";
+        "[at {at}, ]{node}'s snapshot up to index {index} {subject}";
     SnapshotSentWithOtherTerm = "snapshot-sent-with-other-term", Some(Rule::SnapshotMatches), Safety, Safety,
-        "{node}, which leads term {term}, sends a snapshot up to {index} of term {actual} to {peer}[ at {at}]|; |the one in its own log is of term {expected}";
+        "{node}, the leader of term {term}, sent {peer} a snapshot up to entry {index} of term {actual}[ at \
+         {at}]|, but |its own entry there was from term {expected}";
     SnapshotHasOtherTerm = "snapshot-has-other-term", Some(Rule::SnapshotMatches), Safety, Safety,
-        "{node}'s snapshot ends with entry {index} of term {actual}[ at {at}]|; |the entry there was of term {expected}, and nobody has sent it that snapshot";
+        "{node}'s snapshot ended with entry {index} of term {actual}[ at {at}]|, but |that entry was from term \
+         {expected}, and no leader sent this snapshot";
     WaitUnderLock = "wait-under-lock", Some(Rule::LockHeld), Warning, Panic,
-        "thread `{thread}` waits while it holds a lock";
+        "thread `{thread}` blocked while holding a lock";
     Deadlock = "deadlock", Some(Rule::Deadlock), Failure, Deadlock,
-        "threads wait for each other for ever";
+        "threads are waiting for each other forever";
     ThreadStuck = "thread-stuck", Some(Rule::Stuck), Failure, Stuck,
-        "thread `{thread}` waits for something that does not come";
+        "thread `{thread}` is blocked forever";
     MissedNotification = "missed-notification", Some(Rule::Stuck), Warning, Stuck,
-        "the condition of thread `{thread}` has come true, and the thread is not notified";
+        "thread `{thread}` was not notified when its condition became true";
     ApplyLate = "apply-late", Some(Rule::Stuck), Warning, Stuck,
-        "{node} has known[ since {since}] that index {expected} is committed|, and [by {at} ]|its service was given nothing after index {actual}";
+        "{node} knew[ at {since}] that index {expected} was committed|, but [by {at} ]|its service had received \
+         nothing after index {actual}";
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
-        "{node} was killed[ at {since}], and its thread `{thread}` still waits";
+        "{node} was killed[ at {since}], but its thread `{thread}` is still waiting";
     BusyLoop = "busy-loop", Some(Rule::BusyLoop), Failure, Stuck,
-        "thread `{thread}` runs in a loop that never waits";
+        "thread `{thread}` is looping without ever blocking";
     OutsideWorld = "outside-world", Some(Rule::OutsideWorld), Failure, Panic,
-        "thread `{thread}` uses something that is outside of the simulation";
+        "thread `{thread}` used something outside the simulation";
     NoLeader = "no-leader", Some(Rule::NoLeader), Failure, Liveness,
         "{subject}";
     NoProgress = "no-progress", Some(Rule::NoProgress), Failure, Liveness,
@@ -350,33 +385,36 @@ codes! {
     ClerkGivesUp = "clerk-gives-up", Some(Rule::FindLeader), Failure, Liveness,
         "{subject}";
     LimitExceeded = "limit-exceeded", Some(Rule::Economy), Failure, Limit,
-        "{actual} {figure}|, where |{expected} are allowed";
+        "{actual} {figure}|, but |the limit is {expected}";
     TooSlow = "too-slow", Some(Rule::Economy), Failure, Limit,
-        "{actual} appends of one client take {subject} ms, in which {expected} have to be done";
+        "one client completed {actual} appends in {subject} ms, but {expected} are required";
     SnapshotNotAskedFor = "snapshot-not-asked-for", Some(Rule::Economy), Failure, Limit,
-        "there is a snapshot of {actual} bytes|, and |none was asked for";
+        "a server saved a snapshot of {actual} bytes|, but |snapshots are disabled in this test";
     NoSnapshotMade = "no-snapshot-made", Some(Rule::Economy), Failure, Limit,
-        "no snapshot was made on {node}[ up to {at}]|, and |its log takes {actual} bytes, where {expected} are allowed";
+        "{node} had not taken a snapshot[ by {at}]|, although |its log used {actual} bytes and the limit is {expected}";
     SnapshotNotInstalled = "snapshot-not-installed", Some(Rule::Economy), Failure, Limit,
-        "{node} lacked entries that the other servers have dropped from their disks|, and |{subject}";
+        "{node} needed entries that the other servers had discarded|, but |{subject}";
     MessageStorm = "message-storm", Some(Rule::Economy), Failure, Limit,
-        "message storm: {actual} calls|, and |{expected} are plenty for a run";
+        "message storm: {actual} calls|, but |a run should need at most {expected}";
     SoftLimitExceeded = "soft-limit-exceeded", Some(Rule::Economy), Warning, Limit,
-        "{actual} {figure}|, where |{expected} are allowed";
+        "{actual} {figure}|, but |the limit is {expected}";
     CommandSentLate = "command-sent-late", Some(Rule::Economy), Warning, Limit,
-        "{node} has had entry {index}[ since {since}]|, and [up to {at} ]|it has sent {peer} nothing";
+        "{node} appended entry {index}[ at {since}]|, but [by {at} ]|it had sent nothing to {peer}";
     RetryLate = "retry-late", Some(Rule::Economy), Warning, Limit,
-        "{peer} refused an AppendEntries of {node}[ at {since}]|, and [up to {at} ]|{node} has sent it nothing";
+        "{peer} rejected an AppendEntries from {node}[ at {since}]|, but [by {at} ]|{node} had not retried";
     BatchTooLong = "batch-too-long", Some(Rule::Economy), Warning, Limit,
-        "{node} sends {peer} {actual} entries in one AppendEntries[ at {at}]|, and |`Settings::batch_entries` is {expected}";
+        "{node} sent {actual} entries to {peer} in one AppendEntries[ at {at}]|, but |`Settings::batch_entries` is \
+         {expected}";
     SlowBacktracking = "slow-backtracking", Some(Rule::Economy), Warning, Limit,
-        "{peer} has refused {actual} AppendEntries in a row[ from {since} to {at}]|, and |{node} goes back by one entry each time";
+        "{peer} rejected {actual} AppendEntries in a row[ from {since} to {at}]|, and |{node} backed up by only \
+         one entry each time";
     SnapshotIgnored = "snapshot-ignored", Some(Rule::Economy), Warning, Limit,
-        "{node} was given a snapshot up to entry {index}[ at {since}]|, and [at {at} ]|its log still begins with entry {actual}";
+        "{node} was given a snapshot up to entry {index}[ at {since}]|, but [at {at} ]|its log still started at \
+         entry {actual}";
     Thrift = "thrift", Some(Rule::Economy), Warning, Limit,
-        "{actual} {figure}|, where |a frugal program needs at most {expected}";
+        "{actual} {figure}|; |an efficient solution needs at most {expected}";
     NotLinearizable = "not-linearizable", Some(Rule::Linearizable), Safety, NotLinearizable,
-        "clients got answers that no single store could give";
+        "clients received results that no single store could return";
     MinorityAnswers = "minority-answers", Some(Rule::Linearizable), Safety, Safety,
         "{subject}";
     ExecutedTwice = "executed-twice", Some(Rule::ExactlyOnce), Safety, NotLinearizable,
@@ -386,95 +424,96 @@ codes! {
     MemberNeglected = "member-neglected", Some(Rule::Membership1), Warning, Liveness,
         "{node} {subject}";
     NonMemberCampaigns = "non-member-campaigns", Some(Rule::Membership2), Warning, Safety,
-        "{node} becomes a candidate in term {term}[ at {at}]|, and |is no member";
+        "{node} became a candidate in term {term}[ at {at}]|, but |it was not a member";
     NewcomerBehind = "newcomer-behind", Some(Rule::Membership2), Warning, Safety,
-        "{node} appends {subject}[ at {at}]|; |{peer} has not caught up: it lacks entry {index}, which began the change";
+        "{node} appended {subject}[ at {at}]|, but |{peer} had not caught up to entry {index}, which started the \
+         change";
     ChangeOutOfTurn = "change-out-of-turn", Some(Rule::Membership4), Safety, Safety,
-        "{node} appends {subject}[ at {at}]";
+        "{node} appended {subject}[ at {at}]";
     RemovedLeaderLeavesEarly = "removed-leader-leaves-early", Some(Rule::Membership5), Warning, Liveness,
-        "{node} steps down[ at {at}]|; |{subject} is not committed yet";
+        "{node} stepped down[ at {at}]|, but |{subject} was not committed yet";
     RemovedLeaderStays = "removed-leader-stays", Some(Rule::Membership5), Warning, Liveness,
-        "{node} still leads[ at {at}]|; |it is not in {subject}, which it committed[ at {since}]";
+        "{node} was still the leader[ at {at}]|, but |it is not in {subject}, which it committed[ at {since}]";
     RemovedServerDisrupts = "removed-server-disrupts", Some(Rule::Membership6), Failure, Liveness,
         "{subject}";
     SnapshotHasOtherConfiguration = "snapshot-has-other-configuration", Some(Rule::Membership7), Safety, Safety,
-        "{node}'s snapshot up to index {index} has another configuration than its last entry";
+        "{node}'s snapshot up to index {index} contains the wrong configuration";
     WrongAnswer = "wrong-answer", Some(Rule::Versions), Safety, NotLinearizable,
-        "a call has another result than the key's version demands";
+        "a call returned the wrong result for the key's version";
     ReturnsWithoutReply = "returns-without-reply", Some(Rule::Retry), Failure, Liveness,
-        "a call returns without a reply of the server";
+        "a call returned without a reply from the server";
     CallNeverReturns = "call-never-returns", Some(Rule::Retry), Failure, Liveness,
-        "a call of a clerk does not return";
+        "a clerk's call never returned";
     RefusedPutTookEffect = "refused-put-took-effect", Some(Rule::Maybe), Safety, NotLinearizable,
-        "a put that reports a refusal has taken effect";
+        "a put was reported as rejected but took effect";
     NeedlessMaybe = "needless-maybe", Some(Rule::Maybe), Failure, Safety,
-        "a put returns Maybe, although its outcome is certain";
+        "a put returned Maybe, although its outcome was certain";
     MaybeMissing = "maybe-missing", Some(Rule::Maybe), Failure, Safety,
-        "a put claims to know its outcome after a lost reply";
+        "a put reported a definite outcome after its reply was lost";
     ServerGrows = "server-grows", Some(Rule::NoClientState), Failure, Limit,
-        "the server grows with the number of its clients";
+        "the server's state grows with the number of clients";
     ServerStateHidden = "server-state-hidden", Some(Rule::NoClientState), Failure, Limit,
-        "the server's `Debug` text does not show its keys";
+        "the server's `Debug` output does not show its keys";
     TwoHolders = "two-holders", Some(Rule::MutualExclusion), Safety, Safety,
-        "two clients hold one lock";
+        "two clients held the same lock at the same time";
     LockNotStored = "lock-not-stored", Some(Rule::MutualExclusion), Failure, Safety,
-        "a client acquires a lock, and the server does not know it";
+        "a client acquired a lock without recording it on the server";
     LockStuck = "lock-stuck", Some(Rule::LockProgress), Failure, Liveness,
-        "a call of a lock does not return";
+        "a lock operation never returned";
     FrozenShardServed = "frozen-shard-served", Some(Rule::ShardOwner), Safety, Safety,
-        "a group serves a shard that it has frozen";
+        "a group served a shard that it had frozen";
     ForeignShardServed = "foreign-shard-served", Some(Rule::ShardOwner), Safety, Safety,
-        "a group serves a shard that it has never received";
+        "a group served a shard that it had never received";
     OwnShardRefused = "own-shard-refused", Some(Rule::ShardOwner), Failure, Liveness,
-        "a group refuses a shard that it holds";
+        "a group refused to serve a shard that it holds";
     InstalledDataDiffers = "installed-data-differs", Some(Rule::ShardMove), Safety, Safety,
-        "a controller installs other data than the holder has frozen";
+        "a controller installed data that differs from the frozen shard";
     DeletedBeforeInstalled = "deleted-before-installed", Some(Rule::ShardMove), Safety, Safety,
-        "a controller deletes a shard that is not installed yet";
+        "a controller deleted a shard before it was installed on its new group";
     MovedShardKept = "moved-shard-kept", Some(Rule::ShardMove), Failure, Limit,
-        "a group keeps the data of shards that have moved away";
+        "a group kept the data of shards that had moved away";
     OutdatedStepAccepted = "outdated-step-accepted", Some(Rule::Fencing), Warning, Safety,
-        "a group answers Ok to a phase of an earlier move";
+        "a group replied Ok to a request from an earlier shard move";
     OutdatedStepExecuted = "outdated-step-executed", Some(Rule::Fencing), Safety, Safety,
-        "a phase of an earlier move has changed a shard";
+        "a request from an earlier shard move changed a shard";
     NewStepRefused = "new-step-refused", Some(Rule::Fencing), Failure, Liveness,
-        "a group refuses a new phase as outdated";
+        "a group rejected a new shard move request as outdated";
     WrongStepNumber = "wrong-step-number", Some(Rule::Fencing), Failure, Safety,
-        "a phase does not have the number of its new configuration";
+        "a shard move request did not carry the new configuration's number";
     TwoConfigurations = "two-configurations", Some(Rule::OneConfiguration), Safety, Safety,
         "two configurations have the same number";
     ConfigurationGoesBack = "configuration-goes-back", Some(Rule::OneConfiguration), Safety, Safety,
-        "an older configuration becomes current again";
+        "an older configuration became current again";
     WrongConfiguration = "wrong-configuration", Some(Rule::OneConfiguration), Failure, Safety,
-        "a configuration is current that does not follow from the calls of the controllers";
+        "the current configuration does not match the changes that the controllers were asked to make";
     PublishedEarly = "published-early", Some(Rule::CompleteChange), Failure, Safety,
-        "a configuration is current before its shards have arrived";
+        "a configuration became current before its shards had moved";
     ChangeNotMade = "change-not-made", Some(Rule::CompleteChange), Failure, Liveness,
-        "a controller without a rival returns, and has not made its change";
+        "a controller returned without making its change, although no other controller was competing";
     ChangeNotRecovered = "change-not-recovered", Some(Rule::CompleteChange), Failure, Liveness,
-        "an interrupted change is not completed";
+        "an interrupted configuration change was never completed";
     ChangeStuck = "change-stuck", Some(Rule::CompleteChange), Failure, Liveness,
-        "a call of a controller does not return";
+        "a controller operation never returned";
     CallsRemovedGroup = "calls-removed-group", Some(Rule::Routing), Failure, Liveness,
-        "a group that is gone is called for ever";
+        "calls to a removed group were retried forever";
     CallsFormerOwner = "calls-former-owner", Some(Rule::Routing), Failure, Liveness,
-        "a clerk keeps calling a group that does not own the shard";
+        "a clerk kept calling a group that does not own the shard";
     GivenMessageMissing = "given-message-missing", None, Failure, Safety,
-        "a call or a change takes place without its given messages";
+        "a call or configuration change did not use the provided messages";
     UnknownMethod = "unknown-method", None, Failure, Panic,
-        "a clerk calls a method that the server lacks";
+        "a clerk called a method that the server does not provide";
     Panic = "panic", None, Failure, Panic,
-        "thread `{thread}` panics";
+        "thread `{thread}` panicked";
     CallFromOtherNode = "call-from-other-node", None, Failure, Panic,
-        "a call of {subject}";
+        "a call from {subject}";
     TimeLimit = "time-limit", None, Failure, Liveness,
-        "the test is not done when its time is over";
+        "the test did not finish within its time limit";
     MachineLimit = "machine-limit", None, Failure, Limit,
         "{subject}";
     NotTried = "not-tried", None, Failure, Limit,
         "{subject}";
     NotDeterministic = "not-deterministic", None, Failure, NotDeterministic,
-        "one seed gives two different runs";
+        "the same seed produced two different runs";
     ExpectationMissed = "expectation-missed", None, Failure, Safety,
         "{subject}";
     TestFindsViolation = "test-finds-violation", None, Safety, Safety,
@@ -484,27 +523,33 @@ codes! {
     HarnessFault = "harness-fault", None, Failure, Harness,
         "{subject}";
     RestartWithOtherLog = "restart-with-other-log", Some(Rule::Persistent), Safety, Safety,
-        "{node}'s log ended at index {expected} before its crash|; |it restarts[ at {at}] with a log up to index {actual} that it never had";
+        "{node}'s log ended at index {expected} before its crash|, but |it restarted[ at {at}] with a log it never \
+         had, ending at index {actual}";
     CommittedEntriesCounted = "committed-entries-counted", Some(Rule::Leaders3), Warning, Safety,
         MATCH_INDEX;
     SpareVoteChanged = "spare-vote-changed", Some(Rule::OneVotePerTerm), Warning, Safety,
-        "{node} voted for S{expected} in term {term}[ at {since}], when the term had its leader already|, and |{subject}[ at {at}]";
+        "{node} voted for S{expected} in term {term}[ at {since}], after the election was decided|, but |it then \
+         {subject}[ at {at}]";
     ClerkStuck = "clerk-stuck", Some(Rule::FindLeader), Failure, Liveness,
-        "a clerk does not fetch its answer from the leader";
+        "a clerk never got its result from the leader";
     ChangeWithTakenNumber = "change-with-taken-number", Some(Rule::OneConfiguration), Failure, Safety,
-        "a controller moves shards for a configuration whose number is taken";
+        "a controller moved shards for a configuration whose number was already taken";
     ImpossibleView = "impossible-view", None, Warning, Safety,
-        "a `View` has an impossible value: {subject}";
+        "a `View` contains an impossible value: {subject}";
     MajorityWithoutLeader = "majority-without-leader", Some(Rule::NoLeader), Warning, Liveness,
-        "a majority elects nobody while a fault lasts";
+        "a connected majority failed to elect a leader during a fault";
     SnapshotRepeated = "snapshot-repeated", Some(Rule::ApplyOrder), Warning, Safety,
-        "{node}'s service receives a snapshot up to index {index}[ at {at}]|, and |has already applied exactly those entries";
+        "{node}'s service received a snapshot up to index {index}[ at {at}]|, but |it had already applied exactly \
+         those entries";
     TimeoutNotRedrawn = "timeout-not-redrawn", Some(Rule::Candidates1), Warning, Liveness,
-        "{node} always waits {actual} ms between two elections|, and |the other servers also keep their timeouts";
+        "{node} always waited {actual} ms between elections|, and |the other servers also reused their timeouts";
     RestartVotesAgain = "restart-votes-again", Some(Rule::OneVotePerTerm), Safety, PromisedBeforePersisted,
-        "{node} voted for S{expected} in term {term}[ at {since}]|; |restarted from its disk[ as it is at {at}], it would also vote for {peer}";
+        "{node} voted for S{expected} in term {term}[ at {since}]|, but |after a restart[ at {at}] it would also \
+         vote for {peer}";
     RestartVotesForShorterLog = "restart-votes-for-shorter-log", Some(Rule::LeaderCompleteness), Safety, PromisedBeforePersisted,
-        "{node} {subject} entry {index} of term {expected}[ at {since}]|; |restarted from its disk[ as it is at {at}], it would vote for a candidate that lacks this entry";
+        "{node} {subject} entry {index} of term {expected}[ at {since}]|, but |after a restart[ at {at}] it would \
+         vote for a candidate that lacks this entry";
     CommitUnjustified = "commit-unjustified", Some(Rule::Leaders4), Safety, Safety,
-        "{node} treats index {index} as committed[ at {at}]|, and |no leader has replicated an entry of its own term to a majority at or after that index";
+        "{node} treated index {index} as committed[ at {at}]|, but |no leader had replicated an entry from its own \
+         term to a majority at or after that index";
 }

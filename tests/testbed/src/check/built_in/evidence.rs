@@ -5,12 +5,12 @@
 
 use crate::check::{Code, Finding};
 
-const ROLE: &str = "`role`, `term` and `voted_for` belong together, and change in one critical section";
-const LOG: &str = "`last`, `base` and `changed` show each change of the log, for one message at a time";
-const COMMIT: &str = "`commit_index` and `changed` are current at each unlock, and a digest is equal on all servers";
-const APPLIED: &str = "`commit_index` covers all delivered entries at each unlock, and `last_applied` begins at 0";
-const PROGRESS: &str = "`progress` has each peer's own `next` and `matched`, or is empty";
-const DISK: &str = "term, vote and log are shown as they are at each unlock, and whole after a start";
+const ROLE: &str = "`role`, `term` and `voted_for` change together, in one critical section";
+const LOG: &str = "`last`, `base` and `changed` reflect every log change, one message at a time";
+const COMMIT: &str = "`commit_index` and `changed` are current at each unlock, and digests match across servers";
+const APPLIED: &str = "`commit_index` covers all delivered entries at each unlock, and `last_applied` starts at 0";
+const PROGRESS: &str = "`progress` lists each peer's `next` and `matched`, or is empty";
+const DISK: &str = "the term, vote and log are current at each unlock and complete after startup";
 const TIMER: &str = "`role`, `term` and `election_deadline` are current at each unlock";
 
 impl Code {

@@ -82,9 +82,9 @@ impl Harm {
     /// Describes the harm as a clause with a lower-case start and no full stop.
     pub fn clause(self) -> &'static str {
         match self {
-            Self::TwoLeaders => "two servers lead one term",
+            Self::TwoLeaders => "two servers lead the same term",
             Self::ReplacedCommand => "a committed command is replaced by another command",
-            Self::LostCommand => "a service loses committed commands, or executes them twice",
+            Self::LostCommand => "a service loses committed commands or executes them twice",
             Self::WrongAnswer => "a client gets a wrong answer",
             Self::StoppedServer => "a server panics or hangs after the violation",
         }

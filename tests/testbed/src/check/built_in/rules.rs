@@ -74,7 +74,7 @@ rules! {
     Leaders3 = "Leaders.3", Algorithm, "Figure 2, sec. 5.3";
     Leaders4 = "Leaders.4", Algorithm, "Figure 2, sec. 5.4.2, Figure 8";
     Persistent = "Persistent", Algorithm, "Figure 2, persistent state";
-    StaleReply = "StaleReply", Algorithm, "Figure 2 relies on it; sec. 5.1";
+    StaleReply = "StaleReply", Algorithm, "implied by Figure 2; sec. 5.1";
     ElectionSafety = "Figure3.ElectionSafety", Property, "Figure 3, sec. 5.2";
     LeaderAppendOnly = "Figure3.LeaderAppendOnly", Property, "Figure 3, sec. 5.3";
     LogMatching = "Figure3.LogMatching", Property, "Figure 3, sec. 5.3";

@@ -118,11 +118,7 @@ mod tests {
         assert!(judged(&one_more).is_err(), "the last was one entry");
         let broken = judged(&[(0, 3, 3), (100, 4, 3), (600, 4, 3), (1200, 4, 3)]).unwrap_err();
         assert_eq!(broken.rule, Some("Stuck"));
-        assert!(
-            broken.message.starts_with("S1 has known since 0.100s that index 4 is committed"),
-            "{}",
-            broken.message
-        );
+        assert!(broken.message.starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message);
     }
 
     /// Shows that the check starts afresh after a restart, when the server delivers its whole log again from index 0.

@@ -44,7 +44,7 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
         let is_durable = |own: &ActiveConfiguration| own.by_majority(|server| is_among(&have, server));
         if !is_durable(model.in_force_before(by)) && !is_durable(model.in_force(by)) {
             let colon = if have.is_empty() { "" } else { ": " };
-            let detail = format!("{colon}{}, and a majority is {}", names(&have), model.majority());
+            let detail = format!("{colon}{} (a majority is {})", names(&have), model.majority());
             return Err(finding(Code::CommitNotDurable)
                 .actual(have.len() as u64)
                 .subject(model.count())
@@ -58,8 +58,8 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
             if is_known && model.in_force(candidate).by_majority(|voter| is_among(&voters, voter)) {
                 let (EntryId { term, index }, voters) = (last, names(&voters));
                 return Err(finding(Code::ElectableWithoutEntry).peer(candidate).detail(format!(
-                    ", and its last entry ({index}, term {term}) is at least as up to date as those of {voters}: they could \
-                     elect it"
+                    ", yet {voters} could elect it, because its last entry ({index}, term {term}) is at least as \
+                     up to date as theirs"
                 )));
             }
         }

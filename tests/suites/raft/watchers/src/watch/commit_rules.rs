@@ -31,7 +31,7 @@ impl Watcher for Committed {
             let finding = finding.actual(commit_index).expected(last.index).evidence([moment]);
             return Err(match role {
                 RoleName::Leader => finding.rule(Rule::Leaders4),
-                _ => finding.detail(": it commits up to the last new entry, also where the leader has committed more"),
+                _ => finding.detail(": commit only up to the last new entry, even if the leader has committed more"),
             });
         }
         // After a restart the first view starts with the snapshot, which was committed earlier.
@@ -48,14 +48,15 @@ impl Watcher for Committed {
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
-        judge_right(event.at, model, event.from, commit_index)
-            .map_err(|finding| finding.detail(format!("; it says so to {}, and has not shown it yet", event.to)))
+        judge_right(event.at, model, event.from, commit_index).map_err(|finding| {
+            finding.detail(format!("; it sent this commit index to {} before its view showed it", event.to))
+        })
     }
 }
 
 fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
     let (code, why) = if own.term == first.entry.term {
-        (Code::CommandCommittedDiffers, ": another command, though index and term are the same".to_owned())
+        (Code::CommandCommittedDiffers, ": the index and term match, but the commands differ".to_owned())
     } else if view.role == RoleName::Leader {
         (Code::LeaderCommitsOtherEntry, String::new())
     } else {
@@ -71,14 +72,14 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
         let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
         let (code, what, lacks) = if !open.could_accept {
-            (Code::CommitAfterGap, "comes after", prev)
+            (Code::CommitAfterGap, "follows", prev)
         } else if open.had_last.is_none() {
             (Code::CommitOfConflict, "ends with", last)
         } else {
             continue;
         };
         let lacks = of_term(lacks);
-        let why = format!("; the AppendEntries that it is answering {what} entry {lacks}, which it does not have");
+        let why = format!("; the AppendEntries it was handling {what} entry {lacks}, which is not in its log");
         return (code, why);
     }
     (Code::CommitOfOtherEntry, String::new())
@@ -121,15 +122,15 @@ fn judge_by(
     let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
         if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
-            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("commits index {index} {how}")));
+            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("committed index {index} {how}")));
         }
         let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
         confirmed.sort_unstable_by(|a, b| b.cmp(a));
         let (code, why) = why_no_majority(model, me, term, index);
-        let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} {stored}")).collect();
+        let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} up to {stored}")).collect();
         let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
         let needed = members.configuration.old_and_new().0.len() / 2 + 1;
-        let detail = format!(", and in this term the others have confirmed: {}{why}", list.join(", "));
+        let detail = format!("; acknowledged in this term: {}{why}", list.join(", "));
         return Err(finding(code).actual(copies as u64).expected(needed as u64).detail(detail));
     }
     let majority = majority.min(server.log.last().index);
@@ -143,7 +144,7 @@ fn judge_by(
         let others = model.peers(me).filter(|peer| stored(*peer) >= index).count();
         return Err(finding(Code::OwnUnsavedEntryCounted)
             .actual(others as u64)
-            .detail(": nothing was synced since it was appended"));
+            .detail(": the disk was not synced after the append"));
     }
     Ok(())
 }
@@ -175,9 +176,9 @@ fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index)
         progress.matched >= index && other.is_some_and(|(_, other)| other >= index)
     };
     if would_do(&otherwise) {
-        (Code::CommitByStaleReplies, "; with what they confirmed in another term it would be a majority")
+        (Code::CommitByStaleReplies, "; it may have counted replies from another term")
     } else if would_do(&|progress| progress.next > index) {
-        (Code::CommitByNextIndex, "; a majority is reached only if next index, a guess, counts as match index")
+        (Code::CommitByNextIndex, "; it may have counted by next index, which is only a guess, instead of match index")
     } else {
         (Code::CommitWithoutMajority, "")
     }
@@ -267,7 +268,7 @@ mod tests {
         cluster.publish(&view(S1, 2, &[1, 1, 1]));
         let other = judged(&mut cluster, &follows(&[1, 1, 1], 3)).unwrap_err();
         assert_eq!(other.0, "AppendEntries.5", "{}", other.1);
-        assert!(other.1.starts_with("S1 commits index 2 with an entry of term 1"), "{}", other.1);
+        assert!(other.1.starts_with("S1 committed entry 2 of term 1"), "{}", other.1);
     }
 
     /// Shows that a commit index in a message is checked even before the leader publishes it, as a thread spawned under
@@ -282,8 +283,9 @@ mod tests {
             assert!(cluster.model.announces(&event(&cluster, false)).is_none(), "it has arrived before it left");
             let judged = Committed.hear(&cluster.model, &event(&cluster, true));
             assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
-            let says_why =
-                |broken: &Violation| broken.message.ends_with("; it says so to S1, and has not shown it yet");
+            let says_why = |broken: &Violation| {
+                broken.message.ends_with("; it sent this commit index to S1 before its view showed it")
+            };
             assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {
                 let shown = cluster.model.announces(&event(&cluster, true)).expect("it is news");

@@ -122,7 +122,7 @@ impl ClusterModel {
     pub(super) fn other_configuration(&self, server: ServerId) -> (Rule, String) {
         let ActiveConfiguration { index, configuration } = self.in_force(server);
         if (1..=self.server(server).log.base.index).contains(index) {
-            (Rule::Membership7, format!("the configuration as of its snapshot is {configuration}"))
+            (Rule::Membership7, format!("the configuration in its snapshot is {configuration}"))
         } else {
             (Rule::Membership1, format!("the latest configuration in its log is {configuration}"))
         }
@@ -147,7 +147,7 @@ impl ClusterModel {
                 (Rule::Membership2, format!("in {configuration} only the old servers count"))
             }
             Configuration::Stable(servers) if !own.is_voter(me) && count + 1 >= majority_of(servers.len()) => {
-                (Rule::Membership5, format!("{me} is not in {configuration}, and does not count"))
+                (Rule::Membership5, format!("{me} is not in {configuration}, so it does not count"))
             }
             _ if all().any(would_do) => self.other_configuration(me),
             _ => return None,

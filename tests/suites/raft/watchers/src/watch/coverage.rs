@@ -37,11 +37,11 @@ impl Goal {
         match self {
             Self::Election => "an election",
             Self::RivalCandidates => "two candidates in one term",
-            Self::SplitVote => "a term that nobody won",
-            Self::LeaderDeposed => "a leader that stepped down",
-            Self::Conflict => "entries that gave way to others",
-            Self::SnapshotInstalled => "a snapshot that was installed",
-            Self::View => "what a server is like",
+            Self::SplitVote => "an election with no winner",
+            Self::LeaderDeposed => "a leader stepping down",
+            Self::Conflict => "the replacement of conflicting entries",
+            Self::SnapshotInstalled => "the installation of a snapshot",
+            Self::View => "the state published by `State::view`",
         }
     }
 }

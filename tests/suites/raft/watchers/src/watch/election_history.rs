@@ -99,22 +99,22 @@ impl Candidacies {
         let is_last_of_another = self.all.last().is_some_and(|last| !among.contains(&last.server));
         let nobody = if is_last_of_another { "none of these servers" } else { "no server" };
         let count = match (late, &meant[..]) {
-            ([only], _) => format!("a server became a candidate once, in term {}", only.term),
+            ([only], _) => format!("only one election was started, in term {}", only.term),
             ([first, .., last], _) => {
                 let (first, last) = (first.term, last.term);
                 let terms = if first == last { format!("term {last}") } else { format!("terms {first} to {last}") };
-                format!("servers became candidates {} times, in {terms}", late.len())
+                format!("servers started {} elections, in {terms}", late.len())
             }
-            (_, [.., last]) => format!("{nobody} has asked for votes since {}", at(last.at)),
-            _ => format!("{nobody} has ever asked for votes"),
+            (_, [.., last]) => format!("{nobody} has requested votes since {}", at(last.at)),
+            _ => format!("{nobody} ever requested votes"),
         };
         let mut found = Diagnosis { facts: vec![count], is_idle: late.is_empty(), ..Diagnosis::default() };
         if has_leaders {
             let silences = || late.iter().filter_map(|one| Some(one.silence?.as_millis()));
             let range = silences().min().zip(silences().max());
-            found
-                .facts
-                .extend(range.map(|(least, most)| format!("candidates had heard no leader for {least} to {most} ms")));
+            found.facts.extend(
+                range.map(|(least, most)| format!("candidates had not heard from a leader for {least} to {most} ms")),
+            );
             return found;
         }
         found.facts.extend(late.iter().rfind(|one| one.at + REPLY_TIME <= now).map(|one| one.words()));
@@ -122,7 +122,7 @@ impl Candidacies {
         if let [(one, every), (other, also), ..] = steady[..]
             && every.abs_diff(also) < ALIKE
         {
-            found.facts.push(format!("{one} and {other} both ask for votes every {} ms", every.as_millis()));
+            found.facts.push(format!("{one} and {other} both requested votes every {} ms", every.as_millis()));
             (found.server, found.peer, found.interval) = (Some(one), Some(other), Some(every));
         }
         found
@@ -145,24 +145,20 @@ impl Candidacy {
     /// up-to-date log`.
     fn words(&self) -> String {
         let part = |(ballot, voters): (&Ballot, &BTreeSet<ServerId>)| {
-            let (who, ending) =
-                (listed(&Vec::from_iter(voters.iter().copied())), if voters.len() == 1 { "s" } else { "" });
+            let who = listed(&Vec::from_iter(voters.iter().copied()));
             let reason = match ballot {
-                Ballot::Granted => return format!("{who} vote{ending} for it"),
-                Ballot::HigherTerm(term) => format!(", being in term {term} by then"),
-                Ballot::VotedFor(candidate) => format!(", having voted for {candidate}"),
-                Ballot::VotedForItself => ", being a candidate too".to_owned(),
-                Ballot::NewerLog => ", having a more up-to-date log".to_owned(),
+                Ballot::Granted => return format!("{who} voted for it"),
+                Ballot::HigherTerm(term) => format!(" (already in term {term})"),
+                Ballot::VotedFor(candidate) => format!(" (already voted for {candidate})"),
+                Ballot::VotedForItself => " (also campaigning)".to_owned(),
+                Ballot::NewerLog => " (more up-to-date log)".to_owned(),
                 Ballot::Refused => String::new(),
             };
-            format!("{who} refuse{ending} it{reason}")
+            format!("{who} refused{reason}")
         };
         let parts: Vec<String> = self.ballots.iter().map(part).collect();
-        let replies = if parts.is_empty() {
-            "no vote has reached it, and no server has refused".to_owned()
-        } else {
-            parts.join("; ")
-        };
-        format!("{} asked for votes in term {}: {replies}", self.server, self.term)
+        let replies =
+            if parts.is_empty() { "it received no votes, and no server refused".to_owned() } else { parts.join("; ") };
+        format!("{} requested votes in term {}: {replies}", self.server, self.term)
     }
 }

@@ -162,8 +162,8 @@ impl Watcher for ElectionTimeout {
                 return Ok(());
             }
             RaftMessage::Vote(reply) if !reply.granted => return Ok(()),
-            RaftMessage::Vote(_) => ("it gave a vote", model.vote(event)),
-            RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard of its leader", None),
+            RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard from its leader", None),
         };
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
@@ -259,10 +259,12 @@ impl ServerState {
         // A timer that was restarted later than this would not have rung yet.
         let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
         let suspects =
-            [(self.adopted, "adopted a higher term"), (self.refused_leader, "refused a leader of an earlier term")];
+            [(self.adopted, "adopted a higher term"), (self.refused_leader, "rejected a leader from an earlier term")];
         let suspects = suspects.into_iter().filter_map(|(reset, what)| Some((reset?, what)));
         match suspects.filter(|((when, _), _)| since < *when && *when <= latest).max_by_key(|((when, _), _)| *when) {
-            Some(((when, place), what)) => (format!("; it {what} at {}, which is no reason to wait", at(when)), place),
+            Some(((when, place), what)) => {
+                (format!("; it {what} at {}, which should not reset the timer", at(when)), place)
+            }
             None => (String::new(), None),
         }
     }
@@ -305,12 +307,12 @@ impl ServerState {
         let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
         let (seen, place) = match (again, due) {
             (Some((moved, place)), _) => {
-                (format!("; it set its timer again at {}, which is no reason to wait", at(moved)), place)
+                (format!("; it reset its timer at {} without a valid reason", at(moved)), place)
             }
             (None, Some(due)) if is_late && due + LATE < moment => {
-                (format!("; its timer was to ring at {}, and no thread acted on that until now", at(due)), candidacy)
+                (format!("; its timer expired at {}, but no thread reacted in time", at(due)), candidacy)
             }
-            (None, Some(_)) if !is_late && !was_set => ("; it has not set its timer since".to_owned(), section),
+            (None, Some(_)) if !is_late && !was_set => ("; it did not reset its timer then".to_owned(), section),
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
             (None, None) if is_late => self.suspected_reset(until + EARLY, moment),
             (None, None) => (String::new(), section),
@@ -319,7 +321,7 @@ impl ServerState {
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
         let finding =
             finding.subject(what).since(since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
-        Err(finding.detail(format!(", and raft::ELECTION_TIMEOUT is {start} to {end} ms{seen}")))
+        Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
     }
 }
 
@@ -476,7 +478,7 @@ mod tests {
         // The vote was given before the server restarted, and perhaps never left.
         judged(&[Starts(0), Restarts(100, 1, 1), Asked(200, 1, true), Begins(360, 2)]).unwrap();
         judged(&[Starts(0), Restarts(100, 1, 2), Asked(200, 2, true), Begins(360, 3)]).expect_err("it is a new vote");
-        let too_early = "too early: it gave a vote 200 ms before";
+        let too_early = "too early, 200 ms after it granted a vote";
         let broken =
             judged(&[Starts(0), Asked(200, 1, true), Asked(400, 2, true), Begins(600, 3)]).expect_err(too_early);
         assert!(broken.message.contains(too_early), "{}", broken.message);
@@ -505,8 +507,8 @@ mod tests {
         // Its requests leave when it is no longer a candidate.
         judged(&[Starts(0), Shows(300, 1, true), Shows(301, 7, false), Begins(340, 1), Begins(750, 8)]).unwrap();
         for (steps, why) in [
-            (&[Starts(0), Answer(100, 7), Begins(650, 8)][..], "too late: it started 650 ms before"),
-            (&[Starts(0), Shows(300, 0, false), Answer(300, 7), Begins(750, 8)], "too late: it started 750 ms before"),
+            (&[Starts(0), Answer(100, 7), Begins(650, 8)][..], "too late, 650 ms after it started"),
+            (&[Starts(0), Shows(300, 0, false), Answer(300, 7), Begins(750, 8)], "too late, 750 ms after it started"),
         ] {
             let broken = judged(steps).expect_err(why);
             assert!(broken.message.contains(why), "{}", broken.message);
@@ -518,11 +520,11 @@ mod tests {
     fn a_timer_that_is_set_for_no_reason_is_reported_2a() {
         let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Begins(700, 2)];
         let broken = judged(&steps).expect_err("600 ms are too many");
-        assert!(broken.message.ends_with("250 to 500 ms"), "{}", broken.message);
+        assert!(broken.message.ends_with("250 to 500 ms)"), "{}", broken.message);
         assert_eq!(broken.moments, []);
         let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Waits(300), Begins(700, 2)];
         let broken = judged(&steps).expect_err("600 ms are too many");
-        let again = "250 to 500 ms; it set its timer again at 0.300s, which is no reason to wait";
+        let again = "250 to 500 ms); it reset its timer at 0.300s without a valid reason";
         assert!(broken.message.ends_with(again), "{}", broken.message);
         assert_eq!(broken.moments, [Duration::from_millis(300)]);
     }
@@ -540,28 +542,24 @@ mod tests {
     fn a_candidate_that_moves_its_timer_is_reported_2a() {
         let steps = [Starts(0), Waits(0), Shows(300, 1, true), Begins(300, 1), Moves(500, 1), Begins(900, 2)];
         let broken = judged(&steps).expect_err("600 ms are too many");
-        assert!(
-            broken.message.ends_with("it set its timer again at 0.500s, which is no reason to wait"),
-            "{}",
-            broken.message
-        );
+        assert!(broken.message.ends_with("it reset its timer at 0.500s without a valid reason"), "{}", broken.message);
     }
 
     #[test]
     fn an_election_too_early_or_too_late_is_reported_with_the_reason_2a() {
         let rows: [(&[Event], &str); 7] = [
-            (&[Starts(0), Begins(200, 1)], "too early: it started 200 ms before"),
-            (&[Starts(0), Begins(600, 1)], "too late: it started 600 ms before"),
-            (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early: it became a candidate 105 ms before"),
+            (&[Starts(0), Begins(200, 1)], "too early, 200 ms after it started"),
+            (&[Starts(0), Begins(600, 1)], "too late, 600 ms after it started"),
+            (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early, 105 ms after it became a candidate"),
             // The leader's request was refused, but it still counts as heard.
-            (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early: it heard of its leader 100 ms before"),
-            (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early: it gave a vote 100 ms before"),
+            (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early, 100 ms after it heard from its leader"),
+            (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early, 100 ms after it granted a vote"),
             // Neither a refusal nor a leader of an earlier term is a reason to wait longer.
             (
                 &[Starts(0), Shows(0, 0, false), Asked(400, 1, false), Begins(700, 2)],
-                "too late: it started 700 ms before",
+                "too late, 700 ms after it started",
             ),
-            (&[Starts(0), Shows(0, 0, false), Heard(400, 1, 2), Begins(700, 3)], "too late: it started 700 ms before"),
+            (&[Starts(0), Shows(0, 0, false), Heard(400, 1, 2), Begins(700, 3)], "too late, 700 ms after it started"),
         ];
         for (steps, why) in rows {
             let broken = judged(steps).expect_err(why);
@@ -576,7 +574,7 @@ mod tests {
             let steps = [Starts(0), Shows(0, 0, false), Heard(refused, 1, 2), Begins(700, 3)];
             judged(&steps).expect_err("700 ms are too many").message
         };
-        assert!(message(400).contains("it refused a leader of an earlier term at 0.400s"), "{}", message(400));
-        assert!(!message(600).contains("refused"), "{}", message(600));
+        assert!(message(400).contains("it rejected a leader from an earlier term at 0.400s"), "{}", message(400));
+        assert!(!message(600).contains("rejected"), "{}", message(600));
     }
 }

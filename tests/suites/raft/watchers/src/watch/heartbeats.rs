@@ -54,7 +54,7 @@ fn silent(
     let server = model.server(leader);
     let finding = if model.has_changes() && server.progress.iter().all(|of| of.server != peer) {
         let (rule, why) = model.other_configuration(leader);
-        let subject = format!("leads, and sends {peer} nothing");
+        let subject = format!("is the leader but has sent nothing to {peer}");
         Finding::of(Code::MemberNeglected, leader, moment)
             .rule(rule)
             .subject(subject)
@@ -62,8 +62,8 @@ fn silent(
     } else {
         let timeout = student().election_timeout().start.as_millis();
         Finding::of(Code::HeartbeatLate, leader, moment).detail(format!(
-            "; {peer} may start an election {timeout} ms after it last heard its leader, so heartbeats go out whatever became \
-             of earlier messages"
+            "; {peer} may start an election after {timeout} ms of silence, so send heartbeats even while earlier \
+             calls are pending"
         ))
     };
     finding.peer(peer).term(term).since(sent).evidence([sent]).by_omission()
@@ -176,7 +176,7 @@ mod tests {
         let one: Vec<_> = every(S1, 100).chain([(100, S2)]).collect();
         let (millis, message) = silence(&one, None).expect("S2 hears nothing after 0.1 s");
         assert_eq!(millis, 100 + limit);
-        assert!(message.contains("it has sent S2 nothing since 0.1"), "{message}");
+        assert!(message.contains("it sent nothing to S2 from 0.1"), "{message}");
         assert_eq!(silence(&one, Some(view(S0, 4, &[]))), None, "it has stepped down");
     }
 

@@ -26,11 +26,11 @@ impl Watcher for LeaderCompleteness {
             return Ok(());
         }
         let has = match log.term_at(index) {
-            Some(term) => format!("has an entry of term {term} there"),
-            None => format!("has a log that ends at {}", log.last().index),
+            Some(term) => format!("a conflicting entry from term {term}"),
+            None => format!("a log that ended at index {}", log.last().index),
         };
         let finding = Finding::of(Code::LeaderLacksCommittedEntry, me, moment).peer(commit.by).term(term).subject(has);
-        let detail = format!(", in term {} at {}", commit.in_term, at(commit.at));
+        let detail = format!(" in term {} at {}", commit.in_term, at(commit.at));
         Err(finding.index(index).expected(committed).since(commit.at).detail(detail).evidence([commit.at, moment]))
     }
 }

@@ -40,8 +40,7 @@ impl Watcher for LogMatching {
         }
         let mut before = args.prev;
         if before.index > INDEX_MAX {
-            let subject =
-                format!("{} sends entries after index {}, which no log of a run reaches", event.from, before.index);
+            let subject = format!("{} sent entries after index {}, which is impossibly high", event.from, before.index);
             return Err(Finding::of(Code::MachineLimit, event.from, event.at)
                 .figure("index")
                 .actual(before.index)
@@ -80,7 +79,7 @@ fn breach(id: EntryId, first: &Sent, second: &Sent) -> Finding {
     let (index, term) = (id.index, id.term);
     let describe = |sent: &Sent| {
         let Sent { command, term_before, by, at: when, .. } = sent;
-        format!("{by} sent {} after an entry of term {term_before}, at {}", show(command), at(*when))
+        format!("{by} sent {} after an entry from term {term_before}, at {}", show(command), at(*when))
     };
     let finding = Finding::of(Code::EntriesSentDiffer, second.by, second.at).peer(first.by).term(term).index(index);
     finding.since(first.at).detail(format!(": {}; {}", describe(first), describe(second)))
@@ -122,8 +121,8 @@ mod tests {
     fn an_index_and_term_identify_an_entry_and_all_before_it_2b() {
         assert_eq!(then(&sends((1, 1), &[(1, "y"), (2, "z"), (2, "more")])), None);
         assert_eq!(then(&sends((1, 1), &[(3, "other")])), None, "of another term");
-        let expected = "two entries of term 1 at index 2: S0 sent `y` after an entry of term 1, at 0.000s; \
-                        S2 sent `w` after an entry of term 1, at 0.000s";
+        let expected = "two different entries at index 2 in term 1: S0 sent `y` after an entry from term 1, at \
+             0.000s; S2 sent `w` after an entry from term 1, at 0.000s";
         assert_eq!(then(&sends((1, 1), &[(1, "w")])), Some(expected.to_owned()));
         assert!(then(&sends((0, 1), &[(1, "y")])).is_some(), "another entry is before it");
     }

@@ -37,7 +37,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
     let (first, last) = (*first, *first + removed.len() as Index - 1);
     let open = || model.server(me).open.iter();
     let (code, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
-        (Code::LeaderRemovesEntries, format!("it leads term {term}"))
+        (Code::LeaderRemovesEntries, format!("it was the leader of term {term}"))
     } else if !model.has_heard() || sent(model, me).any(|open| allows(open, term, first, removed)) {
         return Ok(());
     } else if base.index > diff.base_before.index {
@@ -49,7 +49,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         if base.index + 1 == first && diff.was_at_base != Some(base.term) && !open().any(was_here) {
             return Ok(());
         }
-        (Code::SuffixDropped, format!("the log had entry {}, with which the snapshot ends", base.index))
+        (Code::SuffixDropped, format!("the log contained the snapshot's last entry, {}", base.index))
     } else {
         let asked = open().rev().find_map(|open| match open.asked {
             RequestSummary::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
@@ -57,10 +57,10 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         });
         let why = match asked {
             Some((term, prev, count)) => format!(
-                "the AppendEntries of term {term} that it is answering (prev {prev}, {count} entries) conflicts with none of \
-                 them"
+                "there was no conflict with the AppendEntries it was handling (term {term}, prev {prev}, {count} \
+                 entries)"
             ),
-            None => "it is answering no AppendEntries".to_owned(),
+            None => "it was not handling an AppendEntries".to_owned(),
         };
         (Code::EntriesRemoved, why)
     };
@@ -94,18 +94,18 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
     let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
     let (code, why) = match (role, model.server(me).open.iter().rfind(of_leader)) {
         (RoleName::Leader, _) => {
-            (Code::EntryNotOfLeader, "it leads, and what a leader adds is of its own term".to_owned())
+            (Code::EntryNotOfLeader, "a leader may append only entries from its own term".to_owned())
         }
         (_, Some(open)) => {
             let first = open.brought().next().map_or(0, |id| id.index);
             let last = first + open.terms.len() as Index - 1;
-            let why = format!("the AppendEntries that it is answering brings {first} to {last}, and not that");
+            let why = format!("that entry was not in the AppendEntries it was handling (entries {first} to {last})");
             (Code::EntryNotSent, why)
         }
         _ if entry.term == term => {
-            (Code::EntryNotOfLeader, "only the leader of the term adds what clients send".to_owned())
+            (Code::EntryNotOfLeader, "only the leader of the term may append client commands".to_owned())
         }
-        _ => (Code::EntryNotSent, "no AppendEntries that it is answering brings that".to_owned()),
+        _ => (Code::EntryNotSent, "that entry was not in any AppendEntries it was handling".to_owned()),
     };
     Err(Finding::of(code, me, moment)
         .term(term)

@@ -52,26 +52,26 @@ impl Watcher for MatchIndex {
                 }
                 continue;
             }
-            let has = if confirmed == 0 { "nothing".to_owned() } else { format!("only up to {confirmed}") };
+            let has = if confirmed == 0 { "nothing".to_owned() } else { format!("only up to index {confirmed}") };
             let elsewhere = server.confirmed_otherwise(term, peer).filter(|(_, index)| *index >= matched);
             let last_answer = server.answers.get(&peer).copied();
             let at_election = server.elected_with.iter().find(|elected| elected.server == peer);
             let (code, why) = match elsewhere {
                 _ if leads_on && at_election.is_some_and(|elected| elected.matched == matched) => (
                     Code::MatchIndexTooHigh,
-                    "it was that when it was elected, and should have been 0 for every server".to_owned(),
+                    "this value dates from its election, when every match index should be reset to 0".to_owned(),
                 ),
                 _ if !leads_on => {
-                    (Code::MatchIndexTooHigh, "it was elected just now, and match index begins at 0".to_owned())
+                    (Code::MatchIndexTooHigh, "it had just been elected, so every match index should be 0".to_owned())
                 }
                 Some((term, index)) if last_answer.is_some_and(|(asked, _)| asked == term) => (
                     Code::StaleMatchIndex,
-                    format!("{peer} has confirmed {has} in this term; it confirmed up to {index} in term {term}"),
+                    format!("{peer} had acknowledged {has} in this term; it acknowledged index {index} in term {term}"),
                 ),
                 _ => {
                     let refused =
-                        if last_answer == Some((term, false)) { "; its last answer was a refusal" } else { "" };
-                    (Code::MatchIndexTooHigh, format!("{peer} has confirmed {has} to it in this term{refused}"))
+                        if last_answer == Some((term, false)) { "; its last reply was a rejection" } else { "" };
+                    (Code::MatchIndexTooHigh, format!("{peer} had acknowledged {has} in this term{refused}"))
                 }
             };
             let finding = |code| finding(code).expected(confirmed).detail(format!("; {why}"));
@@ -136,7 +136,7 @@ mod tests {
         let diff = cluster.publish(&after);
         let broken = MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
         assert_eq!(broken.rule, Some("Leaders.3"));
-        assert!(broken.message.ends_with("in this term; its last answer was a refusal"), "{}", broken.message);
+        assert!(broken.message.ends_with("in this term; its last reply was a rejection"), "{}", broken.message);
     }
 
     #[test]

@@ -105,8 +105,10 @@ fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed:
     match step {
         _ if *step == **last => None, // A new leader may repeat one, to have an entry of its term.
         Configuration::CatchingUp { old, .. } if last.voters().eq([old]) => None,
-        _ if last.next().as_ref() != Some(step) => Some(format!("that is no step after {last}, the latest in its log")),
-        _ if !is_committed => Some(format!("{last} at index {index} is not committed")),
+        _ if last.next().as_ref() != Some(step) => {
+            Some(format!("that cannot follow {last}, the latest configuration in its log"))
+        }
+        _ if !is_committed => Some(format!("{last} at index {index} was not committed yet")),
         _ => None,
     }
 }
@@ -141,7 +143,7 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
     let finding = Finding::of(Code::SnapshotHasOtherConfiguration, me, moment).term(view.term).index(base);
     let due = &due.configuration;
     Err(finding
-        .detail(format!(": {me} reads {read} from it at {}, and the log has {due} there", at(moment)))
+        .detail(format!(": {me} read {read} from it at {}, but the log had {due} at that index", at(moment)))
         .evidence([moment]))
 }
 

@@ -75,16 +75,15 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     if !server.has_missed(role, term) {
         return Ok(());
     }
-    let vote =
-        last_view.voted_for.map_or("no vote given".to_owned(), |candidate| format!("its vote given to {candidate}"));
+    let vote = last_view.voted_for.map_or("had not voted".to_owned(), |candidate| format!("had voted for {candidate}"));
     let own = last_view.term;
     let advice = if role == RoleName::Candidate {
-        "only a candidate sends RequestVote: make it in the critical section that begins the election, and give a pre-vote \
-         an RPC of its own"
+        "only a candidate may send RequestVote: build the request in the critical section that starts the \
+         election, and use a separate RPC for pre-votes"
     } else {
-        "make a message in the critical section that checks the role and the term"
+        "build each message in the critical section that checks the role and the term"
     };
-    let finding = finding(code).actual(term).expected(own).detail(format!(": it is in term {own}, {vote}"));
+    let finding = finding(code).actual(term).expected(own).detail(format!(": it was in term {own} and {vote}"));
     Err(finding.notes(vec![advice.to_owned()]))
 }
 
@@ -150,8 +149,8 @@ fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         (RaftMessage::Appended(reply), RequestSummary::Append { prev, .. }) if reply.success && !open.could_accept => {
             let finding = finding(Code::GapAccepted).due_entry(prev);
             match log.term_at(prev.index) {
-                Some(term) => finding.actual(term).subject(format!("it has one of term {term} there")),
-                None => finding.subject(format!("its log ends at {}", log.last().index)),
+                Some(term) => finding.actual(term).subject(format!("its own entry there was from term {term}")),
+                None => finding.subject(format!("its log ended at index {}", log.last().index)),
             }
         }
         (RaftMessage::Appended(reply), RequestSummary::Append { last, .. })

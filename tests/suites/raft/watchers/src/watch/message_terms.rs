@@ -209,8 +209,7 @@ impl Watcher for Terms {
             let Some((_, peer, request)) = terms.reply.filter(|(brought, ..)| *brought == received.0) else {
                 return Err(finding);
             };
-            let finding =
-                finding.peer(peer).detail(format!(", in the reply of {peer} to {request}")).evidence([received.1]);
+            let finding = finding.peer(peer).detail(format!(", in {peer}'s reply to {request}")).evidence([received.1]);
             return Err(finding.place(model.server(me).sections.higher_reply).by_omission());
         }
         Ok(())

@@ -176,5 +176,5 @@ fn of_term(id: EntryId) -> String {
 
 /// Formats an entry's id for a report, and calls index 0 the beginning of the log.
 fn show_entry(id: EntryId) -> String {
-    if id.index == 0 { "0 (the beginning of the log)".to_owned() } else { of_term(id) }
+    if id.index == 0 { "0 (the start of the log)".to_owned() } else { of_term(id) }
 }

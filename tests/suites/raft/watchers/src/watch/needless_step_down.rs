@@ -89,8 +89,8 @@ impl Watcher for RoleTransitions {
             return Ok(());
         };
         let becomes = match role {
-            RoleName::Candidate if term == led + 1 => format!("a candidate of term {term}"),
-            RoleName::Follower if term == led => "a follower in it".to_owned(),
+            RoleName::Candidate if term == led + 1 => format!("a candidate in term {term}"),
+            RoleName::Follower if term == led => "a follower in the same term".to_owned(),
             _ => return Ok(()),
         };
         let last = heard.had_majority(model, me, moment);
@@ -108,7 +108,7 @@ impl Watcher for RoleTransitions {
             return Err(finding.subject(&own.configuration).evidence([moment]));
         }
         let finding = Finding::of(Code::NeedlessStepDown, me, moment).term(led).subject(becomes).since(last);
-        Err(finding.detail(format!(", and a majority answered it up to {}", at(last))).evidence([moment]))
+        Err(finding.detail(format!(", and a majority was still replying at {}", at(last))).evidence([moment]))
     }
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {

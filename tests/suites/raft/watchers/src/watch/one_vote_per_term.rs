@@ -85,7 +85,7 @@ impl OneVotePerTerm {
         let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
         let vote = self.votes.get(&(voter, term));
         if let Some(vote) = vote.filter(|vote| vote.is_spare) {
-            return Err(vote.changed(voter, term, moment).subject("has no vote in that term any more"));
+            return Err(vote.changed(voter, term, moment).subject("cleared that vote"));
         }
         let since = vote.map_or(before.at, |vote| vote.since);
         Err(Finding::of(Code::VoteTakenBack, voter, moment)
@@ -120,7 +120,7 @@ impl OneVotePerTerm {
             return Ok(());
         }
         if first.is_spare {
-            let what = if is_sent { "sends" } else { "shows" };
+            let what = if is_sent { "sent" } else { "recorded" };
             return Err(first.changed(me, term, now).peer(candidate).subject(format!("{what} a vote for {candidate}")));
         }
         let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(first.since);
@@ -153,7 +153,7 @@ fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, v
         return Ok(());
     }
     let finding = Finding::of(Code::VoteLeftOver, voter, moment).peer(candidate).term(term).actual(before.term);
-    let why = format!(": {candidate} has not asked for one in term {term}, and a new term begins with no vote");
+    let why = format!(": {candidate} did not request a vote in term {term}; clear the vote when the term changes");
     Err(finding.detail(why).evidence([before.at, moment]))
 }
 
@@ -224,7 +224,7 @@ mod tests {
             (view(1, 5, Some(0)), None),
             (
                 view(1, 5, None),
-                Some("S1 voted for S0 in term 5 at 0.005s, and has no vote in that term any more at 0.006s"),
+                Some("S1 voted for S0 in term 5 at 0.005s, but it cleared that vote in the same term at 0.006s"),
             ),
         ] {
             let diff = cluster.publish(&view);

@@ -79,26 +79,29 @@ fn overdue(
     let finding = |code| Finding::of(code, me, now).term(last_view.term).since(since).evidence([since]).by_omission();
     if model.has_changes() && server.timer != Some(None) {
         let (rule, own) = model.other_configuration(me);
-        let finding = finding(Code::MemberNeglected).rule(rule).subject("is a voter, and has begun no election");
+        let finding =
+            finding(Code::MemberNeglected).rule(rule).subject("is a voting member but has not started an election");
         return finding.detail(format!(" since {why} at {}; {own}", at(since)));
     }
     let code = if last_view.role == RoleName::Candidate { Code::NoNewElection } else { Code::NoElection };
     let Range { start, end } = student().election_timeout();
-    let range = format!(", and raft::ELECTION_TIMEOUT is {} to {} ms", start.as_millis(), end.as_millis());
+    let range = format!(" (raft::ELECTION_TIMEOUT is {} to {} ms)", start.as_millis(), end.as_millis());
     let finding =
         finding(code).subject(why).actual(millis(now.saturating_sub(since))).expected(millis(end)).detail(range);
     let Sections { role, timer, timer_set_at, .. } = server.sections;
     let with_threads = |finding: Finding| finding.notes(threads::notes(model.group.node(me)));
     match server.timer.map(|due| due.and_then(Instant::since_start)) {
         None => with_threads(finding.place(role)),
-        Some(None) => finding.place(role).detail("; its election timer is off"),
+        Some(None) => finding.place(role).detail("; its election timer was off"),
         Some(Some(_)) if timer_set_at > since + LATE / 10 + model.slack() => {
-            let again = format!("; it set its timer again at {}, which is no reason to wait", at(timer_set_at));
+            let again = format!("; it reset its timer at {} without a valid reason", at(timer_set_at));
             finding.place(timer).detail(again).evidence([since, timer_set_at])
         }
-        Some(Some(due)) if due > now => finding.place(timer).detail(format!("; it has set its timer to {}", at(due))),
+        Some(Some(due)) if due > now => {
+            finding.place(timer).detail(format!("; its timer was set to expire at {}", at(due)))
+        }
         Some(Some(due)) => {
-            let passed = format!("; its timer was to ring at {}, and no thread has acted on that", at(due));
+            let passed = format!("; its timer expired at {}, but no thread reacted", at(due));
             with_threads(finding.place(timer).detail(passed))
         }
     }
@@ -112,7 +115,7 @@ impl Watcher for Timers {
     /// Treats a server's part in an RPC that is not in the paper as a reset of its election timer. The RPC may be a
     /// pre-vote, which rightly postpones the election.
     fn other_call(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
-        self.waits(model, server, moment, "it took part in a call of its own kind");
+        self.waits(model, server, moment, "it took part in a custom RPC");
     }
 
     #[inline]
@@ -129,10 +132,8 @@ impl Watcher for Timers {
             RoleName::Follower if view.voted_for == Some(me) && before.is_some_and(|(_, before)| before < term) => {
                 Some("it voted for itself")
             }
-            RoleName::Follower if before.is_some_and(|(role, _)| role == RoleName::Leader) => {
-                Some("it stopped leading")
-            }
-            RoleName::Leader => Some("it led"),
+            RoleName::Follower if before.is_some_and(|(role, _)| role == RoleName::Leader) => Some("it stepped down"),
+            RoleName::Leader => Some("it was the leader"),
             _ => None,
         };
         if let Some(why) = why {
@@ -144,9 +145,11 @@ impl Watcher for Timers {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let is_of_its_term = || model.asked(event.call).is_some_and(|asked| asked.term() >= event.term());
         let why = match event.payload {
-            RaftMessage::RequestVote(_) => Some("it asked for votes"),
-            RaftMessage::Vote(reply) if reply.granted => Some("it gave a vote"),
-            RaftMessage::Appended(_) | RaftMessage::Installed(_) if is_of_its_term() => Some("it answered its leader"),
+            RaftMessage::RequestVote(_) => Some("it requested votes"),
+            RaftMessage::Vote(reply) if reply.granted => Some("it granted a vote"),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) if is_of_its_term() => {
+                Some("it replied to its leader")
+            }
             _ => None,
         };
         if let Some(why) = why.filter(|_| event.leaves) {
@@ -199,9 +202,9 @@ mod tests {
         assert_eq!(rule(&[leads.clone(), follows.clone()], end - 1), None);
         let broken = judged(&[leads, follows], None, end + 1).expect("its timer is off");
         assert_eq!(broken.rule, Some("Followers.2"));
-        assert!(broken.message.contains("; it stopped leading at "), "{}", broken.message);
+        assert!(broken.message.contains("since it stepped down at "), "{}", broken.message);
         assert!(
-            broken.message.ends_with(" ms"),
+            broken.message.ends_with(" ms)"),
             "nothing is known of a timer that was never shown: {}",
             broken.message
         );

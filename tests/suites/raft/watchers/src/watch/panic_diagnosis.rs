@@ -41,9 +41,9 @@ mod tests {
                 .map(|finding| (finding.rule.unwrap().id(), finding.message()))
         };
         let overflow = "panicked: attempt to subtract with overflow";
-        let found = |text: &str| Some(("AllServers.1", format!("S1 {overflow}, with {text}")));
-        assert_eq!(payload(2, 3, overflow), found("commit index 2 and a snapshot of entries 1 to 3"));
-        assert_eq!(payload(4, 0, overflow), found("last applied index 0 and a snapshot of entries 1 to 3"));
+        let found = |text: &str| Some(("AllServers.1", format!("S1 {overflow}; its {text}")));
+        assert_eq!(payload(2, 3, overflow), found("commit index was 2, but its snapshot covered entries 1 to 3"));
+        assert_eq!(payload(4, 0, overflow), found("last applied index was 0, but its snapshot covered entries 1 to 3"));
         assert_eq!(payload(3, 3, overflow), None);
         assert!(payload(0, 0, "Out of bounds access").is_some(), "the message of a VecDeque");
         assert_eq!(payload(0, 0, "called `Option::unwrap()` on a `None` value"), None, "its cause may be anything");

@@ -138,7 +138,7 @@ impl Watcher for Persisted {
         if let Some((index, entry)) = server.log.entries().find(differs) {
             let promise = Promise::Entry(EntryId { term: entry.term, index });
             let now = knows.at(index).map_or(0, |now| now.term);
-            let knows = format!("another one there, of term {now}");
+            let knows = format!("a different entry there, from term {now}");
             return Err(forgotten(model, view.server, moment, promise, since, &knows));
         }
         Ok(())
@@ -180,7 +180,7 @@ impl Watcher for Persisted {
                 && !server.is_synced
                 && let Some(knows) = lacks(&server.disk, &server.log, promise)
             {
-                let finding = would_know(event, promise, &knows, "nothing was synced since that changed");
+                let finding = would_know(event, promise, &knows, "the disk was not synced after the change");
                 match promise {
                     Promise::Entry(id) if is_unpublished => {
                         self.notes.or_default(event.from).unsaved = Some((id, finding))

@@ -128,7 +128,7 @@ impl Watcher for RecoveryCheck {
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
                 return Err(match self.overwriting_line(model, server) {
                     Some(line) => {
-                        finding.origin_line(line, "saved, but not restored: a restart overwrites the saved state here")
+                        finding.origin_line(line, "saved but not restored: a restart overwrites the saved state here")
                     }
                     None => finding,
                 });

@@ -66,11 +66,7 @@ impl Watcher for RestoredLog {
                 let finding = finding.expected(server.log.last().index).actual(view.last.index).evidence([moment]);
                 let removed = past.removed.get(&EntryId { term: entry.term, index });
                 let notes = [why].into_iter().chain(removed.map(|removed| {
-                    format!(
-                        "{} removed that entry at {}, and its disk has brought it back",
-                        view.server,
-                        at(removed.at)
-                    )
+                    format!("{} removed that entry at {}, but restored it from disk", view.server, at(removed.at))
                 }));
                 let place = labsim::disk::last_sync_of(model.group.node(view.server));
                 return Err(finding.notes(notes.collect()).place(place));
@@ -113,19 +109,20 @@ impl Past {
         let leaders_after = || model.written.contains_key(&EntryId { index: index - 1, ..id }).then_some(id.term);
         let due = kept_after.or_else(|| removed?.after).or_else(leaders_after);
         if let Some(after) = after.filter(|after| due.map_or(*after > id.term, |due| due != *after)) {
-            let once = due.map_or(String::new(), |due| format!("; it belongs after an entry of term {due}"));
-            return Some(format!("entry {} follows an entry of term {after} now{once}", of_term(id)));
+            let once = due.map_or(String::new(), |due| format!("; it should follow an entry from term {due}"));
+            return Some(format!("entry {} now follows an entry from term {after}{once}", of_term(id)));
         }
         if is_kept {
             return None;
         }
         if let Some(written) = model.written.get(&id) {
-            return (*written != entry).then(|| format!("entry {} has another command than before", of_term(id)));
+            return (*written != entry)
+                .then(|| format!("entry {} contains a different command than before", of_term(id)));
         }
         let is_its_own = index > server.log.last().index && self.leads_from.is_some_and(|first| first <= id.term);
         let was_compacted = index <= server.log.base.index;
         let is_known = is_its_own || was_compacted || removed.is_some() || self.offered.contains(&id);
-        (!is_known).then(|| format!("no leader has appended or sent an entry {}", of_term(id)))
+        (!is_known).then(|| format!("no leader ever appended or sent entry {}", of_term(id)))
     }
 }
 
@@ -179,18 +176,24 @@ mod tests {
         for (old, new, mixed) in [([1, 1, 1], [1, 2], [1, 2, 1]), ([1, 1, 3], [1, 2], [1, 2, 3])] {
             let before = [view(S1, 3, &old), view(S1, 4, &new)];
             let message = restarts(&before, &[], &view(S1, 4, &mixed)).expect("it never had this log");
-            assert!(message.starts_with("S1's log ended at index 2 before its crash; it restarts at"), "{message}");
-            assert!(message.contains("follows an entry of term 2 now") && message.contains("S1 removed"), "{message}");
+            assert!(
+                message.starts_with("S1's log ended at index 2 before its crash, but it restarted at"),
+                "{message}"
+            );
+            assert!(
+                message.contains("now follows an entry from term 2") && message.contains("S1 removed"),
+                "{message}"
+            );
         }
     }
 
     #[test]
     fn entries_that_nobody_has_appended_must_not_appear_2c() {
         let doubled = restarts(&[view(S1, 1, &[1, 1])], &[], &view(S1, 1, &[1, 1, 1, 1])).expect("it was read twice");
-        assert!(doubled.ends_with("no leader has appended or sent an entry 3 of term 1"), "{doubled}");
+        assert!(doubled.ends_with("no leader ever appended or sent entry 3 of term 1"), "{doubled}");
         let mut changed = view(S1, 1, &[1, 1]);
         changed.changed[1].digest = 77;
         let message = restarts(&[view(S1, 1, &[1, 1]).leads()], &[], &changed).expect("the command differs");
-        assert!(message.ends_with("entry 2 of term 1 has another command than before"), "{message}");
+        assert!(message.ends_with("entry 2 of term 1 contains a different command than before"), "{message}");
     }
 }

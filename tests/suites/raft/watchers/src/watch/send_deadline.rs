@@ -227,17 +227,17 @@ impl SendDeadline {
             let open =
                 sent.open.back().filter(|_| has_begun && !self.has_overlapped).map_or(String::new(), |(_, when)| {
                     format!(
-                        "; it has sent others their heartbeat, and its call of {peer} at {} has no reply yet",
+                        "; it sent heartbeats to other servers, while its call to {peer} at {} was still pending",
                         at(*when)
                     )
                 });
             let finding = finding(Code::FirstHeartbeatLate, since).place(section);
-            return finding.detail(format!(": a new leader sends heartbeats at once{open}"));
+            return finding.detail(format!(": a new leader must send heartbeats immediately{open}"));
         };
         // A reply to a snapshot is no refusal, even if a request was refused before.
         if sent.may_be_refusal && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
-            return finding.detail(": it must try an earlier entry at once, not with the next heartbeat");
+            return finding.detail(": retry with an earlier entry immediately, not with the next heartbeat");
         }
         let confirmed = model.server(leader).confirmed(term, peer);
         let lost = sent.unanswered.iter().filter(|(_, first, _)| sent.term == term && *first > confirmed);
@@ -245,7 +245,7 @@ impl SendDeadline {
             return finding(Code::LostRequestNotResent, left).index(first).place(sent.section);
         }
         finding(Code::CommandSentLate, since).index(entry).place(section).detail(format!(
-            ", although none of its calls of {peer} is open: a leader must send a command at once, not with the next heartbeat"
+            ", although no call to {peer} was pending: send new commands immediately, not with the next heartbeat"
         ))
     }
 }
@@ -329,7 +329,7 @@ mod tests {
     fn a_new_leader_sends_heartbeats_at_once_2a() {
         let broken = judged(&[(1, Sends(S1, 0))], 100).expect("S2 was sent nothing");
         assert_eq!(broken.rule, Some("Leaders.1"));
-        assert!(broken.message.contains("it has sent S2 nothing"), "{}", broken.message);
+        assert!(broken.message.contains("it had sent nothing to S2"), "{}", broken.message);
         assert_eq!(judged(&[(1, Sends(S1, 0))], 50), None, "it may be about to send it");
         assert_eq!(judged(&[(1, Sends(S1, 0)), (30, Sends(S2, 0))], 1000), None);
         assert!(judged(&[(1, Sends(S1, 0)), (90, Sends(S2, 0))], 1000).is_some(), "that was the next heartbeat");
@@ -346,7 +346,7 @@ mod tests {
         };
         let broken = starts(vec![(101, Sends(S1, 1))], 200).expect("S2 was sent nothing");
         assert_eq!(broken.rule, Some("Economy"));
-        assert!(broken.message.contains("it has sent S2 nothing"), "{}", broken.message);
+        assert!(broken.message.contains("it had sent nothing to S2"), "{}", broken.message);
         assert_eq!(
             starts(vec![(101, Sends(S1, 1)), (140, Sends(S2, 0))], 1000),
             None,
@@ -364,7 +364,9 @@ mod tests {
             let command = [(100, Has(1)), (101, Sends(S1, 1))];
             judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(refusals).chain(command)), 200)
         };
-        assert!(refuses(1).is_some_and(|violation| violation.message.contains("try an earlier entry at once")));
+        assert!(
+            refuses(1).is_some_and(|violation| violation.message.contains("retry with an earlier entry immediately"))
+        );
         assert_eq!(refuses(2), None);
     }
 
@@ -380,7 +382,7 @@ mod tests {
         };
         assert_eq!(starts(260), None);
         let broken = starts(290).expect("it had a pause");
-        assert!(broken.message.contains("S0 has had entry 1 since 0.10"), "{}", broken.message);
+        assert!(broken.message.contains("S0 appended entry 1 at 0.10"), "{}", broken.message);
     }
 
     #[test]
@@ -391,14 +393,14 @@ mod tests {
         };
         let broken = refuses(vec![]).expect("S2 is sent nothing");
         assert_eq!(broken.rule, Some("Economy"));
-        assert!(broken.message.starts_with("S2 refused an AppendEntries of S0 at 0.10"), "{}", broken.message);
+        assert!(broken.message.starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message);
         assert_eq!(refuses(vec![(130, Sends(S2, 0))]), None);
         // It received a snapshot after the refusal, and has installed it.
         let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Refused(S2)), (3, Sends(S2, 0))];
         let entry = [(99, Has(1)), (100, Sends(S1, 1)), (100, Installed(S2))];
         let events: Vec<_> = snapshot.into_iter().chain(entry).collect();
         let broken = judged(&events, 190).expect("S2 is sent no entry");
-        assert!(broken.message.starts_with("S0 has had entry 1 since"), "{}", broken.message);
+        assert!(broken.message.starts_with("S0 appended entry 1 at"), "{}", broken.message);
     }
 
     /// A leader that awaits a peer's reply may hold back new commands until its next request to that peer.
@@ -437,6 +439,6 @@ mod tests {
     #[test]
     fn an_open_call_that_the_leader_does_not_wait_for_is_not_suspected_2a() {
         let late = first_heartbeat_after(90, 0).expect("nothing has delayed its threads");
-        assert!(!late.message.contains("has no reply"), "{}", late.message);
+        assert!(!late.message.contains("was still pending"), "{}", late.message);
     }
 }

@@ -61,7 +61,7 @@ impl Watcher for Backtracking {
         }
         let finding = Finding::of(Code::SlowBacktracking, event.to, event.at).peer(event.from).term(term);
         let finding = finding.actual(REFUSALS_MAX).since(search.since).evidence([search.since, event.at]);
-        Err(finding.by_omission().detail(": a refusal should skip the whole conflicting term"))
+        Err(finding.by_omission().detail(": skip the whole conflicting term after a rejection"))
     }
 }
 

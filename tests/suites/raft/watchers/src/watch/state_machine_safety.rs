@@ -55,8 +55,8 @@ impl Applies {
             return String::new();
         }
         format!(
-            "; no client has offered what is at index {index}, so it is an entry that a leader has appended by itself: \
-             here indexes count commands, and a new leader adds none"
+            "; no client submitted the entry at index {index}, so a leader must have added it: in these labs, a \
+             new leader must not append a no-op entry"
         )
     }
 
@@ -112,7 +112,7 @@ impl Applies {
         }
         let (first, then, second, now) = (show(first), at(*since), show(command), at(moment));
         let finding = Finding::of(Code::CommandsAppliedDiffer, server, moment).peer(*by).index(index).since(*since);
-        Err(finding.detail(format!(": {by} applied {first} at {then}, and {server} {second} at {now}")))
+        Err(finding.detail(format!(": {by} applied {first} at {then}, but {server} applied {second} at {now}")))
     }
 
     /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
@@ -136,21 +136,24 @@ impl Applies {
     fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
         let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
-            return wrong("is none that a service wrote".to_owned());
+            return wrong("was not written by a service".to_owned());
         };
         if payload != index || commands.len() as Index != index {
-            let subject = format!("is one up to index {payload}, with {} commands", commands.len());
+            let subject = format!("actually ended at index {payload} and contained {} commands", commands.len());
             return wrong(subject).map_err(|finding| finding.actual(payload));
         }
         for (at_index, (command, agreed)) in (1..).zip(commands.iter().zip(&self.agreed)) {
             let (first, by, since) = agreed;
             if command != first {
                 let (has, was) = (show(command), show(first));
-                return wrong(format!("has {has} at index {at_index}, where {by} applied {was} at {}", at(*since)));
+                return wrong(format!(
+                    "contained {has} at index {at_index}, where {by} applied {was} at {}",
+                    at(*since)
+                ));
             }
         }
         if commands.len() > self.agreed.len() {
-            return wrong(format!("has more than the {} commands that anybody applied", self.agreed.len()));
+            return wrong(format!("contained more than the {} commands applied so far", self.agreed.len()));
         }
         Ok(())
     }
@@ -248,7 +251,7 @@ mod tests {
         let mut applies = applied();
         let broken = applies.command(Duration::from_millis(250), B, 1, &command("z")).unwrap_err();
         assert_eq!(broken.rule, Some("Figure3.StateMachineSafety"));
-        let expected = "two commands at index 1: S0 applied `x` at 0.100s, and S1 `z` at 0.250s";
+        let expected = "two different commands at index 1: S0 applied `x` at 0.100s, but S1 applied `z` at 0.250s";
         assert_eq!(broken.message, expected);
     }
 
@@ -269,8 +272,8 @@ mod tests {
             offered.iter().for_each(|index| applies.offer(*index));
             applies.command(Duration::ZERO, A, 2, &command("x")).unwrap_err().message
         };
-        assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, and 1 comes next");
-        assert!(message(&[2]).contains("what is at index 1, so it is an entry that a leader has appended by itself"));
+        assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, but index 1 was next");
+        assert!(message(&[2]).contains("the entry at index 1, so a leader must have added it"));
     }
 
     #[test]

@@ -139,7 +139,7 @@ impl HigherTerm {
         } else {
             Finding::of(Code::RoleKeptInNewTerm, server, moment).place(sections.role)
         };
-        let role = if role == RoleName::Leader { "leads" } else { "is a candidate in" };
+        let role = if role == RoleName::Leader { "the leader of" } else { "a candidate in" };
         finding.term(own).subject(role).since(since).evidence([since]).by_omission()
     }
 }
@@ -186,8 +186,8 @@ mod tests {
         let stubborn = [campaigns(3), campaigns(3), campaigns(3)];
         let message = of_votes(stubborn.clone(), 1000).expect("the time is over");
         assert!(
-            message.starts_with("S0 is a candidate in term 3 still at ")
-                && message.contains("S1 has answered it with term 7")
+            message.starts_with("S0 was still a candidate in term 3 at ")
+                && message.contains("S1 had replied with term 7")
         );
         assert_eq!(of_votes(stubborn, 20), None, "it may be handling the answer");
         assert_eq!(of_votes([campaigns(3), campaigns(3), view(S0, 7, &[])], 1000), None, "it has followed");
@@ -210,7 +210,7 @@ mod tests {
             judged(RaftMessage::AppendEntries(&heartbeat), views, RaftMessage::Appended(&refusal), millis)
         };
         let message = of_leaders([leads.clone(), leads.clone(), leads.clone()], 1000).expect("the time is over");
-        assert!(message.starts_with("S0 leads term 3 still at "), "{message}");
+        assert!(message.starts_with("S0 was still the leader of term 3 at "), "{message}");
         assert_eq!(of_leaders([leads.clone(), leads, view(S0, 7, &[])], 1000), None);
     }
 
@@ -241,7 +241,11 @@ mod tests {
         };
         let keeps = judged(&campaigns(4), false).expect("it is a candidate still");
         assert_eq!(keeps.rule, Some("AllServers.2"));
-        assert!(keeps.message.contains("has learned of that term, and has to follow"), "{}", keeps.message);
+        assert!(
+            keeps.message.contains("only adopted that term and should have become a follower"),
+            "{}",
+            keeps.message
+        );
         assert_eq!(
             judged(&campaigns(4), true).and_then(|broken| broken.rule),
             Some("Candidates.1"),

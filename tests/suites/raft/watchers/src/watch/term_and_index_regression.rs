@@ -42,7 +42,9 @@ impl Watcher for Monotone {
             let is_harmless = code == Code::CommitIndexFalls && index >= before.last_applied;
             let finding =
                 finding(if is_harmless { code } else { Code::OldSnapshotInstalled }).rule(Rule::InstallSnapshot5);
-            let why = format!(": it is installing a snapshot up to {index}, and knows {known_already} to be committed");
+            let why = format!(
+                ": it installed a snapshot up to index {index}, although it had already committed index {known_already}"
+            );
             finding.index(index).detail(why).evidence([before.at, moment])
         });
         // The entries in its snapshot were committed, even if its commit index starts lower.

@@ -250,7 +250,7 @@ fn a_vote_with_a_stale_term_is_named_and_is_a_reason_to_wait() {
     let headlines: Vec<_> = warnings.iter().map(Finding::headline).collect();
     assert_eq!(
         (headlines, end),
-        (vec!["S1 replies to a RequestVote of S0 with term 0, and its term is 1".to_owned()], None)
+        (vec!["S1 replied to a RequestVote from S0 with term 0, but its term was 1".to_owned()], None)
     );
 }
 

@@ -75,8 +75,7 @@ impl Liveness {
     /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
     pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
         let last = self.sent.iter().filter(|((from, _), _)| *from == leader).map(|(_, when)| *when).max()?;
-        (now >= last + SILENT)
-            .then(|| format!("it has sent no message since {}, and heartbeats wait for nothing", at(last)))
+        (now >= last + SILENT).then(|| format!("it has sent no messages since {}, not even heartbeats", at(last)))
     }
 
     /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
@@ -94,10 +93,16 @@ impl Liveness {
         services.find_map(|((name, server), received)| {
             let LastView { last_applied, at, .. } = server.last_view.filter(|view| view.last_applied > *received)?;
             let text = format!(
-                "{name} shows that it has applied entries up to index {last_applied}, and its service was given nothing after \
-                 index {received}"
+                "{name} reported applying entries up to index {last_applied}, but its service received nothing \
+                 after index {received}"
             );
-            Some(Diagnosis { rule: Some(Rule::AllServers1), facts: vec![text], moments: vec![at], server: Some(name), ..Diagnosis::default() })
+            Some(Diagnosis {
+                rule: Some(Rule::AllServers1),
+                facts: vec![text],
+                moments: vec![at],
+                server: Some(name),
+                ..Diagnosis::default()
+            })
         })
     }
 
@@ -157,8 +162,10 @@ impl Liveness {
         if let [.., (term, when)] = led {
             let leaders =
                 if led.len() == 1 { "1 leader was".to_owned() } else { format!("{} leaders were", led.len()) };
-            let now = if leads_now { "" } else { ", and none leads now" };
-            diagnosis.facts.insert(1, format!("{leaders} elected, the last at {} for term {term}{now}", at(*when)));
+            let now = if leads_now { "" } else { ", but there is no leader now" };
+            diagnosis
+                .facts
+                .insert(1, format!("{leaders} elected, most recently at {} for term {term}{now}", at(*when)));
         }
         let silent = silent_timers(model, now, among);
         diagnosis.is_idle &= silent.is_empty();
@@ -183,7 +190,7 @@ impl Liveness {
         for peer in followers() {
             let last = self.sent.get((leader, peer)).max(model.other_calls.get((leader, peer)));
             if let Some(last) = last.filter(|last| now >= **last + SILENT) {
-                found.add(peer, format!("it has sent {peer} nothing since {}", at(*last)), Some(*last));
+                found.add(peer, format!("it has sent nothing to {peer} since {}", at(*last)), Some(*last));
             }
         }
         let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(leader)) else {
@@ -201,14 +208,14 @@ impl Liveness {
             if let Some((index, sent)) = self.not_sent_again(model, leads, peer, now) {
                 let lost =
                     format!("the AppendEntries that carried entry {index} to {peer} at {} got no reply", at(sent));
-                found.add(peer, format!("{lost}, and {leader} has not sent that entry again"), Some(sent));
+                found.add(peer, format!("{lost}, and {leader} never resent that entry"), Some(sent));
                 (found.peer, found.index) = (Some(peer), Some(index));
             } else if let Some(catch_up) = catch_up {
                 found.add(peer, catch_up.words(model, leader, peer), Some(catch_up.until));
             } else {
                 found.add(
                     peer,
-                    format!("{peer} has confirmed {} of {leader}'s {} entries", has(peer), end.index),
+                    format!("{peer} has acknowledged {} of {leader}'s {} entries", has(peer), end.index),
                     None,
                 );
             }
@@ -217,31 +224,38 @@ impl Liveness {
         if majority > commit_index {
             let of = server.log.term_at(majority).unwrap_or_default();
             found.facts.push(if of == term {
-                format!("a majority has entry {majority}, of this term, and it is not committed (Leaders.4)")
+                format!(
+                    "a majority has stored entry {majority} from the current term, but it is not committed \
+                     (Leaders.4)"
+                )
             } else if end.term < term {
                 format!(
-                    "a majority has entry {majority}, of term {of}: it is committed with the first entry of term {term} \
-                     (Leaders.4), and {leader} has appended no entry in that term"
+                    "a majority has stored entry {majority} from term {of}, but committing it requires an entry \
+                     from term {term} (Leaders.4), and {leader} has not appended one"
                 )
             } else {
-                format!("a majority has entry {majority}, of term {of}, but no entry of term {term} (Leaders.4)")
+                format!(
+                    "a majority has stored entry {majority} from term {of}, but no entry from term {term} \
+                     (Leaders.4)"
+                )
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
             let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
             if let Some((peer, commits)) = followers().filter_map(commits).find(|(_, commits)| *commits < end.index) {
                 let fact = format!(
-                    "{peer} has all of its log, and commits up to {commits}, where {leader} commits {commit_index}"
+                    "{peer} has the whole log, but its commit index is {commits}, while {leader}'s is {commit_index}"
                 );
                 found.add(peer, fact, self.sent.get((leader, peer)).copied());
             } else if let Some(peer) = followers().find(|peer| model.server(*peer).log.last().index > end.index) {
                 let lost = of_term(model.server(peer).log.last());
                 found.facts.push(format!(
-                    "it lacks entry {lost}, which {peer} has from an earlier leader; that entry was never committed"
+                    "it lacks entry {lost}, which {peer} received from an earlier leader; that entry was never \
+                     committed"
                 ));
             } else {
                 let since = at(own.last.1);
                 found.facts.push(format!(
-                    "all of its log is committed everywhere, and it has appended no entry since {since}"
+                    "its whole log is committed on every server, and it has appended nothing since {since}"
                 ));
                 found.moments.push(own.last.1);
             }
@@ -254,7 +268,7 @@ impl Liveness {
         let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
         let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
         let fact = format!(
-            "{server} knows that index {commit} is committed, and its service was given nothing after index {applied}"
+            "{server} knows that index {commit} is committed, but its service received nothing after index {applied}"
         );
         Some(Diagnosis {
             rule: Some(Rule::Stuck),
@@ -301,9 +315,9 @@ fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec
     let one = |name: &ServerId| {
         let server = model.server(*name);
         let timer = server.timer.filter(|_| server.last_view.is_some_and(|view| view.role != RoleName::Leader))?;
-        let Some(due) = timer else { return Some(format!("{name} does not lead, and its election timer is off")) };
+        let Some(due) = timer else { return Some(format!("{name} is not the leader, but its election timer is off")) };
         let due = at(due.since_start().filter(|due| *due + SILENT < now)?);
-        Some(format!("{name} has not become a candidate since its election timer was to ring, at {due}"))
+        Some(format!("{name}'s election timer expired at {due}, but it did not start an election"))
     };
     among.iter().filter_map(one).collect()
 }
@@ -312,37 +326,38 @@ impl CatchUp {
     fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
         let Self { refused, times, first, last, since, pause, .. } = *self;
         let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
-        let next = format!("the next request follows up to {} ms after an answer", pause.as_millis());
+        let next = format!("the leader waited up to {} ms after each reply", pause.as_millis());
         if !refused {
             let (taken, left) = (last.index - first.index, log.last().index - last.index);
             return format!(
-                "{peer} has taken {taken} entries from {times} AppendEntries since {since}, and {left} are left: {next}"
+                "{peer} has accepted {taken} entries in {times} AppendEntries since {since}, with {left} \
+                 remaining: {next}"
             );
         }
         if times == 1 {
             let last = of_term(last);
-            return format!("{peer} refused an AppendEntries at {since}, which had entry {last} before the new ones");
+            return format!("{peer} rejected an AppendEntries at {since} whose prev was entry {last}");
         }
         let back = if first.index.saturating_sub(last.index) + 1 == Index::from(times) {
             // By the logs that both servers have shown.
             let is_common = |index: &Index| log.term_at(*index).is_some_and(|term| other.term_at(*index) == Some(term));
             let common = (0..last.index).rev().find(is_common);
-            let left = common.map_or(String::new(), |common| format!(", and {} more to go", last.index - common));
+            let left = common.map_or(String::new(), |common| format!(", with {} more to go", last.index - common));
             format!("each one entry further back, from {} to {}{left}", first.index, last.index)
         } else if first == last {
-            format!("each with entry {} before the new ones", of_term(last))
+            format!("each with entry {} as prev", of_term(last))
         } else {
             let (first, last) = (of_term(first), of_term(last));
-            format!("the first with entry {first} before the new ones, the last with entry {last}")
+            format!("with prev going from entry {first} to entry {last}")
         };
         // The leader no longer has any entry before that one.
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
         let helps = if lacks_snapshot {
-            format!("{peer} lacks what only {leader}'s snapshot has, and has to be sent that (InstallSnapshot)")
+            format!("{peer} needs entries that exist only in {leader}'s snapshot, so send it an InstallSnapshot")
         } else {
             format!("{next} (Leaders.3)")
         };
-        format!("{peer} has refused {times} AppendEntries since {since}, {back}: {helps}")
+        format!("{peer} has rejected {times} AppendEntries since {since}, {back}: {helps}")
     }
 }
 
@@ -412,16 +427,16 @@ mod tests {
     #[test]
     fn candidates_are_counted_2a() {
         let mut run = Run::new();
-        run.expect_reason("NoLeader", &["no server has ever asked for votes"]);
+        run.expect_reason("NoLeader", &["no server ever requested votes"]);
         (1..=3).for_each(|term| [S0, S1].into_iter().for_each(|server| run.campaigns(server, term)));
         run.campaigns(S1, 3);
         let (count, last) = (
-            "servers became candidates 6 times, in terms 1 to 3",
-            "S1 asked for votes in term 1: no vote has reached it, and no server has refused",
+            "servers started 6 elections, in terms 1 to 3",
+            "S1 requested votes in term 1: it received no votes, and no server refused",
         );
-        run.expect_reason("NoLeader", &[count, last, "S0 and S1 both ask for votes every 100 ms"]);
+        run.expect_reason("NoLeader", &[count, last, "S0 and S1 both requested votes every 100 ms"]);
         let reason = run.liveness.why(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
-        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has asked for votes since 0.303s", true));
+        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has requested votes since 0.303s", true));
     }
 
     /// Shows that the diagnosis names a follower whose election timer is off, or has expired without effect.
@@ -446,8 +461,8 @@ mod tests {
             silent
         });
         let expected = [
-            "S0 does not lead, and its election timer is off",
-            "S1 has not become a candidate since its election timer was to ring, at 0.200s",
+            "S0 is not the leader, but its election timer is off",
+            "S1's election timer expired at 0.200s, but it did not start an election",
         ];
         assert_eq!(outcome.result.unwrap(), expected);
     }
@@ -469,14 +484,14 @@ mod tests {
         run.expect_reason(
             "NoProgress",
             &[
-                "servers became candidates 3 times, in terms 1 to 3",
-                "3 leaders were elected, the last at 0.603s for term 3, and none leads now",
-                "candidates had heard no leader for 50 to 150 ms",
+                "servers started 3 elections, in terms 1 to 3",
+                "3 leaders were elected, most recently at 0.603s for term 3, but there is no leader now",
+                "candidates had not heard from a leader for 50 to 150 ms",
             ],
         );
         run.shows(&view(S0, 3, &[]).leads());
         assert!(
-            run.why().1.contains("the last at 0.603s for term 3\n"),
+            run.why().1.contains("most recently at 0.603s for term 3\n"),
             "one of many leaders explains little: {}",
             run.why().1
         );
@@ -491,25 +506,27 @@ mod tests {
         run.shows(&view(S2, 1, &[1, 1]));
         [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 1, id(0, 0)));
         run.replicates(10, id(1, 8), &[1], false);
-        let [leads, other] = ["S0 leads term 1", "S1 has confirmed 0 of S0's 9 entries"];
-        let once = "S2 refused an AppendEntries at 0.205s, which had entry 8 of term 1 before the new ones";
+        let [leads, other] = ["S0 leads term 1", "S1 has acknowledged 0 of S0's 9 entries"];
+        let once = "S2 rejected an AppendEntries at 0.205s whose prev was entry 8 of term 1";
         run.expect_reason("NoProgress", &[leads, other, once]);
         (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
-        let back = "S2 has refused 4 AppendEntries since 0.205s, each one entry further back, from 8 to 5, and 3 more to go: \
-                    the next request follows up to 50 ms after an answer (Leaders.3)";
+        let back = "S2 has rejected 4 AppendEntries since 0.205s, each one entry further back, from 8 to 5, with 3 \
+             more to go: the leader waited up to 50 ms after each reply (Leaders.3)";
         run.expect_reason("NoProgress", &[leads, other, back]);
         run.replicates(20, id(1, 5), &[1], false);
-        assert!(run.why().1.contains("the first with entry 8 of term 1 before the new ones, the last with entry 5 of"));
+        assert!(run.why().1.contains("with prev going from entry 8 of term 1 to entry 5 of"));
         run.replicates(21, id(1, 2), &[1, 1], true);
         run.replicates(22, id(1, 4), &[1, 1], true);
-        let taken = "S2 has taken 4 entries from 2 AppendEntries since 1.205s, and 3 are left: the next request follows up \
-                     to 50 ms after an answer";
-        let most = |index| format!("a majority has entry {index}, of this term, and it is not committed (Leaders.4)");
+        let taken = "S2 has accepted 4 entries in 2 AppendEntries since 1.205s, with 3 remaining: the leader \
+             waited up to 50 ms after each reply";
+        let most = |index| {
+            format!("a majority has stored entry {index} from the current term, but it is not committed (Leaders.4)")
+        };
         run.expect_reason("NoProgress", &[leads, other, taken, &most(6)]);
         run.replicates(23, id(1, 6), &[1, 1, 1], true);
         run.expect_reason(
             "NoProgress",
-            &[leads, other, "a majority has entry 9, of this term, and it is not committed (Leaders.4)"],
+            &[leads, other, "a majority has stored entry 9 from the current term, but it is not committed (Leaders.4)"],
         );
         run.liveness.begin_life(S0);
         assert_eq!(run.liveness.catch_ups.iter().count(), 0);
@@ -519,14 +536,14 @@ mod tests {
     /// that it lacks.
     #[test]
     fn a_follower_that_needs_the_snapshot_is_named_2d() {
-        for (base, helps) in [(8, "S2 lacks what only S0's snapshot has"), (7, "the next request follows up to")] {
+        for (base, helps) in [(8, "S2 needs entries that exist only in S0's snapshot"), (7, "the leader waited up to")]
+        {
             let mut run = Run::new();
             run.shows(&view(S0, 1, &[1; 9]).leads().commits(9).applied(9).with_snapshot(id(1, base)));
             run.shows(&view(S2, 1, &[1, 1]));
             [10, 11].into_iter().for_each(|call| run.replicates(call, id(1, 8), &[1], false));
-            let payload = format!(
-                "S2 has refused 2 AppendEntries since 0.205s, each with entry 8 of term 1 before the new ones: {helps}"
-            );
+            let payload =
+                format!("S2 has rejected 2 AppendEntries since 0.205s, each with entry 8 of term 1 as prev: {helps}");
             assert!(run.why().1.contains(&payload), "{}", run.why().1);
         }
     }
@@ -538,26 +555,27 @@ mod tests {
         let mut run = Run::new();
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(1).applied(1));
         [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 3, id(1, 2)));
-        let waits = "a majority has entry 2, of term 1: it is committed with the first entry of term 3 (Leaders.4), and S0 \
-                     has appended no entry in that term";
+        let waits = "a majority has stored entry 2 from term 1, but committing it requires an entry from term 3 \
+             (Leaders.4), and S0 has not appended one";
         run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
         run.expect_reason(
             "NoProgress",
-            &["S0 leads term 3", "S1 has all of its log, and commits up to 0, where S0 commits 2"],
+            &["S0 leads term 3", "S1 has the whole log, but its commit index is 0, while S0's is 2"],
         );
         [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
-        let idle = "all of its log is committed everywhere, and it has appended no entry since 0.004s";
+        let idle = "its whole log is committed on every server, and it has appended nothing since 0.004s";
         run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
         run.shows(&view(S2, 3, &[1, 1, 2]).commits(2).applied(2));
-        let lost = "it lacks entry 3 of term 2, which S2 has from an earlier leader; that entry was never committed";
+        let lost =
+            "it lacks entry 3 of term 2, which S2 received from an earlier leader; that entry was never committed";
         run.expect_reason("NoProgress", &["S0 leads term 3", lost]);
         run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
         assert_eq!(run.why().0, "NoProgress", "its applier may be at work");
         run.cluster.moment += STALLED;
         run.expect_reason(
             "Stuck",
-            &["S1 knows that index 2 is committed, and its service was given nothing after index 1"],
+            &["S1 knows that index 2 is committed, but its service received nothing after index 1"],
         );
     }
 
@@ -574,11 +592,11 @@ mod tests {
         assert!(!is_named(&run), "its reply may yet come");
         run.cluster.moment += STALLED;
         run.replicates(12, id(1, 1), &[], true);
-        assert!(is_named(&run) && run.why().1.contains("S0 has not sent that entry again"), "{}", run.why().1);
+        assert!(is_named(&run) && run.why().1.contains("S0 never resent that entry"), "{}", run.why().1);
         let found = run.liveness.diagnose(&run.cluster.model, Duration::ZERO, run.cluster.moment, &ALL);
         assert_eq!((found.server, found.peer, found.index), (Some(S0), Some(S2), Some(2)));
         run.says(13, S0, S2, true, RaftMessage::AppendEntries(&lost));
-        assert!(!run.why().1.contains("again"), "{}", run.why().1);
+        assert!(!run.why().1.contains("resent"), "{}", run.why().1);
     }
 
     #[test]
@@ -593,8 +611,8 @@ mod tests {
                 .for_each(|leaves| run.says(call, S0, voter, leaves, RaftMessage::RequestVote(&asked)));
             [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, RaftMessage::Vote(&reply)));
         }
-        let last = "S0 asked for votes in term 2: S1 votes for it; S2 refuses it, having a more up-to-date log";
-        run.expect_reason("NoLeader", &["a server became a candidate once, in term 2", last]);
+        let last = "S0 requested votes in term 2: S1 voted for it; S2 refused (more up-to-date log)";
+        run.expect_reason("NoLeader", &["only one election was started, in term 2", last]);
     }
 
     #[test]
@@ -605,8 +623,8 @@ mod tests {
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None);
         run.cluster.moment += Duration::from_secs(1);
         let silent = run.liveness.why_silent(S0, run.cluster.moment);
-        assert_eq!(silent.as_deref(), Some("it has sent no message since 0.054s, and heartbeats wait for nothing"));
-        assert!(run.why().1.starts_with("S0 leads term 1\nit has sent S1 nothing since 0.054s"), "{}", run.why().1);
+        assert_eq!(silent.as_deref(), Some("it has sent no messages since 0.054s, not even heartbeats"));
+        assert!(run.why().1.starts_with("S0 leads term 1\nit has sent nothing to S1 since 0.054s"), "{}", run.why().1);
         run.liveness.begin_life(S0);
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None, "it has restarted");
     }
@@ -620,7 +638,7 @@ mod tests {
         let reason = reason(&[0, 1, 0]).expect("index 2 was skipped");
         assert_eq!(reason.rule, "AllServers.1");
         assert!(
-            reason.text.ends_with("up to index 2, and its service was given nothing after index 1"),
+            reason.text.ends_with("up to index 2, but its service received nothing after index 1"),
             "{}",
             reason.text
         );
@@ -633,6 +651,6 @@ mod tests {
         run.replicates(10, id(1, 8), &[1], false);
         run.cluster.moment -= Duration::from_millis(51); // As on OS threads.
         run.replicates(11, id(1, 7), &[1], false);
-        assert!(run.why().1.contains("follows up to 0 ms after an answer"), "{}", run.why().1);
+        assert!(run.why().1.contains("waited up to 0 ms after each reply"), "{}", run.why().1);
     }
 }

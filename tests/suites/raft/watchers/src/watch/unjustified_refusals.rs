@@ -88,7 +88,8 @@ impl Refuses {
         if self.appends.add(term, sent, event.at) < APPENDS_MAX {
             return Ok(());
         }
-        let in_snapshot = if prev.index > 0 && prev == server.log.base { ", the last one in its snapshot" } else { "" };
+        let in_snapshot =
+            if prev.index > 0 && prev == server.log.base { ", the last entry in its snapshot" } else { "" };
         let first = std::mem::take(&mut self.appends).first;
         let finding =
             Finding::of(Code::AppendRefused, me, event.at).peer(leader).term(term).due_entry(prev).since(first);
@@ -116,7 +117,7 @@ impl Refuses {
         }
         let first = std::mem::take(&mut self.votes).first;
         let logs = format!(
-            ", and the candidate's last entry is {}, its own {}",
+            "; the candidate's last entry was {}, and its own was {}",
             show_entry(last),
             show_entry(server.log.last())
         );

@@ -40,19 +40,19 @@ fn replace_values(view: &View, owner: Option<ServerId>, servers: usize) -> Repai
     let mut mistakes = Vec::new();
     let server = owner.or(Some(view.server).filter(|id| is_server(*id)));
     if server != Some(view.server) {
-        mistakes.push(format!("`server` is {}, and has to be the argument `me` of `Raft::new`", view.server.0));
+        mistakes.push(format!("`server` is {}, but must be the `me` argument of `Raft::new`", view.server.0));
     }
     if let Some(candidate) = view.voted_for.take_if(|candidate| !is_server(*candidate)) {
-        mistakes.push(format!("`voted_for` is {}, and there is no such server; no vote is `None`", candidate.0));
+        mistakes.push(format!("`voted_for` is {}, but there is no such server; use `None` for no vote", candidate.0));
     }
     if let Some(peer) = view.progress.iter().find(|peer| !is_server(peer.server)) {
-        mistakes.push(format!("`progress` has a server {}, and there is no such server", peer.server.0));
+        mistakes.push(format!("`progress` lists server {}, but there is no such server", peer.server.0));
         view.progress.clear();
     }
 
     let mut reset = |name: &str, value: &mut u64, max: u64| {
         if *value > max {
-            mistakes.push(format!("`{name}` is {value}; terms and indexes begin at 0, which stands for none"));
+            mistakes.push(format!("`{name}` is {value}; terms and indexes start at 0, which means none"));
             *value = 0;
         }
     };
@@ -68,8 +68,7 @@ fn replace_values(view: &View, owner: Option<ServerId>, servers: usize) -> Repai
         reset("matched", &mut peer.matched, INDEX_MAX);
     }
     if view.changed_from > INDEX_MAX {
-        mistakes
-            .push(format!("`changed_from` is {}; it is `last.index + 1` if nothing has changed", view.changed_from));
+        mistakes.push(format!("`changed_from` is {}; use `last.index + 1` if nothing has changed", view.changed_from));
         view.changed_from = (view.last.index + 1).saturating_sub(view.changed.len() as Index);
     }
     Repair { view: server.map(|server| View { server, ..view }), mistake: mistakes.swap_remove(0) }

@@ -126,7 +126,9 @@ impl Quorum {
         }
         let finding = |code| Finding::of(code, leader, moment).term(term).actual(votes as u64).evidence([moment]);
         if let Some((rule, how)) = model.miscount(leader, own, |server| voters.contains(&server)) {
-            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("wins term {term} {how}")));
+            return Err(finding(Code::WrongMajority)
+                .rule(rule)
+                .subject(format!("won the election for term {term} {how}")));
         }
         if let Some((_, late)) = self.late.get(leader).filter(|(election, _)| *election == term) {
             voters.extend(late);
@@ -134,8 +136,7 @@ impl Quorum {
         let count = own.configuration.members().count();
         let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
         Err(if own.by_majority(|server| voters.contains(&server)) {
-            finding(Code::StaleVotesCounted)
-                .detail("; with votes of another term, which came while it was a candidate, it would be a majority")
+            finding(Code::StaleVotesCounted).detail("; it may have counted late votes from another term")
         } else {
             finding(Code::TooFewVotes)
         })
@@ -168,12 +169,12 @@ impl Quorum {
         if model.has_changes() {
             let (rule, why) = model.other_configuration(me);
             let finding = Finding::of(Code::MemberNeglected, me, moment).rule(rule).term(next).evidence([last, moment]);
-            let subject = format!("begins another election, and had a majority in term {term}");
+            let subject = format!("started another election despite winning a majority in term {term}");
             return Err(finding.subject(subject).detail(format!("; {why}")));
         }
-        let subject = format!("{count} of {} votes in term {term}, its own included", model.count());
+        let subject = format!("{count} of {} votes in term {term}, including its own", model.count());
         let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
-        let why = format!(", the last at {}: a candidate with a majority becomes the leader", at(last));
+        let why = format!("; it should have become the leader by {}", at(last));
         Err(finding.since(last).detail(why).evidence([last, moment]))
     }
 
@@ -259,7 +260,12 @@ mod tests {
     fn a_candidate_with_a_majority_leads_2a() {
         let again = |servers, voters: &[(ServerId, u64)]| goes_on(servers, voters, &campaigns(3), &campaigns(4));
         let message = again(3, &[(S1, 5)]).expect("two of three are a majority");
-        assert!(message.contains("and was given 2 of 3 votes in term 3, its own included, the last at "), "{message}");
+        assert!(
+            message.contains(
+                "although it had won 2 of 3 votes in term 3, including its own; it should have become the leader by "
+            ),
+            "{message}"
+        );
         assert!(again(3, &[(S1, 5), (S2, 5), (S1, 9)]).unwrap().contains("3 of 3 votes"));
         assert_eq!(again(3, &[]), None, "it has its own");
         assert_eq!(again(5, &[(S1, 5)]), None, "it takes three of five");
@@ -301,7 +307,7 @@ mod tests {
             let broken = led_with(voters).unwrap_err();
             assert_eq!(broken.rule, Some("Candidates.2"), "{voters:?}");
         }
-        let expected = "S0 leads term 3 at 0.000s, and was given 2 of 5 votes in it, its own included";
+        let expected = "S0 became the leader of term 3 at 0.000s, but it had only 2 of 5 votes, including its own";
         assert_eq!(led_with(&[1]).unwrap_err().message, expected);
     }
 

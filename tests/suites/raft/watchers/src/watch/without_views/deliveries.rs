@@ -91,6 +91,6 @@ impl Deliveries {
             return Ok(());
         }
         let finding = Finding::of(Code::GapAccepted, reply.from, reply.at).peer(reply.to).term(term).due_entry(prev);
-        Err(finding.subject("it has never received that entry").evidence([reply.at]))
+        Err(finding.subject("it had never received that entry").evidence([reply.at]))
     }
 }

@@ -114,7 +114,7 @@ impl Restarted {
         let Some(((id, since), candidate)) = snapshot.max(obligations.entry).zip(rivals.next()) else { return Ok(()) };
         let finding = finding(Code::RestartVotesForShorterLog, since).due_entry(id);
         let finding = if snapshot > obligations.entry {
-            finding.rule(Rule::InstallSnapshot7).subject("received a snapshot that ends with")
+            finding.rule(Rule::InstallSnapshot7).subject("received a snapshot ending with")
         } else {
             finding.subject("acknowledged")
         };
