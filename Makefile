@@ -7,11 +7,11 @@ PARTS := $(filter $(KNOWN) $(shell echo $(KNOWN) | tr a-z A-Z) 1% 2% 3% 4% 5% 6%
 .PHONY: help lab test check real $(PARTS)
 
 help:
-	@echo "make 2a     the tests of a part, as cargo runs them; cargo lab list shows the parts"
-	@echo "make lab    all graded parts, many seeds, a report card"
-	@echo "make test   the tests of all crates, except for the slow ones"
-	@echo "make check  format, lints and docs"
-	@echo "make real   the first part on OS threads, in real time"
+	@echo "make 2a     run one part's tests with cargo test (cargo lab list shows the parts)"
+	@echo "make lab    grade all parts with many seeds and print a report card"
+	@echo "make test   test every crate, skipping the slow tests"
+	@echo "make check  check formatting, lints and documentation"
+	@echo "make real   run the first part on OS threads, in real time"
 
 $(PARTS):
 	cargo test $(shell echo $@ | tr A-Z a-z)

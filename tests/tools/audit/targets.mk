@@ -3,17 +3,17 @@
 help: help-course
 .PHONY: help-course
 help-course:
-	@echo "make book     the manual as a book, in target/book; it needs mdBook 0.5"
-	@echo "make thorough the slow tests, which build another workspace or wait for real timeouts"
-	@echo "make cluster  real processes, which are killed, stopped and cut off; CLUSTER_ROUNDS=100 for more"
-	@echo "make tls      the cluster with the feature tls, which no other command compiles"
-	@echo "make bugs     known bugs in a copy of the solution, and what finds them"
-	@echo "make habits   harmless habits of students, and what they cost; cargo lab habits has more seeds"
-	@echo "make hashes   whether a release build makes the same runs as a debug build"
-	@echo "make pictures the pictures of runs in the handouts, drawn anew"
-	@echo "make bench    what the first build, the simulator and a seed of each part cost"
-	@echo "              LAB_PEER names a lab program to compare with, and LAB_PEER_WORKSPACE its clone"
-	@echo "make package  the instructor's package of the lab command; cargo lab package makes the students'"
+	@echo "make book     build the manual in target/book (requires mdBook 0.5)"
+	@echo "make thorough run the slow tests, which build another workspace or wait for real timeouts"
+	@echo "make cluster  kill, pause and disconnect real server processes (CLUSTER_ROUNDS=100 runs longer)"
+	@echo "make tls      test the cluster with the tls feature, which no other target compiles"
+	@echo "make bugs     insert each catalog bug into a copy of the solution and show which tests find it"
+	@echo "make habits   show the penalties for harmless student habits (cargo lab habits uses more seeds)"
+	@echo "make hashes   check that release and debug builds produce identical runs"
+	@echo "make pictures redraw the run diagrams in the handouts"
+	@echo "make bench    time the first build, the simulator and one seed of each part"
+	@echo "              to compare with another lab binary, set LAB_PEER to it and LAB_PEER_WORKSPACE to its clone"
+	@echo "make package  build the instructor package of lab (cargo lab package builds the student package)"
 
 book:
 	cargo lab book
