@@ -24,8 +24,8 @@ impl Clerk {
         Self { servers, patience: None }
     }
 
-    /// Makes each call of the clerk give up after the time `patience`. An RPC that is already in flight is still
-    /// awaited, which may take another 7 seconds on a bad network.
+    /// Sets a timeout of `patience` for each of the clerk's calls. The clerk still waits for an RPC that is already in
+    /// flight, which can take another 7 seconds on an unreliable network.
     ///
     /// This is optional. No graded test sets a timeout, so your calls may ignore it.
     #[must_use]
@@ -57,7 +57,7 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// The errors of [`put`](Self::put).
+    /// Returns the same errors as [`put`](Self::put).
     pub fn append(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         let _ = (key.into(), value.into());
         panic!("3A: not implemented yet: kvraft/docs/3a.md")

@@ -1,13 +1,13 @@
-//! A key-value service on Raft, which you write in labs 3A and 3B. Begin with `README.md` beside this folder; `docs`
-//! has a page for each lab part.
+//! A key-value service on Raft, which you implement in labs 3A and 3B. Start with this crate's `README.md`. The `docs`
+//! folder contains the handout for each part.
 //!
-//! | file | is |
+//! | File | Contents |
 //! |---|---|
-//! | `interface.rs` | given: settings and errors |
-//! | `clerk.rs` | where to begin: the client |
-//! | `server.rs` | where to begin: the server |
+//! | `interface.rs` | Provided settings and error types |
+//! | `clerk.rs` | The client, which you implement |
+//! | `server.rs` | The server, which you implement |
 
-#![allow(dead_code)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code)] // Remove this line once you use all of the provided code.
 
 mod clerk;
 mod interface;

@@ -17,10 +17,10 @@ pub struct KvServer {
 
 impl KvServer {
     /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers. The caller
-    /// offers [`service`](Self::service) to the other servers and to clients. The server's threads belong to the
+    /// exposes [`service`](Self::service) to the other servers and to clients. The server's threads belong to the
     /// calling thread's node.
     ///
-    /// Evicting sessions is optional: you may ignore [`Settings::sessions_max`], and remember every clerk.
+    /// Evicting sessions is optional: you may ignore [`Settings::sessions_max`] and remember every clerk.
     ///
     /// # Panics
     ///
@@ -31,14 +31,14 @@ impl KvServer {
         if settings.max_raft_state.is_some() {
             panic!("3B: not implemented yet: kvraft/docs/3b.md");
         }
-        // Receive from `apply_rx` what is committed.
+        // Receive committed commands from `apply_rx`.
         let _ = (Self { raft, reads: settings.reads }, apply_rx);
         panic!("3A: not implemented yet: kvraft/docs/3a.md")
     }
 
     /// Returns the RPC methods of this server, both those for clients and Raft's own for the other servers.
     pub fn service(self: &Arc<Self>) -> Service {
-        self.raft.service() // 3A: and the RPCs that a clerk calls.
+        self.raft.service() // 3A: add the RPCs that a clerk calls.
     }
 
     /// Returns the `Raft` instance that this key-value server runs on.
@@ -46,7 +46,7 @@ impl KvServer {
         &self.raft
     }
 
-    /// Tells this server's threads to end, and does not wait for them.
+    /// Tells this server's threads to exit, without waiting for them.
     pub fn kill(&self) {
         self.raft().kill();
     }

@@ -1,6 +1,6 @@
 //! Elects a leader, as in §5.2 and §5.4.1 of the paper. You write this in lab 2A.
 //!
-//! Threads, locks, the clock and random numbers come from `labsim`, and not from std. Write no `async` code.
+//! Use threads, locks, the clock and random numbers from `labsim` instead of std. Do not write `async` code.
 
 use std::sync::Arc;
 
@@ -12,16 +12,16 @@ use crate::peer::{ELECTION_TIMEOUT, Raft};
 use crate::view::RoleName;
 
 impl Raft {
-    /// Starts an election whenever this server has heard no leader for an election timeout. Returns when
-    /// the server was killed.
+    /// Starts an election whenever this server has not heard from a leader for an election timeout. Returns once
+    /// the server has been killed.
     pub(crate) fn run_elections(self: &Arc<Self>) {
         panic!("2A: not implemented yet: raft/docs/2a.md")
     }
 
-    /// Sends a RequestVote to the server at index `peer` of `ends`, and returns at once. Send other RPCs alike.
+    /// Sends a RequestVote to `ends[peer]` without waiting for the reply. Use the same pattern for other RPCs.
     fn send_request_vote(self: &Arc<Self>, peer: usize, args: RequestVoteArgs) {
         let raft = Arc::clone(self);
-        // A call may take seconds, so it gets a thread of its own, which holds no lock. Reports show the thread's name.
+        // A call can take seconds, so it runs on its own thread, without the lock. Reports show the thread's name.
         thread::spawn(format!("ask S{peer}"), move || {
             // An error means that the request or its reply was lost.
             if let Ok(reply) = raft.ends[peer].call::<RequestVoteArgs, RequestVoteReply>("RequestVote", &args) {

@@ -1,15 +1,15 @@
-//! The Raft library that you write in labs 2A to 2D. Begin with `README.md` beside this folder; `docs` has a page for
-//! each lab part.
+//! The Raft library that you implement in labs 2A to 2D. Start with this crate's `README.md`. The `docs` folder
+//! contains the handout for each part.
 //!
-//! | file | is |
+//! | File | Contents |
 //! |---|---|
-//! | `interface.rs`, `message.rs`, `view.rs`, `publish.rs` | given: the types that services, other servers and tests see |
-//! | `state.rs` | what a server knows: the first fields of Figure 2. Add what you need |
-//! | `peer.rs` | the type [`Raft`], with its lock and its constructor |
-//! | `election.rs`, `replication.rs`, `snapshot.rs` | where to begin: functions that panic with `not implemented yet` |
-//! | `read.rs` | for part 3A, and optional: it works as it is |
+//! | `interface.rs`, `message.rs`, `view.rs`, `publish.rs` | Provided types that services, peers and tests use |
+//! | `state.rs` | A server's state, with the first few fields from Figure 2. Add more as you need them |
+//! | `peer.rs` | The [`Raft`] type, with its lock and its constructor |
+//! | `election.rs`, `replication.rs`, `snapshot.rs` | Start here: stubs that panic with `not implemented yet` |
+//! | `read.rs` | An optional optimization for part 3A. You can leave it unchanged |
 
-#![allow(dead_code, unused_imports)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code, unused_imports)] // Remove this line once you use all of the provided code.
 
 mod election;
 mod interface;

@@ -1,4 +1,4 @@
-//! Defines `Raft`, one server of a cluster, with its lock, its constructor and the RPCs that it offers.
+//! Defines `Raft`, a single server in a cluster, along with its lock, constructor and RPC handlers.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,16 +16,16 @@ use crate::message::{ServerId, Term};
 use crate::publish::Publisher;
 use crate::state::State;
 
-/// The range of the election timeout (§5.2), from which a server draws a new value whenever it sets its timer. The end
-/// is excluded. You choose it in 2A: §5.6 says what it depends on, and the tests want a new leader within three seconds
-/// of a failure.
+/// The range of election timeouts (§5.2), excluding the upper bound. A server picks a new random value from it whenever
+/// it restarts its timer. Choose the range in 2A, following the advice in §5.6. The tests require a new leader within
+/// three seconds of a failure.
 ///
-/// The tests rely on this range. A server breaks Followers.2 if, after it heard a leader, it becomes a candidate before
-/// the range starts or noticeably after it ends. So sleep until the deadline, or for 10 ms at a time.
+/// The tests report Followers.2 if the time between hearing from a leader and becoming a candidate is below this range
+/// or noticeably above it. To stay within it, sleep until the deadline or poll every 10 ms.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::ZERO..Duration::ZERO;
 
-/// How often a leader without new entries sends a heartbeat to each peer. Yours to choose (2A): ten a
-/// second are usual.
+/// How often an idle leader sends a heartbeat to each peer. Choose the interval in 2A. Ten heartbeats per second
+/// is typical.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::ZERO;
 
 /// One server of a Raft cluster.
@@ -41,13 +41,13 @@ impl Raft {
     /// Starts server `me` of the cluster whose RPC endpoints are `ends`, and restores what it saved on `disk` before a
     /// crash.
     ///
-    /// The caller offers [`service`](Self::service) to the other servers, and receives from `apply`. The
-    /// threads belong to the calling thread's node. They run until [`kill`](Self::kill), or until that node
+    /// The caller exposes [`service`](Self::service) to the other servers and receives the messages sent on `apply`.
+    /// The server's threads belong to the caller's node. They run until [`kill`](Self::kill) is called or the node
     /// crashes.
     ///
     /// # Panics
     ///
-    /// If `me` is not one of the servers, or if [`Settings::batch_entries`] is 0.
+    /// Panics if `me` is not one of the servers, or if [`Settings::batch_entries`] is 0.
     pub fn new(
         ends: Vec<ClientEnd>,
         me: ServerId,
@@ -59,14 +59,14 @@ impl Raft {
         assert!(settings.batch_entries >= 1, "a batch has at least one entry");
         let servers = (0..ends.len() as u32).map(ServerId).collect();
         if Node::current().is_some_and(|node| node.life() > 0) {
-            // This server has crashed, and starts again: what is on its disk?
+            // This server is restarting after a crash. Restore its state from the disk.
             panic!("2C: not implemented yet: raft/docs/2c.md");
         }
         let state = State::new(me, servers, settings);
         let raft = Arc::new(Self { state: Mutex::observed(state, Publisher::observer()), disk, ends });
         let elections = Arc::clone(&raft);
         thread::spawn("elections", move || elections.run_elections());
-        let _ = apply; // 2B: send what is committed to the service here.
+        let _ = apply; // 2B: send committed commands to the service on this channel.
         raft
     }
 
@@ -85,10 +85,10 @@ impl Raft {
         (state.current_term, state.is_leader())
     }
 
-    /// Tells the server's threads to end, and does not wait for them. A killed server starts no election, and
+    /// Tells the server's threads to exit, without waiting for them. A killed server no longer starts elections, and
     /// [`start`](Self::start) returns an error. It still answers RPCs.
     pub fn kill(&self) {
-        self.lock().killed = true; // 2A: which threads wait, and have to be notified?
+        self.lock().killed = true; // 2A: also notify any threads that are waiting on a Condvar.
     }
 
     /// Locks the mutex around this server's `State`, and returns the guard.

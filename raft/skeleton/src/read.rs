@@ -12,7 +12,7 @@ impl Raft {
     ///
     /// # Errors
     ///
-    /// See [`ReadError`]. [`ReadError::TimedOut`] if the server does not know by `deadline`.
+    /// See [`ReadError`]. Returns [`ReadError::TimedOut`] if the server cannot confirm its leadership by `deadline`.
     pub fn read_index(&self, deadline: Instant) -> Result<Index, ReadError> {
         let _ = deadline; // Optional: see raft/docs/interface.md.
         Err(ReadError::NothingCommitted)

@@ -12,16 +12,16 @@ use crate::peer::{ELECTION_TIMEOUT, HEARTBEAT_INTERVAL, Raft};
 use crate::view::RoleName;
 
 impl Raft {
-    /// Appends a command to the log if this server is the leader. Returns at once, with the index and term that the
-    /// command has *if* it is committed.
+    /// Appends a command to the log if this server is the leader. Returns immediately with the index and term that the
+    /// command will have *if* it is committed. The command does not have to be on disk yet.
     ///
-    /// It is committed when a service receives this index with this term. If it receives this index with
-    /// another term, the command is lost. It need not be on disk when this returns.
+    /// The service knows that the command was committed when it receives an entry with this index and term. If the
+    /// entry at this index has a different term, the command was lost.
     ///
     /// # Errors
     ///
-    /// [`StartError::NotLeader`] and [`StartError::Killed`]: the command was not appended, and will never
-    /// be applied because of this call.
+    /// Returns [`StartError::NotLeader`] or [`StartError::Killed`] if the command was not appended. In that case, this
+    /// call will never cause the command to be applied.
     pub fn start(&self, command: Bytes) -> Result<EntryId, StartError> {
         let _ = command;
         panic!("2B: not implemented yet: raft/docs/2b.md")

@@ -6,12 +6,12 @@ use crate::message::{Index, InstallSnapshotArgs, InstallSnapshotReply};
 use crate::peer::Raft;
 
 impl Raft {
-    /// Stores `data` as the snapshot of the service after it applied entry `index`, and discards the log up to there.
+    /// Stores `data`, a snapshot of the service's state as of entry `index`, and discards the log through that entry.
     /// The snapshot is on disk when this returns. A snapshot that is older than the server's own is ignored.
     ///
     /// # Panics
     ///
-    /// If the service has not received the entry at `index` yet.
+    /// Panics if the service has not received the entry at `index` yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         let _ = (index, data);
         panic!("2D: not implemented yet: raft/docs/2d.md")
@@ -21,8 +21,8 @@ impl Raft {
     /// with `max_raft_state` to decide when to take a snapshot. You need not change this function, and the tests do not
     /// call it.
     ///
-    /// It also counts entries that the service has not received yet, which no snapshot can drop. If your service
-    /// makes too many snapshots when it has a backlog, leave those entries out.
+    /// The size includes entries that the service has not received yet, which a snapshot cannot discard. If your
+    /// service takes too many snapshots when it has a backlog, exclude those entries.
     pub fn state_bytes(&self) -> usize {
         self.disk.files().iter().filter(|(name, _)| name != "snapshot").map(|(_, bytes)| bytes).sum()
     }

@@ -1,4 +1,4 @@
-//! Defines the state of a Raft server, as in the box "State" of Figure 2.
+//! Defines the state of a Raft server, as in the "State" box of Figure 2.
 
 use labsim::rand;
 use labsim::time::Instant;
@@ -9,7 +9,7 @@ use crate::peer::ELECTION_TIMEOUT;
 use crate::publish::StateView;
 use crate::view::RoleName;
 
-/// The whole state of one Raft server, which one lock protects.
+/// The entire state of a Raft server, protected by a single lock.
 pub(crate) struct State {
     // Fixed when the server starts.
     pub(crate) me: ServerId,
