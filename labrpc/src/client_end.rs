@@ -73,7 +73,7 @@ impl ClientEnd {
             Transport::Simulated(route) => route,
             Transport::Remote(caller) => return caller.end_to(address),
         };
-        let node = Node::named(address).unwrap_or_else(|| panic!("no node is called {address}"));
+        let node = Node::named(address).unwrap_or_else(|| panic!("there is no node named {address}"));
         Self::simulated(&route.network.upgrade().unwrap_or_default(), route.from, node)
     }
 

@@ -50,7 +50,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 /// ```
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
     bincode::serde::encode_into_writer(value, Sink(bytes), bincode::config::standard())
-        .unwrap_or_else(|error| panic!("a {} cannot be encoded: {error}", std::any::type_name::<T>()));
+        .unwrap_or_else(|error| panic!("cannot encode a value of type {}: {error}", std::any::type_name::<T>()));
 }
 
 /// The byte buffer that `encode` writes to. It is a non-generic type, so that its code is compiled with this crate's
@@ -98,7 +98,9 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
 
 /// Decodes the reply to a call of `method`, and panics if the reply has another type.
 pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {
-    decode(reply).unwrap_or_else(|error| panic!("the reply of {method} is no {}: {error}", std::any::type_name::<R>()))
+    decode(reply).unwrap_or_else(|error| {
+        panic!("cannot decode the reply to {method} as {}: {error}", std::any::type_name::<R>())
+    })
 }
 
 /// The largest input that `decode` treats as small, and for which it allows at most 16 times this size in memory. The
@@ -123,7 +125,7 @@ pub struct DecodeError {
 
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "not an encoding of the type asked for: {}", self.why)
+        write!(f, "cannot decode the bytes as the requested type: {}", self.why)
     }
 }
 

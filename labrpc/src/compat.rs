@@ -6,16 +6,16 @@ use crate::client_end::{ClientEnd, Transport};
 pub use crate::observe::CallPhase as Moment;
 
 #[doc(hidden)]
-#[deprecated = "it is called ObservedMessage"]
+#[deprecated = "renamed to ObservedMessage"]
 pub type Passing<'a> = crate::observe::ObservedMessage<'a>;
 
 impl ClientEnd {
     /// Returns the simulated node that this client end calls. Panics if it calls over TCP.
     #[doc(hidden)]
-    #[deprecated = "an end over TCP leads to no node; use `address`"]
+    #[deprecated = "a TCP endpoint is not connected to a simulated node; use `address`"]
     pub fn server(&self) -> labsim::node::Node {
         let Transport::Simulated(route) = &self.transport else {
-            panic!("an end over TCP leads to no node; use `address`")
+            panic!("a TCP endpoint is not connected to a simulated node; use `address`")
         };
         route.to
     }

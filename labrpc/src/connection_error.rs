@@ -28,8 +28,12 @@ impl From<io::Error> for Trouble {
     fn from(error: io::Error) -> Self {
         match error.kind() {
             ErrorKind::InvalidData if error.get_ref().is_some() => Self::Refused(error.to_string()),
-            ErrorKind::InvalidData => Self::Refused("the bytes that came are not labrpc's".to_owned()),
-            ErrorKind::WouldBlock | ErrorKind::TimedOut => Self::Unreachable("no answer came in time".to_owned()),
+            ErrorKind::InvalidData => {
+                Self::Refused("received data that does not follow the labrpc protocol".to_owned())
+            }
+            ErrorKind::WouldBlock | ErrorKind::TimedOut => {
+                Self::Unreachable("timed out waiting for a response".to_owned())
+            }
             ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
                 Self::Unreachable("the connection was closed".to_owned())
             }

@@ -18,11 +18,11 @@ impl fmt::Display for CallError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lost => {
-                f.write_str("no reply; the request may have been executed, so ask again only if that is harmless")
+                f.write_str("no reply; the request may have been executed, so retry only if it is safe to repeat")
             }
-            Self::Refused => {
-                f.write_str("the server has no such method, or the request is too large; check its name on both sides")
-            }
+            Self::Refused => f.write_str(
+                "the server has no such method, or the request is too large; check the method name on both sides",
+            ),
         }
     }
 }

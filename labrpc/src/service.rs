@@ -125,14 +125,14 @@ impl Service {
         may_wait: bool,
         handler: impl Fn(A, Responder<R>) + Send + Sync + 'static,
     ) -> Self {
-        assert!(self.find(name).is_none(), "the method {name} is given twice");
+        assert!(self.find(name).is_none(), "the method {name} is registered twice");
         let handler = move |bytes: &[u8], sink: Box<dyn ReplySink>| match decode::<A>(bytes) {
             Ok(args) => {
                 sink.arrived(&args);
                 handler(args, Responder { sink: Some(sink), reply: PhantomData });
             }
             Err(error) => {
-                sink.refuse(format!("the arguments of {name} are no {}: {error}", std::any::type_name::<A>()))
+                sink.refuse(format!("cannot decode the arguments of {name} as {}: {error}", std::any::type_name::<A>()))
             }
         };
         self.methods.push(Method { name, handler: Box::new(handler), may_wait });

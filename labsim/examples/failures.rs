@@ -207,7 +207,7 @@ fn run(name: &str, program: fn()) {
     let limits = Config { busy_limit: 50_000, step_limit: 100_000, channel_limit: 1000, ..Config::seed(1) };
     let limits = Config { lock_order: true, ..limits };
     let outcome = simulate(limits, program);
-    let left = if outcome.abandoned { "; its OS thread is left behind" } else { "" };
+    let left = if outcome.abandoned { "; its OS thread was abandoned" } else { "" };
     println!("{name}: {} steps{left}", outcome.steps);
     match outcome.result {
         Ok(()) => println!("green"),
@@ -229,7 +229,7 @@ fn main() -> ExitCode {
     let known = |name: &String| PROGRAMS.iter().any(|(known, _)| known == name);
     if let Some(unknown) = wanted.iter().find(|name| !known(name)) {
         let names = PROGRAMS.map(|(name, _)| name).join(" ");
-        eprintln!("failures: there is no `{unknown}`\nusage: failures [NAME..]    NAME: {names}");
+        eprintln!("failures: unknown name `{unknown}`\nusage: failures [NAME..]    NAME: {names}");
         return ExitCode::from(2);
     }
     for (name, program) in PROGRAMS {

@@ -85,7 +85,7 @@ fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
 /// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails when the rate is
 /// drawn from the seed, because that seed alone replays the run.
 fn compare_rates() -> Option<u64> {
-    println!("1. Seeds that lose an update, of {SEEDS}, if a thread may be preempted");
+    println!("1. Seeds (out of {SEEDS}) that lose an update, by preemption rate");
     let fixed = Preemption::ALL.into_iter().rev().map(Some);
     for rate in std::iter::once(Some(Preemption::Never)).chain(fixed) {
         println!("   {:<26} {:>4}", label(rate), sweep(rate, add_carelessly).0);
@@ -97,7 +97,7 @@ fn compare_rates() -> Option<u64> {
 
 fn label(rate: Option<Preemption>) -> String {
     match rate {
-        None => "as the seed draws".to_owned(),
+        None => "chosen by the seed".to_owned(),
         Some(Preemption::Never) => "never".to_owned(),
         Some(Preemption::OneIn(1)) => "at every step".to_owned(),
         Some(Preemption::OneIn(steps)) => format!("at one step in {steps}"),
@@ -118,7 +118,7 @@ fn replay(seed: u64) {
         println!("  {note}");
     }
     let verdict = if loses(&runs[0]) { "An update is lost" } else { "No update is lost" };
-    println!("   {verdict}, and so it will be each time.");
+    println!("   {verdict}; this seed always gives the same result.");
 }
 
 fn main() -> ExitCode {
@@ -126,8 +126,8 @@ fn main() -> ExitCode {
     let chosen = match &args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [] => None,
         ["--seed", number] if number.parse::<u64>().is_ok() => number.parse().ok(),
-        ["--seed", ..] => return usage("--seed needs a whole number below 2^64, and nothing after it"),
-        [other, ..] => return usage(&format!("`{other}` is not understood here")),
+        ["--seed", ..] => return usage("--seed takes a single whole number below 2^64"),
+        [other, ..] => return usage(&format!("unexpected argument `{other}`")),
     };
 
     let first_red = compare_rates();

@@ -82,9 +82,9 @@ fn print_alarms() {
     };
     row("lines done", std::array::from_fn(|lines| lines as u64));
     let rates = [
-        ("heard if preempted everywhere", Some(Preemption::OneIn(1))),
-        ("heard as the seed draws", None),
-        ("heard if never preempted", Some(Preemption::Never)),
+        ("handled, always preempting", Some(Preemption::OneIn(1))),
+        ("handled, seed's scheduler", None),
+        ("handled, never preempting", Some(Preemption::Never)),
     ];
     for (nth, (label, rate)) in rates.into_iter().enumerate() {
         let (mut due, mut heard) = ([0; LINES + 1], [0; LINES + 1]);
@@ -93,7 +93,7 @@ fn print_alarms() {
             heard[heard_after] += 1;
         }
         if nth == 0 {
-            row("the timer is due", due); // The same at each rate.
+            row("the timer expires", due); // The same at each rate.
         }
         row(label, heard);
     }
@@ -113,7 +113,7 @@ fn main() -> ExitCode {
     println!("1. Reading the clock until 10 ms have passed");
     print_polling(seed, 1);
     print_polling(seed, 2);
-    println!("\n2. How many lines are done, by seeds");
+    println!("\n2. Number of seeds, by lines completed");
     print_alarms();
     println!("\n3. Waiting in a loop, with a limit of 10 ms");
     let outcome = simulate(Config::seed(seed).time_limit(Duration::from_millis(10)), || {
@@ -124,7 +124,7 @@ fn main() -> ExitCode {
         begun.elapsed()
     });
     match outcome.result {
-        Ok(waited) => println!("   it came after {waited:?}"),
+        Ok(waited) => println!("   the wait ended after {waited:?}"),
         Err(failure) => println!("{failure}\n   {} steps", outcome.steps),
     }
     ExitCode::SUCCESS

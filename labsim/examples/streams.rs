@@ -101,9 +101,9 @@ fn main() -> ExitCode {
     ] {
         println!("   {label:<30}{:<20}{}", delays(seed, true), delays(seed, false));
     }
-    println!("\n2. What node a rolls             first life          second life");
+    println!("\n2. Node a's dice rolls           before restart      after restart");
     for (label, in_first, with_b) in
-        [("alone", 5, false), ("b rolls in between", 5, true), ("two rolls more", 7, false)]
+        [("alone", 5, false), ("b rolls in between", 5, true), ("two extra rolls", 7, false)]
     {
         let [first, second] = rolls(seed, in_first, with_b);
         println!("   {label:<30}{first:<20}{second}");

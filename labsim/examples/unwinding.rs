@@ -55,15 +55,15 @@ fn youngest_first(server: Node, log: Log) {
     let says = move |text: &str| log.lock().push(text.to_owned());
     let (theirs, says_oldest, says_middle) = (Arc::clone(&shared), says.clone(), says.clone());
     server.spawn("oldest", move || {
-        let _first = OnDrop(|| says_oldest("oldest: drops what it made first"));
-        let _second = OnDrop(|| says_oldest("oldest: drops what it made second"));
+        let _first = OnDrop(|| says_oldest("oldest: drops its first value"));
+        let _second = OnDrop(|| says_oldest("oldest: drops its second value"));
         let _held = theirs.lock();
         loop {
             thread::yield_now();
         }
     });
     server.spawn("middle", move || {
-        let _only = OnDrop(|| says_middle("middle: drops what it made"));
+        let _only = OnDrop(|| says_middle("middle: drops its value"));
         thread::sleep(HOUR);
     });
     server.spawn("youngest", move || {
@@ -92,10 +92,10 @@ fn try_all(tx: &Sender<&str>, rx: &Receiver<&str>, other: Node, log: &Log) {
     thread::sleep(HOUR);
     let tries = [
         format!("a send: {:?}", tx.send("from death")),
-        format!("a receive, with a message there: {:?}", rx.recv()),
-        format!("a spawn and join: {:?}", thread::spawn("child", || ()).join().map_err(|_| "it never began")),
+        format!("a receive, with a message queued: {:?}", rx.recv()),
+        format!("a spawn and join: {:?}", thread::spawn("child", || ()).join().map_err(|_| "it never started")),
         format!("a crash of another node: it is {}", if other.is_up() { "up" } else { "down" }),
-        format!("an hour's sleep, and all of this: {} us", (labsim::elapsed() - begun).as_micros()),
+        format!("total time, with a one-hour sleep: {} us", (labsim::elapsed() - begun).as_micros()),
     ];
     log.lock().extend(tries);
 }
@@ -124,10 +124,10 @@ fn print(outcome: Outcome<Vec<String>>) {
 fn main() {
     println!("1. The oldest, the middle and the youngest thread");
     print(crash(youngest_first));
-    println!("\n2. What a destructor tries");
+    println!("\n2. Operations in a destructor");
     print(crash(nothing_to_others));
     for (part, times) in [(3, 3), (4, 2000)] {
-        println!("\n{part}. A thread that would catch its end {times} times");
+        println!("\n{part}. A thread that tries to catch the crash {times} times");
         let caught = Arc::new(AtomicU32::new(0));
         let counter = Arc::clone(&caught);
         print(crash(move |server, _| catches(server, times, counter)));

@@ -107,7 +107,7 @@ impl Decider {
     #[track_caller]
     pub fn install(&self) {
         let set = dispatch::in_simulation(|core| core.with_world(|world| world.decisions.set(Arc::clone(&self.0))));
-        assert!(matches!(set, Some(Ok(()))), "a decider is installed once, inside of `simulate`");
+        assert!(matches!(set, Some(Ok(()))), "a decider must be installed inside `simulate`, and only once");
     }
 
     /// Returns the faults, preemptions and other optional events that have happened. Call this when the run is over.

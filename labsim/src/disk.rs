@@ -401,7 +401,9 @@ impl Disk {
 
     #[track_caller]
     fn life(&self) -> Life {
-        let Backing::Node(life) = self.backing else { panic!("only the disk of a node has images and delays") };
+        let Backing::Node(life) = self.backing else {
+            panic!("only a simulated node's disk supports images and delays")
+        };
         life
     }
 

@@ -183,17 +183,19 @@ mod glibc {
         }
 
         fn nanosleep(time: *const timespec, rest: *mut timespec) -> c_int {
-            sim::with(|core| core.leave_world("sleeps by std::thread::sleep; use labsim::thread::sleep"));
+            sim::with(|core| core.leave_world("called std::thread::sleep; use labsim::thread::sleep"));
         }
 
         fn clock_nanosleep(clock: c_int, flags: c_int, time: *const timespec, rest: *mut timespec) -> c_int {
-            sim::with(|core| core.leave_world("sleeps by std::thread::sleep; use labsim::thread::sleep"));
+            sim::with(|core| core.leave_world("called std::thread::sleep; use labsim::thread::sleep"));
         }
 
         fn pthread_create(
             thread: *mut pthread_t, attributes: *const pthread_attr_t, start: Start, argument: *mut c_void
         ) -> c_int {
-            sim::with(|core| core.leave_world("starts an OS thread; use labsim::thread::spawn(\"name\", move || work())"));
+            sim::with(|core| {
+                core.leave_world("started an OS thread; use labsim::thread::spawn(\"name\", move || work())")
+            });
         }
 
         // The process ends a little later, when the code that runs the simulation has reported what happened.

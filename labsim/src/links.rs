@@ -156,7 +156,7 @@ pub fn travel(duration: Duration) {
             if core.is_muted(place) {
                 return;
             }
-            core.no_lock_held("waits for a message on its way", place);
+            core.no_lock_held("waits for a message in transit", place);
             core.sleep_in_world(duration, place);
         }),
         Mode::Real => real::sleep(duration),
@@ -179,7 +179,7 @@ pub fn travel_unless_killed(duration: Duration) -> bool {
         if core.is_muted(place) {
             return false;
         }
-        core.no_lock_held("waits for a message on its way", place);
+        core.no_lock_held("waits for a message in transit", place);
         core.sleep_unless_killed(duration, place)
     })
 }

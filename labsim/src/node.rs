@@ -252,7 +252,7 @@ impl Node {
             return; // A dying thread has no effect on others.
         }
         let was_up = dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).begin_life());
-        assert!(!was_up, "{self} is restarted while it is up; crash it first");
+        assert!(!was_up, "cannot restart {self} while it is up; crash it first");
         record::machine("restart", self.id);
     }
 
@@ -335,7 +335,10 @@ impl Node {
     #[track_caller]
     pub fn set_clock_rate(self, rate_ppm: i32) {
         let max = NodeClock::RATE_PPM_MAX;
-        assert!((-max..=max).contains(&rate_ppm), "a clock that gains {rate_ppm} ppm; the most is {max} either way");
+        assert!(
+            (-max..=max).contains(&rate_ppm),
+            "a clock drift of {rate_ppm} ppm is out of range; the maximum is {max} in either direction"
+        );
         self.change_clock(|clock, now| clock.with_rate(now, rate_ppm));
     }
 
@@ -359,7 +362,9 @@ impl Node {
     /// If the clock would show more than 584 years.
     #[track_caller]
     pub fn put_clock_forward(self, ahead: Duration) {
-        self.change_clock(|clock, now| clock.put_forward(now, ahead).expect("the clock ends after 584 years"));
+        self.change_clock(|clock, now| {
+            clock.put_forward(now, ahead).expect("clock overflow: the maximum time is 584 years")
+        });
     }
 
     #[track_caller]
@@ -391,7 +396,7 @@ impl Node {
             real::check(); // A thread that died with the node has no disk to ask for.
         }
         let life = self.present_life();
-        let life = life.unwrap_or_else(|_| panic!("the disk of a node that is down was asked for; restart it first"));
+        let life = life.unwrap_or_else(|_| panic!("cannot access the disk of a node that is down; restart it first"));
         Disk::of(life.expect("a node has lives"))
     }
 

@@ -65,7 +65,7 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
 /// Panics if the caller is itself inside `simulate` or `run_real`.
 #[track_caller]
 pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
-    assert!(mode() == Mode::Outside, "a real world was started inside another world");
+    assert!(mode() == Mode::Outside, "cannot call `run_real` inside `simulate` or another `run_real`");
     dispatch::panic_hook::install();
     // Only this line depends on the body's type, and is compiled for each body.
     real::run_boxed(config, thread::boxed(body), Location::caller())

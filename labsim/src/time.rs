@@ -176,7 +176,8 @@ impl Instant {
 #[track_caller]
 fn panic_for_two_clocks(one: Clock, other: Clock) -> ! {
     panic!(
-        "an Instant of the {one:?} clock met one of the {other:?} clock; do not carry moments into or out of a simulation"
+        "cannot combine an Instant from the {one:?} clock with one from the {other:?} clock; do not pass Instants \
+         into or out of a simulation"
     );
 }
 
@@ -227,7 +228,7 @@ impl Add<Duration> for Instant {
     type Output = Instant;
     #[track_caller]
     fn add(self, duration: Duration) -> Instant {
-        self.checked_add(duration).expect("the clock ends 584 years after it began")
+        self.checked_add(duration).expect("clock overflow: the maximum time is 584 years")
     }
 }
 
@@ -242,7 +243,7 @@ impl Sub<Duration> for Instant {
     type Output = Instant;
     #[track_caller]
     fn sub(self, duration: Duration) -> Instant {
-        self.checked_sub(duration).expect("a moment more than a century before the run began")
+        self.checked_sub(duration).expect("an Instant cannot be more than a century before the start of the run")
     }
 }
 

@@ -130,7 +130,7 @@ impl Watch {
             // In a simulation no other thread runs while an observer does. So a locked listener
             // means that it has published itself.
             let mut listener = match mode() {
-                Mode::Simulated => listener.try_lock().expect("a listener publishes; it must only listen"),
+                Mode::Simulated => listener.try_lock().expect("a listener must not publish values"),
                 Mode::Real | Mode::Outside => listener.lock(),
             };
             listener(&seen, self.owner, value);

@@ -72,7 +72,7 @@ fn two_locks_in_opposite_orders() {
     assert_eq!(
         headline,
         "deadlock: `thread 1` and `thread 0` take two locks in opposite orders; \
-         under another schedule they wait for each other for ever"
+         under another schedule they could block each other forever"
     );
     let line = |text: &str| {
         let row = text.split("labsim/tests/lock_order.rs:").nth(1).expect(text).split(':').next().expect(text);
@@ -80,10 +80,10 @@ fn two_locks_in_opposite_orders() {
     };
     let (at_first, at_second) = (line(first), line(second));
     assert_eq!(at_first, at_second, "both in `take`");
-    assert!(second.starts_with("  `thread 1` took the first one at ") && second.ends_with(", at 0.002s"), "{second}");
-    assert!(second.contains(" and then the second one at labsim/tests/lock_order.rs:"), "{second}");
-    assert!(first.starts_with("  `thread 0` took the second one at ") && first.ends_with(", at 0.001s"), "{first}");
-    assert!(first.contains(" and then the first one at "), "{first}");
+    assert!(second.starts_with("  `thread 1` took the first lock at ") && second.ends_with(", at 0.002s"), "{second}");
+    assert!(second.contains(" and then the second lock at labsim/tests/lock_order.rs:"), "{second}");
+    assert!(first.starts_with("  `thread 0` took the second lock at ") && first.ends_with(", at 0.001s"), "{first}");
+    assert!(first.contains(" and then the first lock at "), "{first}");
 }
 
 #[test]
@@ -95,10 +95,10 @@ fn three_locks_in_a_cycle() {
             |locks| take(&locks[2], &locks[0]),
         ]);
     });
-    let expected = "deadlock: `thread 2` and `thread 1` and `thread 0` take three locks in a circle; ";
+    let expected = "deadlock: `thread 2` and `thread 1` and `thread 0` take three locks in a cycle; ";
     assert!(failure.message.starts_with(expected), "{failure}");
     assert_eq!(failure.message.lines().count(), 4);
-    assert!(failure.message.contains("`thread 0` took the third one at "), "{failure}");
+    assert!(failure.message.contains("`thread 0` took the third lock at "), "{failure}");
 }
 
 #[test]

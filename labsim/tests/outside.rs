@@ -147,8 +147,8 @@ fn initialises_recursively() {
 fn a_destructor_that_spins_while_its_thread_is_crashed_is_named() {
     alone(|| {
         for (calls, kind, part) in [
-            (true, FailureKind::Panic, "spins in a destructor, while it is unwound"),
-            (false, FailureKind::BusyLoop, "runs without a call into labsim"),
+            (true, FailureKind::Panic, "kept spinning in a destructor during unwinding"),
+            (false, FailureKind::BusyLoop, "ran without calling into labsim"),
         ] {
             let outcome = simulate(short_stall_limit(1), move || {
                 let node = Node::new("S1");
@@ -224,7 +224,7 @@ fn a_loop_without_a_call_is_named() {
             while std::hint::black_box(true) {}
         });
         assert!(!outcome.fatal, "it only spins");
-        assert_names(&failure(outcome), FailureKind::BusyLoop, "without a call into labsim");
+        assert_names(&failure(outcome), FailureKind::BusyLoop, "without calling into labsim");
     });
 }
 
@@ -263,7 +263,7 @@ fn blocking_input_is_named() {
         let mut reader = reader;
         let _ = std::io::Read::read(&mut reader, &mut [0; 1]);
     };
-    assert_names(&failure(run(short_stall_limit(1), program)), FailureKind::OutsideWorld, "the machine, in ");
+    assert_names(&failure(run(short_stall_limit(1), program)), FailureKind::OutsideWorld, "a system call in ");
 }
 
 #[test]
@@ -377,8 +377,8 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
         let outcome = run(Config { memory_limit: 1 << 60, ..short_stall_limit(1) }, program);
         assert!(outcome.fatal, "it takes more and more");
         let failure = failure(outcome);
-        assert_names(&failure, FailureKind::Memory, "takes more and more memory, ");
-        assert!(failure.message.contains("in a loop without a call into labsim"), "{failure}");
+        assert_names(&failure, FailureKind::Memory, "keeps allocating memory (");
+        assert!(failure.message.contains("in a loop without calling into labsim"), "{failure}");
     });
 }
 
@@ -404,7 +404,7 @@ fn steps_that_are_too_slow_are_named() {
     assert!(!outcome.abandoned && !outcome.fatal, "it takes steps");
     assert!(outcome.cpu >= Duration::from_millis(900), "{:?}", outcome.cpu);
     let failure = outcome.result.unwrap_err();
-    assert!(failure.message.contains(" and has got to "), "{failure}");
+    assert!(failure.message.contains(" to reach virtual time "), "{failure}");
     assert!(!failure.stacks.is_empty(), "the remaining threads have stacks");
     assert!(failure.message.ends_with("its steps are too slow"), "{failure}");
     if cfg!(target_os = "linux") {
@@ -467,8 +467,8 @@ fn repeated_waits_for_the_machine_are_named() {
     });
     assert!(!outcome.abandoned && outcome.cpu < Duration::from_millis(500), "{:?}", outcome.cpu);
     let failure = outcome.result.unwrap_err();
-    assert_names(&failure, FailureKind::CpuLimit, "it waits for the machine again and again");
-    assert!(failure.message.contains("most of it asleep, and has got to "), "{failure}");
+    assert_names(&failure, FailureKind::CpuLimit, "it keeps blocking in system calls");
+    assert!(failure.message.contains("most of it asleep, to reach virtual time "), "{failure}");
     assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
 }
 

@@ -67,7 +67,7 @@ fn the_report_follows_the_chain_of_waits() {
     };
     let failure = failure(beside_heartbeat(Config::seed(1), program));
     assert_eq!(failure.kind, FailureKind::Stuck, "{failure}");
-    for part in ["a lock that `holder` of S1 took at", "for the end of thread `idler` of S1", "for an unpark"] {
+    for part in ["a lock that `holder` of S1 took at", "for thread `idler` of S1 to finish", "for an unpark"] {
         assert!(failure.message.contains(part), "{part}: {failure}");
     }
     assert!(!failure.message.contains("heartbeat"), "{failure}");
@@ -98,7 +98,7 @@ fn a_lost_wake_up_is_reported() {
     for seed in 0..20 {
         let failure = failure(beside_heartbeat(Config::seed(seed), queue_of(false)));
         assert_eq!(failure.kind, FailureKind::Stuck, "{failure}");
-        assert!(failure.message.contains("its condition has come true"), "{failure}");
+        assert!(failure.message.contains("its condition became true"), "{failure}");
         assert_eq!(failure.thread, "culprit");
     }
 }

@@ -201,7 +201,7 @@ impl Shared {
     }
 
     fn dial(&self) -> io::Result<TcpStream> {
-        let mut dialed = Err(io::Error::other("the host has no address"));
+        let mut dialed = Err(io::Error::other("the host name did not resolve to an address"));
         for address in super::split(&self.address).1.to_socket_addrs()? {
             dialed = dialed.or_else(|_| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT));
         }

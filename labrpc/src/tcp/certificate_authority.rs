@@ -76,7 +76,7 @@ impl Authority {
         let date = |time: SystemTime| {
             let (epoch, since) = (rcgen::date_time_ymd(1970, 1, 1), time.duration_since(SystemTime::UNIX_EPOCH).ok());
             let date = since.and_then(|since| epoch.checked_add(since.try_into().ok()?));
-            date.ok_or_else(|| io::Error::other("a certificate cannot have that date"))
+            date.ok_or_else(|| io::Error::other("the date is out of range for a certificate"))
         };
         let mut params = named(format!("labrpc {role:?}").to_lowercase());
         (params.not_before, params.not_after) = (date(SystemTime::now() - CLOCKS_APART)?, date(until)?);

@@ -112,7 +112,7 @@ impl<R: Read> Frames<R> {
             GREETING => Ok(()),
             [b'l', b'a', b'b', b'r', b'p', b'c', b' ', version @ ..] => {
                 let version = version.trim_ascii().escape_ascii();
-                Err(refusal(format!("the other side speaks version {version} of labrpc, and this side version 1")))
+                Err(refusal(format!("the other side uses version {version} of labrpc, but this side uses version 1")))
             }
             _ => Err(ErrorKind::InvalidData.into()),
         }

@@ -116,7 +116,7 @@ impl Server {
         });
         let own = Arc::clone(&shared);
         let acceptor = super::spawn("listener", move || own.accept(&listener));
-        Serving { shared, address, acceptor: acceptor.expect("the operating system refuses another thread") }
+        Serving { shared, address, acceptor: acceptor.expect("failed to spawn an OS thread") }
     }
 }
 
@@ -156,7 +156,7 @@ impl Shared {
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 // Descriptors, threads or memory are used up, and an idle client holds some of each.
                 Err(error) => {
-                    self.host.reports.reached_limit(&format!("cannot take a connection: {error}"));
+                    self.host.reports.reached_limit(&format!("cannot accept a connection: {error}"));
                     self.connections.close_longest_idle(ConnectionKind::Client);
                     std::thread::sleep(ACCEPT_PAUSE);
                 }
@@ -183,7 +183,10 @@ impl Shared {
             } else {
                 (self.limits.clients, "clients")
             };
-            let line = format!("{whose} have {limit} connections, so each new one closes the one that is idle longest");
+            let line = format!(
+                "{whose} have reached the limit of {limit} connections; each new connection closes the longest-idle \
+                 one"
+            );
             self.host.reports.reached_limit(&line);
             self.connections.close_longest_idle(kind);
         }

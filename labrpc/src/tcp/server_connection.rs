@@ -81,7 +81,7 @@ impl Session {
     fn report(&mut self, error: io::Error, awaited: &str) -> Option<String> {
         let reports = &self.server.host.reports;
         if error.kind() == ErrorKind::TimedOut && self.frames.get_mut().socket.has_deadline() {
-            reports.refused(self.caller, &format!("{awaited} has not come in time"));
+            reports.refused(self.caller, &format!("timed out waiting for {awaited}"));
         }
         let Trouble::Refused(why) = error.into() else { return None };
         reports.refused(self.caller, &why);
@@ -99,12 +99,12 @@ impl Session {
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.server.host.tls {
             if !asks_for_tls {
-                return Err(turn_away(output, "the server uses TLS, and the caller does not", &[]));
+                return Err(turn_away(output, "the server uses TLS, but the caller does not", &[]));
             }
             self.certificate = Some(tls.accept(self.frames.get_mut(), output)?);
         }
         if asks_for_tls && self.certificate.is_none() {
-            return Err(turn_away(output, "the caller uses TLS, and the server does not", &[]));
+            return Err(turn_away(output, "the caller uses TLS, but the server does not", &[]));
         }
         self.frames.greeting().inspect_err(|error| {
             // A caller of another version reads this server's version, and reports the mismatch too.
@@ -137,7 +137,7 @@ impl Session {
         let admitted = if ["", own].contains(&hello.name) {
             self.server.host.admit(Visitor { introduction: hello.body, certificate: self.certificate })
         } else {
-            Err(format!("the caller asks for `{}`, and the server is `{own}`", hello.name))
+            Err(format!("the caller asked for `{}`, but the server is `{own}`", hello.name))
         };
         Ok(admitted.map_err(|why| crate::connection_error::printable(&why)))
     }
@@ -163,7 +163,7 @@ impl Session {
         if !is_peer && head.body_bytes > limits.request_bytes {
             let most = limits.request_bytes;
             host.reports.reached_limit(&format!("refused a client's request of more than {most} bytes"));
-            let why = format!("the request has {} bytes, and the server takes at most {most}", head.body_bytes);
+            let why = format!("the request is {} bytes, but the server accepts at most {most}", head.body_bytes);
             PendingReply::new(&self.server, outbox, head.call, None).refuse(why);
             return self.frames.skip(head);
         }
@@ -207,7 +207,9 @@ fn take_share(server: &Shared, bytes: usize, most: usize) -> Option<Share> {
             return Some(share);
         }
         if Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + ROOM_TIME) {
-            server.host.reports.reached_limit(&format!("dropped a client's request: open requests hold {most} bytes"));
+            server.host.reports.reached_limit(&format!(
+                "dropped a client's request: pending requests have reached the limit of {most} bytes"
+            ));
             return None;
         }
         std::thread::sleep(ROOM_POLL);

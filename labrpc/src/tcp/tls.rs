@@ -51,7 +51,7 @@ fn server_name() -> ServerName<'static> {
 
 fn certificates(pem: &str, what: &str) -> io::Result<Vec<CertificateDer<'static>>> {
     let all: Option<Vec<_>> = CertificateDer::pem_slice_iter(pem.as_bytes()).map(Result::ok).collect();
-    all.filter(|all| !all.is_empty()).ok_or_else(|| refusal(format!("{what} is no certificate in PEM")))
+    all.filter(|all| !all.is_empty()).ok_or_else(|| refusal(format!("{what} is not a valid PEM certificate")))
 }
 
 impl Tls {
@@ -63,15 +63,15 @@ impl Tls {
     /// If a text cannot be read, or the key is not the key of the certificate.
     pub fn new(authority: &str, certificate: &str, key: &str) -> io::Result<Self> {
         let unusable = |error: Error| match error {
-            Error::InconsistentKeys(_) => refusal("the key does not belong to the certificate"),
+            Error::InconsistentKeys(_) => refusal("the key does not match the certificate"),
             error => refusal(error.to_string()),
         };
         let mut roots = RootCertStore::empty();
         certificates(authority, "the authority")?.into_iter().try_for_each(|root| roots.add(root)).map_err(unusable)?;
         let (roots, provider) = (Arc::new(roots), provider());
         let chain = certificates(certificate, "the certificate")?;
-        let key =
-            PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| refusal("the key is no private key in PEM"))?;
+        let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
+            .map_err(|_| refusal("the key is not a valid PEM private key"))?;
 
         let verifier = WebPkiServerVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider));
         let verifier = verifier.build().map_err(io::Error::other)?;
@@ -105,9 +105,9 @@ impl Tls {
         checked.map_err(|error| explain(&error, "caller", "server"))?;
         match self.caller_verifier.verify_client_cert(own, others, UnixTime::now()) {
             Ok(_) => Ok(()),
-            Err(_) => {
-                Err(refusal("the server's certificate must also allow client authentication, to call other servers"))
-            }
+            Err(_) => Err(refusal(
+                "the server's certificate must also allow client authentication so that it can call other servers",
+            )),
         }
     }
 
@@ -171,9 +171,9 @@ fn process(session: &mut Connection) -> io::Result<()> {
 /// the two sides: "caller" or "server". The text has no timestamp, so repeats are logged only once.
 fn explain(error: &Error, own: &str, other: &str) -> io::Error {
     use {AlertDescription as Alert, CertificateError as Fault};
-    const OUT_OF_DATE: &str = "has expired, or is not valid yet";
+    const OUT_OF_DATE: &str = "has expired or is not yet valid";
     const FOREIGN: &str = "is signed by another authority";
-    const MISUSED: &str = "is not made for its role, or is damaged";
+    const MISUSED: &str = "is corrupt or was not issued for this role";
     let (holder, fault) = match error {
         Error::InvalidCertificate(
             Fault::Expired | Fault::ExpiredContext { .. } | Fault::NotValidYet | Fault::NotValidYetContext { .. },
@@ -191,9 +191,9 @@ fn explain(error: &Error, own: &str, other: &str) -> io::Error {
         Error::NoCertificatesPresented => (other, "is missing"),
         Error::AlertReceived(Alert::CertificateRequired) => (own, "is missing"),
         Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType) => {
-            return refusal(format!("the {own} uses TLS, and the {other} does not"));
+            return refusal(format!("the {own} uses TLS, but the {other} does not"));
         }
-        error => return refusal(format!("TLS has failed: {error}")),
+        error => return refusal(format!("TLS error: {error}")),
     };
     refusal(format!("the {holder}'s certificate {fault}"))
 }

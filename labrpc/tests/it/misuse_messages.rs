@@ -91,7 +91,8 @@ fn arguments_of_another_type_are_named() {
         let _ = end.call::<u64, String>("greet", &300);
     });
     assert_eq!(failure.kind, FailureKind::Panic);
-    let output = "the arguments of greet are no alloc::string::String: not an encoding of the type asked for";
+    let output =
+        "cannot decode the arguments of greet as alloc::string::String: cannot decode the bytes as the requested type";
     assert!(failure.message.contains(output), "{failure}");
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("server"), "greet"));
 }
@@ -114,7 +115,8 @@ fn a_reply_of_another_type_is_named() {
         let _ = end.call::<String, (String, u64)>("greet", &"you".to_owned());
     });
     assert_eq!(failure.kind, FailureKind::Panic);
-    let output = "the reply of greet is no (alloc::string::String, u64): not an encoding of the type asked for";
+    let output = "cannot decode the reply to greet as (alloc::string::String, u64): cannot decode the bytes as the \
+        requested type";
     assert!(failure.message.contains(output), "{failure}");
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("client"), "caller"));
 }
@@ -136,7 +138,7 @@ fn a_handler_that_panics_fails_the_run() {
 fn a_method_given_twice_is_an_error() {
     let thrown = catch_unwind(|| Service::new().method("echo", |n: u64| n).method("echo", |n: u64| n)).unwrap_err();
     let message = thrown.downcast_ref::<String>().unwrap();
-    assert!(message.contains("the method echo is given twice"), "{message}");
+    assert!(message.contains("the method echo is registered twice"), "{message}");
 }
 
 #[test]

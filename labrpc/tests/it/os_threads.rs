@@ -152,7 +152,7 @@ fn a_wrong_type_fails_a_real_run() {
     .result
     .unwrap_err();
     assert_eq!(failure.kind, FailureKind::Panic);
-    assert!(failure.message.contains("the arguments of echo are no u64"), "{failure}");
+    assert!(failure.message.contains("cannot decode the arguments of echo as u64"), "{failure}");
     assert_eq!(failure.node.as_deref(), Some("server"));
 }
 

@@ -111,16 +111,20 @@ fn a_caller_with_a_gate_may_call_a_server_without_one() {
 fn a_wrong_name_version_or_protocol_is_reported_once() {
     let (server, host) = team(1, 0);
     let address = serve(host);
-    let why = "the caller asks for `two?`, and the server is `one`";
+    let why = "the caller asked for `two?`, but the server is `one`";
     assert_turned_away(&tcp::end(format!("two\n@{address}")), "outer", why);
     for greeting in [&b"labrpc 2\n"[..], b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01", b""].repeat(2) {
         let mut stream = TcpStream::connect(&address).unwrap();
         stream.write_all(greeting).and_then(|()| stream.shutdown(std::net::Shutdown::Write)).unwrap();
         stream.read_to_end(&mut Vec::new()).unwrap();
     }
-    let version = "the other side speaks version 2 of labrpc, and this side version 1";
-    let reasons =
-        [why, version, "the bytes that came are not labrpc's", "the caller uses TLS, and the server does not"];
+    let version = "the other side uses version 2 of labrpc, but this side uses version 1";
+    let reasons = [
+        why,
+        version,
+        "received data that does not follow the labrpc protocol",
+        "the caller uses TLS, but the server does not",
+    ];
     assert_eq!(*server.log.lock(), reasons.map(|why| format!("refused a caller at 127.0.0.1: {why}")));
 
     let later = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -88,7 +88,7 @@ fn the_longest_idle_client_gives_way_and_a_peer_does_not() {
     assert_eq!((of_peer(), of_client()), (Ok(()), Ok(())));
     let _mute: Vec<_> = (0..20).map(|_| TcpStream::connect(&bench.address).unwrap()).collect();
     assert_eq!(measure(&tcp::end(&bench.address), 1), Ok(1));
-    assert!((1..5).contains(&bench.lines_with("clients have 3 connections")));
+    assert!((1..5).contains(&bench.lines_with("clients have reached the limit of 3 connections")));
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_greeting_that_does_not_come_ends_its_connection() {
     let mut stream = TcpStream::connect(&bench.address).unwrap();
     let _ = stream.write_all(b"labrpc");
     wait_for_close(&stream);
-    assert_eq!(bench.lines_with("its greeting has not come in time"), 1);
+    assert_eq!(bench.lines_with("timed out waiting for its greeting"), 1);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_large_request_of_a_client_is_refused_before_it_has_come() {
     let bench = bench(Service::new(), |limits| limits.request_bytes = 1003);
     assert_eq!(measure(&bench.client, 1001), Err(CallError::Refused));
     let why = bench.client.trouble().unwrap().to_string();
-    assert_eq!(why, "the request has 1004 bytes, and the server takes at most 1003");
+    assert_eq!(why, "the request is 1004 bytes, but the server accepts at most 1003");
     assert_eq!((measure(&bench.client, 1000), measure(&bench.peer, 1 << 20)), (Ok(1000), Ok(1 << 20)));
 
     let (mut stream, mut kind) = (bench.greeted(), [0]);
@@ -126,7 +126,7 @@ fn open_requests_of_all_clients_share_a_budget() {
     let bench = bench(Service::new(), |limits| limits.open_bytes = 200_000);
     let large = bench.keep(&tcp::end(&bench.address), 100_000);
     assert_eq!(measure(&bench.client, 50_000), Err(CallError::Lost));
-    assert_eq!(bench.lines_with("open requests hold 100000 bytes"), 1);
+    assert_eq!(bench.lines_with("pending requests have reached the limit of 100000 bytes"), 1);
     assert_eq!((measure(&bench.client, 100), measure(&bench.peer, 500_000)), (Ok(100), Ok(500_000)));
     let small: Vec<_> = (0..10).map(|_| bench.keep(&bench.client, 10_000)).collect();
     assert_eq!(measure(&bench.client, 100), Err(CallError::Lost));
@@ -140,7 +140,7 @@ fn a_client_that_stalls_in_a_request_loses_its_share() {
         (limits.open_bytes, limits.greeting_time) = (200_000, Duration::from_millis(100));
     });
     // On a busy machine the greeting itself may be late.
-    while bench.lines_with("a request has not come in time") == 0 {
+    while bench.lines_with("timed out waiting for a request") == 0 {
         let mut stream = TcpStream::connect(&bench.address).unwrap();
         let _ = stream.write_all(&[&b"labrpc 1\n"[..], &[0; 17], &head("measure", 100_000)].concat());
         let _ = stream.read_to_end(&mut Vec::new());

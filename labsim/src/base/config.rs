@@ -139,8 +139,11 @@ impl Config {
 
     #[track_caller]
     pub(crate) fn assert_valid(&self) {
-        assert!(self.thread_limit > 0, "a thread limit of 0 leaves no room for the first thread");
-        assert!(!self.fixed_scheduler().is_some_and(Scheduler::has_rate_zero), "OneIn(0) is no rate; Never is one");
+        assert!(self.thread_limit > 0, "the thread limit must be at least 1");
+        assert!(
+            !self.fixed_scheduler().is_some_and(Scheduler::has_rate_zero),
+            "OneIn(0) is not a valid rate; use Never to disable preemption"
+        );
     }
 
     /// Sets the time after which the run fails.

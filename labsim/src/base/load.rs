@@ -17,7 +17,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 /// The text in the panic message of a run that cannot start because the OS refuses to create a thread.
-pub const REFUSED: &str = "the operating system refuses another thread";
+pub const REFUSED: &str = "failed to spawn an OS thread";
 
 /// How often [`receive`] checks whether a thread of this process is starved of CPU time.
 const CHECK_EVERY: Duration = Duration::from_millis(50);

@@ -88,7 +88,7 @@ impl Stream {
 #[inline]
 #[track_caller]
 pub(crate) fn below_with(n: u64, mut draw: impl FnMut() -> u64) -> u64 {
-    assert!(n > 0, "a number below 0 was asked for; give a bound of at least 1");
+    assert!(n > 0, "cannot draw a number below 0; the bound must be at least 1");
     loop {
         let product = u128::from(draw()) * u128::from(n);
         let low = product as u64;

@@ -119,7 +119,7 @@ impl Stack {
             let _ = writeln!(text, "  {}{place}", own_name(&frame.function));
         }
         if left_out > 0 || self.cut {
-            let _ = writeln!(text, "  .. and callers beyond these");
+            let _ = writeln!(text, "  .. more frames omitted");
         }
         text
     }

@@ -41,18 +41,21 @@ const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("parking_lot", &[""], PARKING_LOT),
     ("crossbeam_channel", &[""], CROSSBEAM),
 ];
-const SLEEP: Advice = (Effect::Escapes, "std's sleep does not move the virtual clock; write labsim::thread::sleep");
-const THREADS: Advice =
-    (Effect::Escapes, "std's threads run outside of the simulation; write labsim::std_like::thread");
-const INSTANT: Advice = (Effect::Escapes, "std's Instant is the machine's time; write labsim::time::Instant");
+const SLEEP: Advice = (Effect::Escapes, "std's sleep does not advance the virtual clock; use labsim::thread::sleep");
+const THREADS: Advice = (Effect::Escapes, "std's threads run outside the simulation; use labsim::std_like::thread");
+const INSTANT: Advice = (Effect::Escapes, "std's Instant reads the real clock; use labsim::time::Instant");
 const CURRENT: Advice =
-    (Effect::WrongValue, "all simulated threads are one thread to std; write labsim::thread::current");
+    (Effect::WrongValue, "std sees all simulated threads as one thread; use labsim::thread::current");
 const LOCALS: Advice =
-    (Effect::WrongValue, "all simulated threads share std's thread-locals; write labsim::thread_local!");
-const SYNC: Advice =
-    (Effect::HidesBugs, "no thread is preempted at std's locks, atomics and channels; write labsim::std_like::sync");
-const PARKING_LOT: Advice = (Effect::HidesBugs, "no thread is preempted at parking_lot's locks; write labsim::sync");
-const CROSSBEAM: Advice = (Effect::HidesBugs, "no thread is preempted at crossbeam's channels; write labsim::channel");
+    (Effect::WrongValue, "all simulated threads share std's thread-locals; use labsim::thread_local!");
+const SYNC: Advice = (
+    Effect::HidesBugs,
+    "labsim cannot preempt threads at std's locks, atomics and channels; use labsim::std_like::sync",
+);
+const PARKING_LOT: Advice =
+    (Effect::HidesBugs, "labsim cannot preempt threads at parking_lot's locks; use labsim::sync");
+const CROSSBEAM: Advice =
+    (Effect::HidesBugs, "labsim cannot preempt threads at crossbeam's channels; use labsim::channel");
 
 /// A hint for a failure report, about a source line that uses std in place of labsim.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -156,7 +156,7 @@ macro_rules! select {
     };
 
     () => {
-        ::core::compile_error!("a `select!` without an arm would wait for ever")
+        ::core::compile_error!("a `select!` with no arms would block forever")
     };
     ($($arms:tt)+) => {
         $crate::select!(@read new [] [] $($arms)+)

@@ -141,7 +141,8 @@ fn mode_outside() -> Mode {
     mode
 }
 
-const MADE_OUTSIDE: &str = "a channel that was made outside of this simulation was used in it; make it inside, and return results from the body";
+const MADE_OUTSIDE: &str = "this simulation used a channel that was created outside it; create the channel inside the \
+    simulation, and return results from the body";
 
 /// The sending end of a channel. Clones send into the same channel.
 ///

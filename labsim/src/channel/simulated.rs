@@ -222,8 +222,8 @@ impl<T> Channel<T> {
     fn fail_limit(&self, core: &Core, place: CallSite) {
         let (limit, made, name) = (core.channel_limit(), self.made, core.current_name());
         let message = format!(
-            "thread `{name}` sends, and more than {limit} messages wait in the channel made at {made}; \
-             does anybody receive them?"
+            "thread `{name}` sent to the channel created at {made}, which holds more than {limit} messages; is any \
+             thread receiving them?"
         );
         core.fail(FailureKind::Limit, message, Some(place));
         core.stop_here(place);

@@ -31,24 +31,24 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
     let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
     let small = is_wanted.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
     if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
-        println!("-- seed {seed} fails; what its smallest run prints follows --");
+        println!("-- seed {seed} fails; output of the shrunk run follows --");
         let (small, taken) = traced(program, &file.kept);
         text += &if all.counts == taken.counts {
-            "no smaller run was found; it has ".to_owned()
+            "no smaller run was found; this run has ".to_owned()
         } else {
-            format!("made smaller, from {all} to ")
+            format!("shrunk from {all} to ")
         };
         text += &story(&file, &small, &taken);
         if let Some(own) =
             small.result.as_ref().err().filter(|own| (&own.message, &own.thread) != (&failure.message, &failure.thread))
         {
-            let _ = writeln!(text, "the small run fails in `{}`: {}", own.thread, own.message);
+            let _ = writeln!(text, "the shrunk run fails in `{}`: {}", own.thread, own.message);
         }
         let whole = command(&format!("LAB_SHRINK=0 LAB_SEED={seed}"));
         return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
     }
     if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
-        println!("-- seed {seed} fails; what it prints follows --"); // Tells its prints from those of all runs before.
+        println!("-- seed {seed} fails; its output follows --"); // Tells its prints from those of all runs before.
         let (again, _) = traced(program, &Kept::all());
         if again.hash == outcome.hash && again.result.is_err() {
             let _ = write!(
@@ -58,10 +58,10 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
                 turns(&again)
             );
         } else if let Some(refusal) = again.result.as_ref().err().filter(|failure| is_refused_reset(failure)) {
-            let _ = writeln!(text, "this process cannot make the run again: {refusal}");
+            let _ = writeln!(text, "this process cannot repeat the run: {refusal}");
         } else {
-            text += "a second run of this seed went another way: something bypasses labsim, such as a static of \
-                     std's types, or the order of a HashMap without `labsim::interpose!();`\n";
+            text += "a second run of this seed behaved differently: something bypasses labsim, such as a static that \
+                 uses std's types, or HashMap iteration order without `labsim::interpose!();`\n";
         }
     }
     text + &caveat
@@ -72,19 +72,20 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
 /// Returns a warning that the failure may not repeat when its seed runs alone, because earlier runs have used a
 /// `static`.
 fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
-    let warning = "if the reset of a static is the cause, this run may pass when it is repeated alone, as below";
+    let warning =
+        "if resetting a static caused the failure, this run may pass when it is repeated alone with the command below";
     if first_seed == seed {
         return format!("{warning}; the static was used before this check, perhaps by another test\n");
     }
     let seeds = format!("LAB_SEEDS={first_seed}..{}", seed.saturating_add(1));
-    format!("{warning}\nwith the runs before it: {}\n", command(&seeds))
+    format!("{warning}\nto include the earlier runs: {}\n", command(&seeds))
 }
 
 /// Replays a saved run, and returns the report if it fails. A run that another test has saved is skipped with a
 /// warning.
 pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     if let Some(test) = test_name().filter(|test| *test != file.test) {
-        warn(&format!("the check of {test} is not run: LAB_RUN is a run of {}\n", file.test));
+        warn(&format!("skipped the check in {test}: LAB_RUN is a saved run of {}\n", file.test));
         return None;
     }
     let (outcome, taken) = traced(program, &file.kept);
@@ -98,7 +99,7 @@ pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<
     };
     let (details, story) = (details(&outcome, failure), story(file, &outcome, &taken));
     Some(format!(
-        "{} fails: {details}it has {story}the last turns:\n{}{}",
+        "{} fails: {details}this run has {story}the last turns:\n{}{}",
         path.display(),
         turns(&outcome),
         again(path)
@@ -125,7 +126,7 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
     let hidden = taken.story.len().saturating_sub(TURNS_SHOWN);
     if hidden > 0 {
-        let _ = writeln!(text, "  .. its file has {hidden} earlier ones");
+        let _ = writeln!(text, "  .. see the saved run for {hidden} earlier decisions");
     }
     taken.story[hidden..].iter().for_each(|decision| _ = writeln!(text, "  {}", line(decision)));
     if let Some(decision) = file.neighbour_of(outcome.hash, &taken.story) {
@@ -167,7 +168,7 @@ fn command(variables: &str) -> String {
     let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!(" -p {name}"));
     match test_name() {
         Some(test) => format!("{variables} cargo test{package} -- --exact {test}"),
-        None => format!("the same command, with {variables} before it"),
+        None => format!("the same command, prefixed with {variables}"),
     }
 }
 
@@ -188,7 +189,10 @@ pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
         _ => return,
     };
     let notes: String = hints.iter().flat_map(|hint| ["  note: ", &hint.text, "\n"]).collect();
-    warn(&format!("the check at {place} has used no {missing} of labsim, and sees no race of std's\n{notes}"));
+    warn(&format!(
+        "the check at {place} used no labsim {missing}; it cannot detect races in code that uses std's \
+         versions\n{notes}"
+    ));
 }
 
 /// Formats the last thread switches of a run, with a line for each that says where the thread resumed and why it
@@ -198,7 +202,7 @@ fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
         let is_own = |other: &&TraceStep| other.thread == turn.thread;
         let from = if trace.steps[..at].iter().any(|other| is_own(&other)) {
-            format!("goes on at {}", turn.place)
+            format!("resumes at {}", turn.place)
         } else {
             "begins".to_owned()
         };
@@ -211,12 +215,12 @@ fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
             trace.steps[at + 1..].iter().find(is_own),
         ) {
             (Some(place), _) if event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
-                format!(", until its time slice ends at {place}")
+                format!(" and runs until its time slice ends at {place}")
             }
-            (Some(place), _) => format!(", and is preempted at {place}"),
-            (None, Some(next)) => format!(", and waits at {}", next.place),
-            (None, None) if event("thread_end").is_some() => ", and ends".to_owned(),
-            (None, None) => ", for its last turn".to_owned(),
+            (Some(place), _) => format!(" and is preempted at {place}"),
+            (None, Some(next)) => format!(" and waits at {}", next.place),
+            (None, None) if event("thread_end").is_some() => " and ends".to_owned(),
+            (None, None) => " (its last turn)".to_owned(),
         };
         let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));
     }

@@ -47,7 +47,7 @@ pub fn check(body: impl Fn() + Send + Sync + 'static) {
 /// assert_eq!(red.seed, 0);
 /// ```
 #[derive(Clone, Debug)]
-#[must_use = "it runs nothing by itself"]
+#[must_use = "a `Check` does nothing until you call `run`"]
 pub struct Check {
     seeds: RangeInclusive<u64>,
     config: Config,
@@ -74,7 +74,7 @@ impl Check {
     /// Panics if the range is empty.
     #[track_caller]
     pub fn seeds(self, seeds: Range<u64>) -> Self {
-        assert!(!seeds.is_empty(), "the seeds {seeds:?} are none, so nothing would be checked");
+        assert!(!seeds.is_empty(), "the seed range {seeds:?} is empty, so nothing would be checked");
         Self { seeds: seeds.start..=seeds.end - 1, ..self }
     }
 
@@ -122,7 +122,7 @@ impl Check {
     #[track_caller]
     fn run_boxed(mut self, body: Box<dyn Fn() + Send + Sync>) {
         for (name, expected) in
-            [("LAB_SEEDS", "a count, such as 500, or a range, such as 10..20"), ("LAB_SEED", "a number from 0 on")]
+            [("LAB_SEEDS", "a count, such as 500, or a range, such as 10..20"), ("LAB_SEED", "a non-negative integer")]
         {
             let Some(text) = std::env::var_os(name).filter(|text| !text.is_empty()) else { continue };
             let text = text.to_string_lossy();
@@ -150,7 +150,7 @@ impl Check {
             let (seed, passed) = (outcome.seed, outcome.seed - self.seeds.start());
             let report =
                 failure_report::of_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
-            panic!("seed {seed} fails, after {passed} that passed: {report}");
+            panic!("seed {seed} fails, after {passed} passed: {report}");
         }
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
     }

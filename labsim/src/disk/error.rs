@@ -43,15 +43,15 @@ impl fmt::Display for OpenError {
             Self::Io { path, error } => write!(f, "{}: {error}", path.display()),
             Self::InUse { file, process } => {
                 let by = process.map_or("another process".to_owned(), |process| format!("process {process}"));
-                write!(f, "{} is locked by {by}; stop that, or use another folder", file.display())
+                write!(f, "{} is locked by {by}; stop that process or use another folder", file.display())
             }
             Self::Damaged { file, at } => {
                 let what = if file.exists() { format!("damaged at byte {at} or later") } else { "missing".to_owned() };
-                write!(f, "{} is {what}, so data that was synced is lost; nothing was changed", file.display())
+                write!(f, "{} is {what}, so synced data has been lost; nothing was changed", file.display())
             }
             Self::Newer { file, version } => write!(
                 f,
-                "{} has format {version}, and this release reads up to {}; use the release that wrote it",
+                "{} has format {version}, but this release only reads formats up to {}; use the release that wrote it",
                 file.display(),
                 super::journal_format::VERSION
             ),

@@ -152,7 +152,7 @@ impl Directory {
 
     pub(super) fn sync(&self) {
         let (writer, named) = &mut *self.journal.lock();
-        assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} has failed");
+        assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} failed");
         let (begun, mut files) = (Instant::now(), self.files.lock());
         if files.kept.is_empty() {
             return; // Nothing was written, or the sync that this one has waited for took it along.
@@ -308,8 +308,9 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
         let kept = keep_aside(folder, &bytes[end.at..][..=last]);
         note!(
             "disk",
-            "{} ends with {} bytes of a sync that was not finished, or is damaged. Unless a crash or a full disk \
-             explains this, acknowledged writes may be lost. The bytes are cut off at byte {}, and kept in {}",
+            "{} ends with {} bytes of incomplete or damaged data. Unless a crash or a full disk interrupted a sync, \
+             acknowledged writes may be lost. The file was truncated at byte {}, and the removed bytes are kept in \
+             {}",
             file.display(),
             last + 1,
             end.at,

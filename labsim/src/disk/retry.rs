@@ -40,14 +40,14 @@ impl Step {
         const FULL: [ErrorKind; 3] = [ErrorKind::StorageFull, ErrorKind::QuotaExceeded, ErrorKind::FileTooLarge];
         let (what, verb, activities) = match self {
             Self::Sync | Self::Compaction(_) => ("this write", "written", Some((Activity::Full, Activity::HasRoom))),
-            Self::Stage(_) => ("a large file", "written", Some((Activity::StageWaits, Activity::StageDone))),
+            Self::Stage(_) => ("writing a large file", "written", Some((Activity::StageWaits, Activity::StageDone))),
             Self::Read => ("this read", "read", None),
         };
         let (path, mut has_waited) = (path.display(), false);
         loop {
             let error = match attempt() {
                 Ok(done) if has_waited => {
-                    note!("disk", "{path} has room again, and {what} is done");
+                    note!("disk", "{path} is available again; {what} has completed");
                     activities.into_iter().for_each(|(_, done)| watch::publish(|| done));
                     return done;
                 }
@@ -58,9 +58,9 @@ impl Step {
             assert!(is_full || lacks_descriptors(&error), "{path} cannot be {verb}: {error}");
             if !std::mem::replace(&mut has_waited, true) {
                 if is_full {
-                    note!("disk", "{path} is full: {error}; {what} waits until you free some space");
+                    note!("disk", "{path} is full: {error}; {what} is blocked until you free some space");
                 } else {
-                    note!("disk", "{path} cannot be opened: {error}; {what} waits for a free file descriptor");
+                    note!("disk", "{path} cannot be opened: {error}; {what} is waiting for a free file descriptor");
                 }
                 activities.into_iter().for_each(|(waits, _)| watch::publish(|| waits));
             }

@@ -28,7 +28,7 @@ pub(crate) fn install() {
                 // while its thread unwinds. On Unix that is caught as a signal,
                 // when std has let go of this hook; elsewhere the run ends here.
                 if cfg!(not(unix)) && (core.is_dying() || is_nested() && !core.config.rules.caught_panics) {
-                    core.abandon("panicked in a destructor while it was unwound", std::panic::Location::caller());
+                    core.abandon("panicked in a destructor during unwinding", std::panic::Location::caller());
                 }
             }),
             Mode::Real => real::fail(describe(info)),

@@ -57,7 +57,7 @@ pub(crate) fn spawn(
     });
     if let Err(error) = &started {
         shared.threads.fetch_sub(1, Ordering::SeqCst);
-        let message = format!("the operating system refuses another thread: {error}");
+        let message = format!("failed to spawn an OS thread: {error}");
         fail(failure(FailureKind::Limit, message));
         check();
     }
@@ -127,7 +127,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
         }
     };
     if overdue {
-        let message = format!("the run went past its limit of {:.3}s", config.time_limit.as_secs_f64());
+        let message = format!("the run exceeded its time limit of {:.3}s", config.time_limit.as_secs_f64());
         world.fail(Failure::new(FailureKind::TimeLimit, message, world.wall_start.elapsed(), "main"));
     }
     let elapsed = world.wall_start.elapsed();

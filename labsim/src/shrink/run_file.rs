@@ -78,7 +78,7 @@ impl RunFile {
         match read {
             Err(error) => Err(format!("{} cannot be read: {error}", path.display())),
             Ok(count) if count as u64 > BYTES_MAX => {
-                Err(format!("{} is no run: it has more than 64 MiB", path.display()))
+                Err(format!("{} is not a saved run: it is larger than 64 MiB", path.display()))
             }
             Ok(_) => decoded(&bytes).parse().map_err(|error| format!("{}, {error}", path.display())),
         }
@@ -123,7 +123,7 @@ impl RunFile {
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
         self.story.iter().filter(|_| self.removed == 0).find_map(|then| {
             match by_name.get_mut(&then.name).and_then(Vec::pop) {
-                None => Some(format!("\"{}\" does not happen any more", then.text)),
+                None => Some(format!("\"{}\" no longer happens", then.text)),
                 // At the very same moment it is the same step, though its source line may have moved.
                 Some(now) if now.text == then.text || now.at == then.at => None,
                 Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
@@ -132,7 +132,7 @@ impl RunFile {
     }
 
     fn read_field(&mut self, key: &str, value: &str) -> Result<(), String> {
-        let number = || value.parse().map_err(|_| format!("`{key}:` needs a number from 0 on"));
+        let number = || value.parse().map_err(|_| format!("`{key}:` needs a non-negative integer"));
         match key {
             "test" => value.clone_into(&mut self.test),
             "seed" => self.seed = number()?,
@@ -149,8 +149,8 @@ impl RunFile {
     }
 }
 
-const NO_LINE: &str =
-    "expected a field, as `seed: 17`, or a decision, as `0.31 S1 crashes [fault 0 1]`; a comment begins with #";
+const NO_LINE: &str = "expected a field such as `seed: 17`, a decision such as `0.31 S1 crashes [fault 0 1]`, or a \
+    comment starting with #";
 
 impl fmt::Display for RunFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -169,11 +169,11 @@ impl fmt::Display for RunFile {
         }
         if !self.kept.kinds.is_empty() {
             let words: Vec<_> = self.kept.kinds.iter().map(|kind| kind.word()).collect();
-            writeln!(f, "# Of these kinds, all that the seed draws:\nall: {}", words.join(" "))?;
+            writeln!(f, "# All decisions of these kinds are kept:\nall: {}", words.join(" "))?;
         }
         writeln!(
             f,
-            "\n# Seconds, and what happens. A line with a [name] is a decision: remove it, and it does not happen."
+            "\n# Events, with times in seconds. A line with a [name] is a decision: delete the line to disable it."
         )?;
         let width =
             self.story.iter().map(|line| line.text.len()).filter(|width| *width <= TEXT_WIDTH_MAX).max().unwrap_or(0);
@@ -199,22 +199,23 @@ impl FromStr for RunFile {
             Some(VERSION) => {}
             Some(version) => {
                 return Err(format!(
-                    "line {number}: it is of version {version}, and this program reads {VERSION}: use the release that wrote it, or a later one"
+                    "line {number}: the file has format version {version}, but this program reads version {VERSION}; \
+                     use the release that wrote it, or a later one"
                 ));
             }
-            None => return Err(format!("line {number}: this is no run, which begins with `{FIRST_LINE}{VERSION}`")),
+            None => return Err(format!("line {number}: not a saved run; expected `{FIRST_LINE}{VERSION}`")),
         }
         let (mut file, mut keys) = (Self::default(), Vec::new());
         for (number, line) in lines {
             let read = match line.split_once(':').filter(|_| line.starts_with(char::is_alphabetic)) {
-                Some((key, _)) if keys.contains(&key) => Err(format!("`{key}:` is there twice; remove one")),
+                Some((key, _)) if keys.contains(&key) => Err(format!("`{key}:` appears twice; remove one")),
                 Some((key, value)) => file.read_field(key, value.trim()).map(|()| keys.push(key)),
                 None => decision(line).map(|decision| file.story.push(decision)),
             };
             read.map_err(|error| format!("line {number}: {error}"))?;
         }
         if let Some(key) = ["test", "seed"].iter().find(|key| !keys.contains(key)) {
-            return Err(format!("at its end: a line `{key}: ..` is missing"));
+            return Err(format!("end of file: the `{key}: ..` line is missing"));
         }
         file.removed = file.removed.saturating_sub(file.story.len());
         file.kept.names = file.story.iter().map(|decision| decision.name).collect();
@@ -248,13 +249,13 @@ fn decision(line: &str) -> Result<Decision, String> {
 }
 
 fn name(text: &str) -> Result<Name, String> {
-    const NO_NAME: &str = "the name of a decision is a kind and two numbers, as `fault 0 1`";
+    const NO_NAME: &str = "a decision name must be a kind followed by two numbers, such as `fault 0 1`";
     let [word, owner, index] = Vec::from_iter(text.split_whitespace())[..] else { return Err(NO_NAME.to_owned()) };
     Ok(Name(kind(word)?, u64::from_str_radix(owner, 16).map_err(|_| NO_NAME)?, index.parse().map_err(|_| NO_NAME)?))
 }
 
 fn kind(word: &str) -> Result<Kind, String> {
     Kind::all().find(|kind| kind.word() == word).ok_or_else(|| {
-        format!("this is no kind of decision; there are {}", Vec::from_iter(Kind::all().map(Kind::word)).join(", "))
+        format!("unknown decision kind; expected one of: {}", Vec::from_iter(Kind::all().map(Kind::word)).join(", "))
     })
 }

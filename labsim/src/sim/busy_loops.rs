@@ -86,13 +86,13 @@ impl Core {
         // An iterator over a channel may be called by std.
         let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
         let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");
-        let mut message = format!("busy loop: {steps} steps in a row, and no moment in which all threads were idle");
+        let mut message = format!("busy loop: {steps} steps in a row with at least one thread always running");
         for ((_, slot, ..), (count, place)) in lines.iter().take(PLACES) {
             let share = count * 100 / SAMPLES;
             let _ = write!(message, "\n  {share:2} % of the steps: {} at {place}", self.full_name(*slot));
         }
         message += "\n  wait with a Condvar, a channel or a sleep";
-        self.world.remark("if this is honest work, raise Config::busy_limit".to_owned());
+        self.world.remark("if the program really needs this much work, raise Config::busy_limit".to_owned());
         let running = self.current.replace(*slot);
         self.fail(FailureKind::BusyLoop, message, Some(place));
         self.current.set(running);

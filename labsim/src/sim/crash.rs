@@ -168,7 +168,7 @@ impl Core {
                 // This thread is unwound because the child, itself being unwound, needs a lock of
                 // it. The child may still use what this thread's frame owns.
                 let name = self.schedule.borrow().name(child.slot);
-                self.abandon(&format!("is unwound while its scoped thread `{name}` still runs"), place);
+                self.abandon(&format!("was unwound while its scoped thread `{name}` was still running"), place);
             }
         }
     }
@@ -244,7 +244,7 @@ impl Core {
         }
         self.unwinding_steps.set(self.unwinding_steps.get() + 1);
         if self.unwinding_steps.get() > UNWINDING_STEPS_MAX {
-            self.abandon("spins in a destructor, while it is unwound", place);
+            self.abandon("kept spinning in a destructor during unwinding", place);
         }
     }
 
@@ -266,7 +266,10 @@ impl Core {
         if self.dying.get() && !std::thread::panicking() {
             self.revivals.set(self.revivals.get() + 1);
             if self.revivals.get() > REVIVAL_LIMIT {
-                self.abandon("keeps catching the unwinding that ends it; let `catch_unwind` pass it on", place);
+                self.abandon(
+                    "keeps catching the panic that should terminate it; after `catch_unwind`, call `resume_unwind`",
+                    place,
+                );
             }
             self.throw();
         }
@@ -293,22 +296,23 @@ impl Core {
         self.throw_if_revived(place);
         if self.observing.get() && !self.dying.get() && !std::thread::panicking() {
             panic!(
-                "an observer or a listener waits at {place}, which it must not do: no other thread runs until it has returned"
+                "an observer or a listener blocked at {place}; it must not block, because no other thread can run \
+                 until it returns"
             );
         }
         let what = match why {
             WaitKind::Lock(serial) => match self.holder(serial) {
                 Some((holder, taken)) => {
                     let name = self.schedule.borrow().name(holder);
-                    format!("needs in a destructor the lock that thread `{name}` took at {taken}")
+                    format!("blocked in a destructor on the lock that thread `{name}` took at {taken}")
                 }
-                None => "needs in a destructor a lock that is not free".to_owned(),
+                None => "blocked in a destructor on a held lock".to_owned(),
             },
-            WaitKind::Condvar | WaitKind::Condition => "waits in a destructor for a condition".to_owned(),
-            WaitKind::Once(_) => "waits in a destructor for an initialisation that another thread runs".to_owned(),
-            WaitKind::Join(_) => "waits in a destructor for the end of a thread".to_owned(),
-            _ => "waits in a destructor".to_owned(),
+            WaitKind::Condvar | WaitKind::Condition => "waited in a destructor for a Condvar notification".to_owned(),
+            WaitKind::Once(_) => "waited in a destructor for another thread's initializer".to_owned(),
+            WaitKind::Join(_) => "waited in a destructor for a thread to finish".to_owned(),
+            _ => "blocked in a destructor".to_owned(),
         };
-        self.abandon(&format!("{what}, while it is unwound"), place);
+        self.abandon(&format!("{what} (during unwinding)"), place);
     }
 }

@@ -29,9 +29,9 @@ impl Core {
         self.report_unfinished_panic();
         let alive = self.schedule.borrow().alive();
         let headline = if self.schedule.borrow().paused.is_empty() {
-            "deadlock: every thread waits, and no timer is set"
+            "deadlock: every thread is blocked, and no timer is set"
         } else {
-            "deadlock: every thread waits or is paused, and no timer will end that"
+            "deadlock: every thread is blocked or paused, and no timer can wake any of them"
         };
         let message = self.describe(headline, &alive);
         // No thread is at fault alone: the report names the first one.
@@ -79,7 +79,7 @@ impl Core {
         }
         let name = self.current_name();
         let message = format!(
-            "deadlock: thread `{name}` locks again, at {place}, the lock that it took at {taken} and still holds"
+            "deadlock: thread `{name}` tried to relock a lock it holds (locked at {taken}, and again at {place})"
         );
         // The second lock may be in a correct method. The mistake is then in its caller, which the
         // stack shows.
@@ -93,7 +93,7 @@ impl Core {
     pub(crate) fn report_reinit(&self, place: CallSite) {
         let name = self.current_name();
         let message =
-            format!("deadlock: thread `{name}` waits, at {place}, for the initialisation that it runs itself");
+            format!("deadlock: thread `{name}` is waiting at {place} for an initializer that it is running itself");
         self.fail(FailureKind::Deadlock, message, Some(place));
         self.stop_here(place);
     }
@@ -152,9 +152,9 @@ impl Core {
         if let Some(made) = self.undeliverable.borrow().values().next_back().filter(|_| threads.iter().any(receives)) {
             let _ = write!(
                 text,
-                "\n  the bounded channel made at {made} has lost its last receiver, and keeps its unread messages \
-                 while a sender is left; if a message owns the sender of a reply, use an unbounded channel, which \
-                 drops them"
+                "\n  the bounded channel created at {made} has lost its last receiver but keeps its unread messages \
+                 as long as a sender exists; if a message contains the sender for a reply, use an unbounded channel, \
+                 which drops unread messages"
             );
         }
         text
@@ -216,19 +216,19 @@ impl Core {
             WaitKind::Lock(serial) => self.describe_lock(serial),
             WaitKind::BehindWriter(serial) => format!("its turn behind a writer at {}", self.describe_lock(serial)),
             WaitKind::Once(_) => match self.waits_on(slot) {
-                Some(runner) => format!("the initialisation that {} runs", self.full_name(runner)),
-                None => "an initialisation".to_owned(),
+                Some(runner) => format!("the initializer that {} is running", self.full_name(runner)),
+                None => "an initializer".to_owned(),
             },
-            WaitKind::Barrier => "others at a barrier".to_owned(),
-            WaitKind::Condvar | WaitKind::Condition => "a condition to be notified".to_owned(),
+            WaitKind::Barrier => "other threads to reach a barrier".to_owned(),
+            WaitKind::Condvar | WaitKind::Condition => "a Condvar notification".to_owned(),
             WaitKind::Receive => "a message".to_owned(),
             WaitKind::Send => "room in a channel".to_owned(),
-            WaitKind::HandOver => "a receiver of its message".to_owned(),
+            WaitKind::HandOver => "a receiver to take its message".to_owned(),
             WaitKind::Select => "one of several channels".to_owned(),
             WaitKind::Park => "an unpark".to_owned(),
             WaitKind::Join(_) => match self.waits_on(slot) {
-                Some(target) => format!("the end of thread {}", self.full_name(target)),
-                None => "the end of a thread".to_owned(),
+                Some(target) => format!("thread {} to finish", self.full_name(target)),
+                None => "a thread to finish".to_owned(),
             },
             WaitKind::Sleep | WaitKind::World | WaitKind::Ready | WaitKind::Failed => "its turn".to_owned(),
         };

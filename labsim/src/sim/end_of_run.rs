@@ -57,7 +57,7 @@ impl Core {
         self.report_unjoined_panic();
         self.report_unfinished_panic();
         if self.drains_until.get().is_some() && !self.world.has_failed() {
-            self.report_cycle("deadlock: threads that were left behind wait for each other", |_| true);
+            self.report_cycle("deadlock: threads that outlived `main` are waiting for each other", |_| true);
         }
         self.stopping.set(true);
         if self.config.stacks {
@@ -128,7 +128,7 @@ impl Core {
     /// which the thread must wait until it may really exit. That channel may also bring another exit code.
     #[cold]
     pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
-        self.fail_outside(format!("thread `{}` ended the program by process::exit({status})", self.current_name()));
+        self.fail_outside(format!("thread `{}` called process::exit({status})", self.current_name()));
         let may_go = exit::leave();
         self.send_outcome(Fate::Fatal);
         may_go
@@ -142,7 +142,7 @@ impl Core {
     /// Fails the run because the scheduler itself has panicked, which is a bug in this crate.
     pub(super) fn report_own_panic(&self, message: &str) {
         let at = Duration::from_nanos(self.now.get());
-        let message = format!("the simulator could not go on: {message}");
+        let message = format!("the simulator could not continue: {message}");
         self.world.ignores_panics.store(false, Ordering::Relaxed);
         self.world.fail(Failure::new(FailureKind::Panic, message, at, "scheduler"));
     }

@@ -68,7 +68,7 @@ pub(super) fn pass(time: Duration) {
     if let Some(leaving) = &*LEAVING.lock() {
         let _ = leaving.send(None);
     } else if !is_traced() {
-        signals::end_at_once(&format!("{report}\nand the process could not go on after that\n"), 101);
+        signals::end_at_once(&format!("{report}\nthe process could not continue after this failure\n"), 101);
     }
 }
 

@@ -38,7 +38,7 @@ impl Core {
             schedule.settle_notified(self.current.get());
         }
         drop(schedule); // The panic hook reads it.
-        found.expect("a guard was dropped by another thread than the one that took the lock").place
+        found.expect("a guard must be dropped by the thread that took the lock").place
     }
 
     /// Returns where the running thread took the lock with the number `serial`, or `None` if it does not hold it.
@@ -110,12 +110,12 @@ impl Core {
                 return;
             }
             let name = self.current_name();
-            let message = format!("thread `{name}` {doing} while it holds a lock, taken at {taken}; release it first");
+            let message = format!("thread `{name}` {doing} while holding the lock taken at {taken}; release it first");
             let hazard = Hazard { is_ready, ..self.hazard(HazardKind::WaitUnderLock, message, place) };
             let Some(message) = self.unless_tolerated(hazard) else {
                 return self.has_waited_under_lock.set(true);
             };
-            self.world.remark("Rules::waits_with_lock allows this".to_owned());
+            self.world.remark("set Rules::waits_with_lock to allow this".to_owned());
             self.fail(FailureKind::LockHeld, message, Some(place));
             self.stop_here(place);
         }

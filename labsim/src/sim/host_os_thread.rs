@@ -47,7 +47,7 @@ pub(super) fn run_on_new_thread(config: Config, outer: Vec<u32>, body: Box<dyn F
     let (fate, mut outcome) = outcomes.recv().expect("the scheduler itself failed; see above");
     if fate == Fate::Ends && !is_gone(&gone, patience) {
         outcome.abandoned = true;
-        let message = "a thread-local value is dropped when the run is over, and its destructor does not end";
+        let message = "the destructor of a thread-local value did not return at the end of the run";
         let stuck = Failure::new(FailureKind::Stuck, message, outcome.elapsed, "unknown");
         outcome.result = outcome.result.and(Err(stuck));
     }

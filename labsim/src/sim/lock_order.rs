@@ -74,14 +74,14 @@ impl Core {
     /// Fails the run for a lock-order cycle, with a line for each thread of the cycle.
     #[cold]
     fn report_order(&self, cycle: &[Acquisition], place: CallSite) {
-        const LOCKS: [&str; 3] = ["the first one", "the second one", "the third one"];
+        const LOCKS: [&str; 3] = ["the first lock", "the second lock", "the third lock"];
         let names: Vec<String> =
             cycle.iter().map(|acquisition| self.name_with_node(&acquisition.name, acquisition.life)).collect();
         let mut text = match &names[..] {
             [one, other] => format!("deadlock: {one} and {other} take two locks in opposite orders"),
-            names => format!("deadlock: {} take three locks in a circle", names.join(" and ")),
+            names => format!("deadlock: {} take three locks in a cycle", names.join(" and ")),
         };
-        text += "; under another schedule they wait for each other for ever";
+        text += "; under another schedule they could block each other forever";
         for (at, (name, acquisition)) in names.iter().zip(cycle).enumerate() {
             let (held, taken) = (LOCKS[at], LOCKS[(at + 1) % cycle.len()]);
             let at = Seconds(acquisition.nanos);

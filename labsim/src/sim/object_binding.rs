@@ -85,8 +85,8 @@ impl Owner {
             let owner = if owner == OUTSIDE { "OS threads" } else { "another simulation" };
             let here = if id == OUTSIDE { "OS threads" } else { "a simulation" };
             panic!(
-                "an object that belongs to {owner} was used by {here}, at {place}; make it where it is used, \
-                 and return results from the body; in a static, put it into a labsim::sync::LazyLock"
+                "an object that belongs to {owner} was used by {here}, at {place}; create it where it is used, and \
+                 return results from the body; if it is a static, wrap it in a labsim::sync::LazyLock"
             )
         }
         self.bound.store((u64::from(id) << 32) | u64::from(serial), Ordering::Relaxed);

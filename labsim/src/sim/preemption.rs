@@ -233,7 +233,7 @@ impl Core {
             self.show_stack();
         }
         if self.dying.get() && unwinds {
-            self.abandon("is killed while it waits in a destructor, after a panic", Location::caller());
+            self.abandon("was killed while blocked in a destructor after a panic", Location::caller());
         }
         !self.dying.get()
     }

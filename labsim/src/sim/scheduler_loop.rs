@@ -167,10 +167,11 @@ impl Core {
     #[cold]
     fn fail_limit(&self) {
         if self.now.get() > self.time_limit {
-            let message = format!("the run went past its limit of {}", Seconds(self.time_limit));
+            let message = format!("the run exceeded its time limit of {}", Seconds(self.time_limit));
             self.fail(FailureKind::TimeLimit, self.with_wait_for_unread(message), None);
         } else {
-            let message = format!("more than {} steps: does something spin?", self.config.step_limit);
+            let message =
+                format!("the run took more than {} steps; is a thread stuck in a loop?", self.config.step_limit);
             self.fail(FailureKind::Limit, message, None);
         }
     }

@@ -57,12 +57,9 @@ impl Caught {
     /// Returns the signal's name and its likely cause for a processor fault, and `None` otherwise.
     pub(super) fn fault(self) -> Option<(&'static str, &'static str)> {
         match self {
-            Self::Segv => Some(("SIGSEGV", "unsafe code touched memory that is not its own")),
-            Self::Bus => Some(("SIGBUS", "unsafe code touched memory that is not there")),
-            Self::Ill => Some((
-                "SIGILL",
-                "it came to bytes that are no instruction, perhaps since unsafe code has overwritten memory",
-            )),
+            Self::Segv => Some(("SIGSEGV", "unsafe code accessed invalid memory")),
+            Self::Bus => Some(("SIGBUS", "unsafe code accessed nonexistent or misaligned memory")),
+            Self::Ill => Some(("SIGILL", "illegal instruction, possibly because unsafe code overwrote memory")),
             Self::Fpe => Some(("SIGFPE", "unsafe code divided by zero, or the result was too large")),
             Self::StackOverflow | Self::Abort | Self::Sampled => None,
         }

@@ -101,14 +101,15 @@ impl Core {
             let crowd = crowd.map_or(String::new(), |(count, name, life)| {
                 format!(", {count} of them {}", self.name_with_node(&name, life))
             });
-            let message = format!("more than {limit} threads at once{crowd}; does something spawn without end?");
+            let message =
+                format!("more than {limit} threads at once{crowd}; are threads being spawned in an endless loop?");
             self.fail(FailureKind::Limit, message, Some(place));
             return None;
         }
         let stack = if bytes > self.config.stack_bytes { DefaultStack::new(bytes) } else { schedule.stacks.take() };
         drop(schedule);
         let failed = |error| {
-            let message = format!("no memory for the stack of one more thread: {error}");
+            let message = format!("not enough memory for another thread's stack: {error}");
             self.fail(FailureKind::Limit, message, Some(place));
         };
         stack.map_err(failed).ok()

@@ -77,7 +77,8 @@ impl Core {
         if let Some((slot, waited)) = stuck {
             if self.config.lock_order {
                 self.report_cycle(
-                    "deadlock: threads wait for each other, as when they take two locks in opposite orders",
+                    "deadlock: threads are waiting for each other, possibly because they take two locks in opposite \
+                     orders",
                     |why| matches!(why, WaitKind::Lock(_)),
                 );
             }
@@ -113,9 +114,9 @@ impl Core {
         let waited = seconds(self.now.get() - since);
         let name = self.full_name(self.current.get());
         let message = format!(
-            "stuck: {name} waits in vain, for {waited} by now, at {place}: its condition has come true, but \
-             the Condvar was not notified since; is that the condition to wait for? If so, notify after each change \
-             that it depends on, and all waiters if they wait for different conditions"
+            "stuck: {name} has been waiting for {waited} at {place}: its condition became true, but the Condvar was \
+             not notified; if the condition is correct, notify after every change that affects it, and use \
+             notify_all if threads wait for different conditions"
         );
         if let Some(message) = self.unless_tolerated(self.hazard(HazardKind::MissedNotification, message, place)) {
             self.fail(FailureKind::Stuck, message, Some(place));

@@ -23,7 +23,7 @@ pub struct RwLock<T: ?Sized> {
 }
 
 /// Access to the data of a [`Mutex`]. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct MutexGuard<'a, T: ?Sized> {
     _section: Section<'a>,
     pub(super) lock: &'a Mutex<T>,
@@ -31,11 +31,11 @@ pub struct MutexGuard<'a, T: ?Sized> {
 }
 
 /// Read access to the data of an [`RwLock`]. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct RwLockReadGuard<'a, T: ?Sized>(sync::MappedRwLockReadGuard<'a, T>);
 
 /// Write access to the data of an [`RwLock`]. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
     _section: Section<'a>,
     held: sync::RwLockWriteGuard<'a, T>,

@@ -38,7 +38,7 @@ pub(super) enum LockRequest<'a> {
 pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 
 /// A lock guard for a part of the locked data, as `map` returns it. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct MappedGuard<'a, D> {
     /// The guard of the underlying parking_lot lock. It must be dropped before the field `hold`, whose drop releases
     /// the lock in the simulation and may let another thread take it.

@@ -176,7 +176,7 @@ impl<T: ?Sized> Observable<T> for Mutex<T> {
 }
 
 /// Access to the data of a [`Mutex`]. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct MutexGuard<'a, T: ?Sized> {
     pub(super) lock: &'a Mutex<T>,
     pub(super) held: Locked<'a, T>,

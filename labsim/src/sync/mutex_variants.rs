@@ -22,7 +22,7 @@ macro_rules! mutex {
         }
 
         #[doc = concat!("Access to the data of a [`", stringify!($lock), "`]. Dropping it releases the lock.")]
-        #[must_use = "if unused the lock is released at once"]
+        #[must_use = "if unused the lock is released immediately"]
         pub struct $guard<'a, T: ?Sized> {
             lock: &'a $lock<T>,
             held: Option<MappedGuard<'a, parking_lot::$guard<'a, T>>>,

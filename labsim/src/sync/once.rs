@@ -20,7 +20,7 @@ use crate::sim::{self, WaitKind};
 
 pub use parking_lot::OnceState;
 
-const POISONED: &str = "Once instance has previously been poisoned: an earlier initialiser panicked";
+const POISONED: &str = "Once instance has previously been poisoned: an earlier initializer panicked";
 
 /// The state of a one-time initialisation, and the thread that runs it.
 #[derive(Debug)]

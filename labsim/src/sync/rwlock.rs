@@ -141,7 +141,7 @@ pub type RwLockWriteGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockWriteGu
 pub type RwLockUpgradableReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockUpgradableReadGuard<'a, T>>;
 
 /// Access to the data of an [`RwLock`]. Dropping it releases the lock.
-#[must_use = "if unused the lock is released at once"]
+#[must_use = "if unused the lock is released immediately"]
 pub struct RwLockGuard<'a, T: ?Sized, D> {
     lock: &'a RwLock<T>,
     held: Option<MappedGuard<'a, D>>,

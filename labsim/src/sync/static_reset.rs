@@ -21,13 +21,13 @@ use crate::base::ids::CallSite;
 use crate::base::static_addresses;
 use crate::sim::{self, Core};
 
-const CANNOT_COPY: &str = "this lock is a static, and an earlier run has used its data, of a type that \
-    cannot be copied; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
-    which makes a new one for each run";
+const CANNOT_COPY: &str = "this static lock cannot be reset: an earlier run used its data, and labsim cannot copy \
+    that type; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
+    which creates a new lock for each run";
 
-const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: it held a pointer before the runs, and an earlier \
-    run has replaced that pointer and may have freed its memory; leave the static null or empty outside of the runs, \
-    and allocate and store the pointer in the body, so that each run has its own";
+const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: an earlier run replaced the pointer that it \
+    initially held and may have freed the memory; leave the static null or empty outside the runs, and allocate and \
+    store the pointer in the body so that each run has its own";
 
 /// Returns true if `failure` says that a static lock or atomic could not be reset to its initial value. Such a failure
 /// is caused by an earlier run in the same process.

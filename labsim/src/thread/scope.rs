@@ -206,7 +206,7 @@ impl<N> Scope<'_, '_, N> {
             Mode::Real | Mode::Outside => self.owner.outside(),
         }
         let is_at_home = mode() == self.mode && dispatch::life() == self.life;
-        assert!(is_at_home, "a thread of another world or node spawned in a scope, at {place}");
+        assert!(is_at_home, "a thread of another world or node tried to spawn a thread in this scope, at {place}");
     }
 
     fn add_child(&self, key: ThreadKey) {
@@ -281,7 +281,7 @@ impl<N> Scope<'_, '_, N> {
             return;
         }
         if self.mode == Mode::Simulated {
-            sim::with(|core| core.abandon("leaves a scope whose threads still run", place));
+            sim::with(|core| core.abandon("left a scope whose threads were still running", place));
         }
         std::process::abort(); // On OS threads the wait ends at 0 and not before.
     }

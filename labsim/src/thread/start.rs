@@ -25,7 +25,7 @@ pub type Result<T> = std::thread::Result<T>;
 
 /// The name and the stack of a thread that is yet to be started, as `std::thread::Builder`.
 #[derive(Debug)]
-#[must_use = "it starts no thread by itself"]
+#[must_use = "a `Builder` does nothing until you call `spawn`"]
 pub struct Builder<N = Named> {
     name: Cow<'static, str>,
     stack_bytes: usize,

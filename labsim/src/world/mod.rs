@@ -181,8 +181,8 @@ impl World {
         let resets = self.static_resets.try_lock().filter(|resets| !resets.is_empty())?;
         let places: Vec<_> = resets.iter().rev().take(STATICS_NAMED).map(|(_, place)| place.to_string()).collect();
         Some(format!(
-            "labsim resets its statics for each run, and has reset the static used at {}; for set-up that must happen \
-             once in the process, such as a logger's, use std's Once, OnceLock or LazyLock",
+            "labsim resets its statics for each run, including the static used at {}; for setup that must happen \
+             once per process, such as installing a logger, use std's Once, OnceLock or LazyLock",
             places.join(" and the one at ")
         ))
     }

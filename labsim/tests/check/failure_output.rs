@@ -26,7 +26,7 @@ fn a_report_has_the_seed_the_turns_and_the_command() {
     }
     let text = printed("LAB_SEED", "");
     for part in [
-        "seed 17 fails, after 17 that passed",
+        "seed 17 fails, after 17 passed",
         "unlucky",
         "`#1` begins",
         "LAB_SEED=17 cargo test",
@@ -45,8 +45,8 @@ fn a_check_of_os_threads_says_that_it_sees_nothing() {
         return labsim::check(|| std::thread::spawn(|| {}).join().unwrap());
     }
     let text = printed("LAB_SEED", "1");
-    assert_says(&text, "has used no thread of labsim");
-    assert_says(&text, "write labsim::std_like::thread");
+    assert_says(&text, "used no labsim thread");
+    assert_says(&text, "use labsim::std_like::thread");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_failure_beside_a_use_of_std_says_what_to_write() {
         let id = || std::thread::current().id();
         assert_ne!(thread::spawn(id).join().unwrap(), id());
     };
-    assert_says(red(usual, ids), "write labsim::thread::current");
+    assert_says(red(usual, ids), "use labsim::thread::current");
 }
 
 #[test]
@@ -67,8 +67,8 @@ fn a_report_has_the_smallest_run_and_its_file_repeats_that() {
     assert_says(&text, "to no fault and 1 preemption:");
     assert_says(&text, "it passes without this: 0.000s `adder` is preempted at ");
     let path = text.split_once("LAB_RUN=").unwrap().1.split_once(" cargo test").unwrap().0.trim_matches('\'');
-    assert_says(printed("LAB_RUN", path), "it has no fault and 1 preemption:");
-    assert!(!printed("LAB_SHRINK", "0").contains("made smaller"));
+    assert_says(printed("LAB_RUN", path), "this run has no fault and 1 preemption:");
+    assert!(!printed("LAB_SHRINK", "0").contains("shrunk from"));
     std::fs::write(path, std::fs::read_to_string(path).unwrap().replace("]\n", "000]\n")).unwrap();
     assert_says(printed("LAB_RUN", path), "no longer fits the program");
     assert_says(printed("LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
@@ -95,7 +95,7 @@ fn a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim() {
         return labsim::check(|| assert_eq!(NAMES.lock().unwrap().pop(), Some("first")));
     }
     let text = printed("LAB_SEED", "");
-    assert_says(&text, "this process cannot make the run again: this lock is a static");
+    assert_says(&text, "this process cannot repeat the run: this static lock cannot be reset");
 }
 
 #[cfg(target_os = "linux")]
@@ -108,7 +108,7 @@ fn a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them() {
     }
     let text = printed("LAB_SEED", "");
     assert_says(&text, "this run may pass when it is repeated alone");
-    assert_says(&text, "with the runs before it: LAB_SEEDS=0..2 cargo test");
+    assert_says(&text, "to include the earlier runs: LAB_SEEDS=0..2 cargo test");
     assert_says(printed("LAB_SEEDS", "0..2"), "seed 1 fails");
     assert_says(printed("LAB_SEED", "1"), "1 passed");
 }

@@ -39,7 +39,7 @@ fn threads_that_are_left_behind_go_on_as_far_as_the_rule_says() {
         }
     };
     green(strict, opposite_orders);
-    assert_says(red(usual, opposite_orders), "left behind wait for each other");
+    assert_says(red(usual, opposite_orders), "outlived `main` are waiting for each other");
     let late = || {
         drop(thread::spawn(|| {
             thread::sleep(Duration::from_secs(2));

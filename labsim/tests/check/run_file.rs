@@ -52,12 +52,12 @@ fn version_1_is_read_as_any_editor_saves_it() {
 #[test]
 fn an_error_names_its_line() {
     for (right, wrong, error) in [
-        ("version 1", "version 2", "line 1: it is of version 2"),
-        ("labsim", "{", "line 1: this is no run"),
-        ("17", "-1", "line 3: `seed:` needs a number"),
-        ("seed: 17", "", "`seed: ..` is missing"),
-        ("variant", "seed", "line 4: `seed:` is there twice"),
-        ("[fault", "[falt", "line 11: this is no kind of decision; there are scenario, "),
+        ("version 1", "version 2", "line 1: the file has format version 2"),
+        ("labsim", "{", "line 1: not a saved run"),
+        ("17", "-1", "line 3: `seed:` needs a non-negative integer"),
+        ("seed: 17", "", "`seed: ..` line is missing"),
+        ("variant", "seed", "line 4: `seed:` appears twice"),
+        ("[fault", "[falt", "line 11: unknown decision kind; expected one of: scenario, "),
         (" 1]", "", "line 11: expected a field"),
     ] {
         assert_says(VERSION_1.replace(right, wrong).parse::<RunFile>().unwrap_err(), error);
@@ -68,7 +68,7 @@ fn an_error_names_its_line() {
 fn a_story_that_is_no_longer_true_is_noticed() {
     let file: RunFile = VERSION_1.parse().unwrap();
     let later = Decision { at: Duration::from_secs(1), ..file.story[0].clone() };
-    assert_says(file.misfit(&[]).unwrap(), "does not happen any more");
+    assert_says(file.misfit(&[]).unwrap(), "no longer happens");
     assert_says(file.misfit(&[Decision { text: "S2 crashes".into(), ..later.clone() }]).unwrap(), "has become \"S2");
     assert_eq!(file.misfit(&[later]), None);
 }

@@ -172,7 +172,7 @@ fn a_failure_after_the_reset_of_a_static_names_the_static_and_the_remedy() {
     ];
     for (line, body) in (first_line..).zip(bodies) {
         let failure = red(usual, body);
-        assert_says(&failure, &format!("has reset the static used at {}:{line}:", file!()));
+        assert_says(&failure, &format!("including the static used at {}:{line}:", file!()));
         assert_says(&failure, "use std's Once");
     }
 }
@@ -181,7 +181,7 @@ fn a_failure_after_the_reset_of_a_static_names_the_static_and_the_remedy() {
 fn the_first_run_that_uses_a_static_does_not_blame_a_reset() {
     static ONCE: Once = Once::new();
     let failure = red(usual, || ONCE.call_once(|| panic!("a mistake of its own")));
-    assert!(!failure.to_string().contains("has reset"), "{failure}");
+    assert!(!failure.to_string().contains("resets its statics"), "{failure}");
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn a_barrier_for_one_does_not_wait() {
 #[test]
 fn waiting_alone_at_a_barrier_is_a_deadlock() {
     let failure = failure_of(0, || Barrier::new(2).wait());
-    assert_failed(&failure, FailureKind::Deadlock, "for others at a barrier");
+    assert_failed(&failure, FailureKind::Deadlock, "for other threads to reach a barrier");
 }
 
 #[test]
@@ -60,6 +60,6 @@ fn waiting_at_a_barrier_with_a_lock_held_is_reported() {
             let _guard = number.lock();
             Barrier::new(size).wait()
         });
-        assert_failed(&failure, FailureKind::LockHeld, "`main` waits at a barrier while it holds a lock");
+        assert_failed(&failure, FailureKind::LockHeld, "`main` waits at a barrier while holding the lock");
     }
 }

@@ -90,9 +90,9 @@ fn a_channel_of_one_simulation_fails_elsewhere() {
 fn a_channel_of_os_threads_fails_in_a_simulation() {
     let (tx, rx) = channel::bounded(1);
     let failure = failure_of(0, move || tx.send(1));
-    assert_failed(&failure, FailureKind::Panic, "made outside of this simulation");
+    assert_failed(&failure, FailureKind::Panic, "a channel that was created outside it");
     let failure = failure_of(0, move || rx.recv_timeout(LONG));
-    assert_failed(&failure, FailureKind::Panic, "made outside of this simulation");
+    assert_failed(&failure, FailureKind::Panic, "a channel that was created outside it");
 }
 
 /// Shows that joining or unparking a thread of another simulation panics, even if this simulation has a thread at the
@@ -127,16 +127,16 @@ fn a_moment_of_one_clock_is_not_compared_with_another() {
         panic_of(|| channel::unbounded::<()>().1.recv_deadline(virtual_moment)),
     ];
     for text in texts {
-        assert!(text.contains("do not carry moments into or out of a simulation"), "{text}");
+        assert!(text.contains("do not pass Instants into or out of a simulation"), "{text}");
     }
     let failure = failure_of(0, move || real_moment.elapsed());
-    assert_failed(&failure, FailureKind::Panic, "do not carry moments into or out of a simulation");
+    assert_failed(&failure, FailureKind::Panic, "do not pass Instants into or out of a simulation");
 }
 
 #[test]
 fn a_real_world_is_not_started_inside_a_simulation() {
     let nested = failure_of(0, || run_real(Config::seed(1), || ()).seed);
-    assert_failed(&nested, FailureKind::Panic, "a real world was started inside another world");
+    assert_failed(&nested, FailureKind::Panic, "cannot call `run_real` inside");
 }
 
 // How a world ends.
@@ -367,7 +367,7 @@ fn some_seed_loses_a_wake_up() {
     assert!(lost > 0 && lost < SEARCH_SEEDS, "{lost} of {SEARCH_SEEDS} seeds lose the wake-up");
     for failure in failures {
         assert_failed(&failure, FailureKind::Deadlock, "`main` waits");
-        assert_failed(&failure, FailureKind::Deadlock, "a condition to be notified");
+        assert_failed(&failure, FailureKind::Deadlock, "a Condvar notification");
     }
 }
 

@@ -163,7 +163,7 @@ fn a_crash_ends_a_wait_for_room_in_a_channel_like_stds() {
 /// read. The program hangs on OS threads too.
 #[test]
 fn a_wait_for_the_reply_to_an_unread_message_fails_and_names_the_channel() {
-    let made = format!("the bounded channel made at {}:{}:", file!(), line!() + 2);
+    let made = format!("the bounded channel created at {}:{}:", file!(), line!() + 2);
     let program = |keeps_sender: bool| {
         let ((jobs, queue), (reply_to, reply)) = (channel::bounded(1), channel::bounded::<()>(1));
         jobs.send(reply_to).unwrap();

@@ -48,7 +48,7 @@ fn a_panic_outside_poisons_a_once() {
     let once = Once::new();
     assert_eq!(panic_of(|| once.call_once(|| panic!("on purpose"))), "on purpose");
     assert_eq!(once.state(), OnceState::Poisoned);
-    assert!(panic_of(|| once.call_once(|| ())).contains("an earlier initialiser panicked"));
+    assert!(panic_of(|| once.call_once(|| ())).contains("an earlier initializer panicked"));
     assert_eq!(once.state(), OnceState::Poisoned);
     once.call_once_force(|state| assert!(state.poisoned()));
     once.call_once(|| panic!("once more"));
@@ -65,7 +65,7 @@ fn a_waiter_panics_if_the_initialiser_panicked() {
         });
     });
     wait_until(|| shared.1.load(SeqCst));
-    assert!(panic_of(|| shared.0.call_once(|| ())).contains("an earlier initialiser panicked"));
+    assert!(panic_of(|| shared.0.call_once(|| ())).contains("an earlier initializer panicked"));
     assert!(panics.join().is_err());
 }
 
@@ -125,8 +125,8 @@ fn an_initialiser_that_needs_itself_is_reported_at_once() {
         let value = OnceLock::new();
         *value.get_or_init(|| *value.get_or_init(|| 7))
     });
-    assert_failed(&failure, FailureKind::Deadlock, "`main` waits, at labsim/tests/facade/once.rs");
-    assert_failed(&failure, FailureKind::Deadlock, "for the initialisation that it runs itself");
+    assert_failed(&failure, FailureKind::Deadlock, "`main` is waiting at labsim/tests/facade/once.rs");
+    assert_failed(&failure, FailureKind::Deadlock, "for an initializer that it is running itself");
 }
 
 #[test]
@@ -142,5 +142,5 @@ fn a_deadlock_names_the_thread_that_initialises() {
         wait_until(|| shared.1.load(SeqCst));
         shared.0.call_once(|| ());
     });
-    assert_failed(&failure, FailureKind::Deadlock, "for the initialisation that `slow` runs");
+    assert_failed(&failure, FailureKind::Deadlock, "for the initializer that `slow` is running");
 }

@@ -250,7 +250,7 @@ fn a_thread_that_locks_again_is_reported_at_once() {
             thread::spawn("sleeper", || thread::sleep(LONG)); // Rules out the ordinary deadlock report.
             scenario(&RwLock::new(7));
         });
-        assert_failed(&failure, FailureKind::Deadlock, "`main` locks again");
+        assert_failed(&failure, FailureKind::Deadlock, "`main` tried to relock");
         assert!(failure.place.expect("a place is to blame").contains("rwlock.rs"));
     }
     in_simulations(|| {
@@ -306,7 +306,7 @@ fn both_kinds_of_guard_count_as_held_locks() {
     ];
     for scenario in sleeps {
         let failure = failure_of(0, move || scenario(&RwLock::new(7)));
-        assert_failed(&failure, FailureKind::LockHeld, "`main` sleeps while it holds a lock");
+        assert_failed(&failure, FailureKind::LockHeld, "`main` sleeps while holding the lock");
     }
     in_simulations(|| {
         let (a, b) = (RwLock::new(1), Mutex::new(2));

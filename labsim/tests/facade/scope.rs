@@ -232,7 +232,7 @@ fn a_panic_past_the_hook_fails_the_run() {
 fn a_deadlock_names_the_thread_that_the_scope_waits_for() {
     let failure = failure_of(0, || thread::scope(|scope| _ = scope.spawn("parked", thread::park)));
     assert_failed(&failure, FailureKind::Deadlock, "`main` waits at labsim/tests/facade/scope.rs");
-    assert_failed(&failure, FailureKind::Deadlock, "for the end of thread `parked`");
+    assert_failed(&failure, FailureKind::Deadlock, "for thread `parked` to finish");
 }
 
 #[test]

@@ -470,7 +470,7 @@ fn a_dropped_or_confused_operation_panics() {
     });
     assert_failed(&failure, FailureKind::Panic, "passed a receiver that wasn't selected");
     let failure = failure_of(0, move || select! { recv(other) -> _ => (), default => () });
-    assert_failed(&failure, FailureKind::Panic, "made outside of this simulation");
+    assert_failed(&failure, FailureKind::Panic, "a channel that was created outside it");
     let (_tx, theirs) = simulate(Config::seed(0), channel::unbounded::<u32>).result.unwrap();
     assert!(panic_of(|| select! { recv(theirs) -> _ => (), default => () }).contains("selected outside of it"));
     let timer = simulate(Config::seed(0), || channel::after(SHORT)).result.unwrap();

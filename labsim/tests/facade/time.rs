@@ -54,8 +54,8 @@ fn a_moment_off_the_clock_does_not_exist() {
         assert_eq!(now.checked_add(SECOND), Some(now + SECOND));
         assert_eq!((now + SECOND).checked_sub(SECOND), Some(now));
     });
-    assert!(panic_of(|| Instant::now() + Duration::MAX).contains("the clock ends"));
-    assert!(panic_of(|| Instant::now() - Duration::from_secs(1 << 34)).contains("before the run began"));
+    assert!(panic_of(|| Instant::now() + Duration::MAX).contains("clock overflow"));
+    assert!(panic_of(|| Instant::now() - Duration::from_secs(1 << 34)).contains("before the start of the run"));
 }
 
 /// Shows that a virtual `Instant` prints as seconds with three decimals, cut off and not rounded. So a run's first
@@ -175,16 +175,16 @@ fn the_outcome_has_the_duration_of_the_run() {
 fn a_run_does_not_outlive_its_time_limit() {
     let config = Config::seed(0).time_limit(SHORT);
     let slept = simulate(config.clone(), || thread::sleep(LONG)).result.unwrap_err();
-    assert_failed(&slept, FailureKind::TimeLimit, "past its limit of 0.005s");
+    assert_failed(&slept, FailureKind::TimeLimit, "exceeded its time limit of 0.005s");
     let spun = simulate(config.clone(), || {
         loop {
             Instant::now();
         }
     });
-    assert_failed(&spun.result.unwrap_err(), FailureKind::TimeLimit, "past its limit of 0.005s");
+    assert_failed(&spun.result.unwrap_err(), FailureKind::TimeLimit, "exceeded its time limit of 0.005s");
     let real = run_real(config, || thread::sleep(LONG));
     assert!(real.elapsed >= SHORT);
-    assert_failed(&real.result.unwrap_err(), FailureKind::TimeLimit, "past its limit of 0.005s");
+    assert_failed(&real.result.unwrap_err(), FailureKind::TimeLimit, "exceeded its time limit of 0.005s");
 }
 
 #[test]

@@ -187,5 +187,5 @@ fn a_spawn_on_a_node_that_is_down_never_starts() {
 fn restarting_a_node_that_is_up_panics() {
     let failure = failure(1, || Node::new("up").restart());
     assert_eq!(failure.kind, FailureKind::Panic);
-    assert!(failure.message.contains("up is restarted while it is up"), "{failure}");
+    assert!(failure.message.contains("cannot restart up while it is up"), "{failure}");
 }

@@ -170,7 +170,10 @@ fn a_dying_destructor_that_needs_a_lock_that_a_live_thread_reads_fails_the_run()
         doomed.crash();
     });
     assert_eq!(failure.kind, FailureKind::Panic);
-    assert!(failure.message.contains("`wanter` needs in a destructor the lock that thread `main` took"), "{failure}");
+    assert!(
+        failure.message.contains("`wanter` blocked in a destructor on the lock that thread `main` took"),
+        "{failure}"
+    );
 }
 
 // Initialisers.
@@ -244,7 +247,7 @@ fn a_dying_destructor_that_waits_for_a_live_initialiser_fails_the_run() {
         spawn_with("slow", &once, move |once| once.call_once(thread::park));
         at_a_crash(move || once.call_once(|| ()));
     });
-    assert!(failure.message.contains("`dying` waits in a destructor for an initialisation"), "{failure}");
+    assert!(failure.message.contains("`dying` waited in a destructor for another thread's initializer"), "{failure}");
 }
 
 // Barriers.

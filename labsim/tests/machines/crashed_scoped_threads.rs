@@ -265,7 +265,7 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
         });
         assert_eq!(failure.kind, FailureKind::Panic);
         assert!(
-            failure.message.contains("`parent` is unwound while its scoped thread `child` still runs"),
+            failure.message.contains("`parent` was unwound while its scoped thread `child` was still running"),
             "{failure}"
         );
     }

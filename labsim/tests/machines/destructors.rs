@@ -199,7 +199,7 @@ fn a_dying_destructor_that_needs_a_lock_of_a_live_node_fails_the_run() {
     assert_eq!(failure.kind, FailureKind::Panic);
     assert_eq!(failure.node.as_deref(), Some("doomed"));
     assert!(
-        failure.message.contains("`wanter` needs in a destructor the lock that thread `holder` took at"),
+        failure.message.contains("`wanter` blocked in a destructor on the lock that thread `holder` took at"),
         "{failure}"
     );
     assert!(failure.message.contains("destructors.rs:"), "{failure}");
@@ -220,7 +220,7 @@ fn dying_destructors_that_need_each_others_locks_fail_the_run() {
         thread::sleep(MS);
         node.crash();
     });
-    assert!(failure.message.contains("needs in a destructor the lock that thread `holder` took"), "{failure}");
+    assert!(failure.message.contains("blocked in a destructor on the lock that thread `holder` took"), "{failure}");
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn a_dying_destructor_that_waits_for_a_condition_fails_the_run() {
         thread::sleep(MS);
         node.crash();
     });
-    assert!(failure.message.contains("waits in a destructor for a condition"), "{failure}");
+    assert!(failure.message.contains("waited in a destructor for a Condvar notification"), "{failure}");
 }
 
 #[test]
@@ -305,7 +305,7 @@ fn catches_for_ever(wait: impl Fn() + Send + 'static) {
         thread::sleep(MS);
         node.crash();
     });
-    assert!(failure.message.contains("`catcher` keeps catching the unwinding that ends it"), "{failure}");
+    assert!(failure.message.contains("`catcher` keeps catching the panic that should terminate it"), "{failure}");
 }
 
 #[test]

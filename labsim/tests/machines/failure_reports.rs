@@ -43,7 +43,7 @@ fn a_deadlock_names_each_thread_with_its_node_its_place_and_the_lock_holder() {
     let taken = line!() - 7;
     let waits = taken + 2;
     let report = [
-        "deadlock: every thread waits, and no timer is set".to_owned(),
+        "deadlock: every thread is blocked, and no timer is set".to_owned(),
         format!("`applier 0` of S0 waits at labsim/tests/machines/{}", at(waits)),
         format!("`applier 1` of S1 waits at labsim/tests/machines/{}", at(waits)),
         format!("a lock that `applier 0` of S0 took at labsim/tests/machines/{}", at(taken)),
@@ -70,13 +70,13 @@ fn a_deadlock_says_what_each_thread_waits_for() {
         Condvar::new().wait(&mut Mutex::new(()).lock());
     });
     let report = [
-        "for a receiver of its message",
+        "for a receiver to take its message",
         "for one of several channels",
         "room in a channel",
         "a message",
         "an unpark",
-        "the end of thread `parked` of S0",
-        "a condition to be notified",
+        "thread `parked` of S0 to finish",
+        "a Condvar notification",
     ];
     assert_says(&failure, FailureKind::Deadlock, &report);
     assert_eq!(failure.message.matches("of S0 waits at").count(), 6, "{failure}");
@@ -112,7 +112,7 @@ fn locking_twice_names_both_places() {
         thread::park();
     });
     let again = line!() - 4;
-    assert_says(&failure, FailureKind::Deadlock, &["thread `careless` locks again", &at(again), &at(again - 1)]);
+    assert_says(&failure, FailureKind::Deadlock, &["thread `careless` tried to relock", &at(again), &at(again - 1)]);
     assert_eq!(failure.thread, "careless");
     assert!(failure.place.as_ref().unwrap().contains(&at(again)), "{failure}");
 }
@@ -161,7 +161,7 @@ fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
     assert_says(
         &failure,
         FailureKind::LockHeld,
-        &[&format!("thread `holder` {doing} while it holds a lock"), &at(taken)],
+        &[&format!("thread `holder` {doing} while holding the lock"), &at(taken)],
     );
     assert!(failure.place.as_ref().unwrap().contains("failure_reports.rs:"), "{failure}");
 }
@@ -255,7 +255,7 @@ fn a_run_of_too_many_threads_fails_where_one_more_is_spawned() {
             thread::spawn("one more", thread::park);
         }
     });
-    let expected = "more than 50 threads at once, 40 of them `one more`; does something spawn without end?";
+    let expected = "more than 50 threads at once, 40 of them `one more`; are threads being spawned in an endless loop?";
     assert_says(&failure, FailureKind::Limit, &[expected]);
     assert!(failure.place.as_ref().unwrap().contains(&at(line!() - 5)), "{failure}");
 }

@@ -246,7 +246,7 @@ fn a_disk_waits_for_a_free_file_descriptor() {
     let held = std::sync::Arc::new(std::sync::Mutex::new(Vec::new()));
     let freed = std::sync::Arc::clone(&held);
     watch::subscribe_outside(move |note: &Note| {
-        if note.to_string().contains("waits for a free file descriptor") {
+        if note.to_string().contains("is waiting for a free file descriptor") {
             freed.lock().unwrap().clear();
             wait_tx.send(()).unwrap();
         }

@@ -319,5 +319,5 @@ fn a_dying_thread_changes_no_clock() {
 #[test]
 fn a_stopped_clock_is_refused() {
     let failure = failure(1, || Node::new("S0").set_clock_rate(-1_000_000));
-    assert!(failure.message.contains("a clock that gains -1000000 ppm"), "{failure}");
+    assert!(failure.message.contains("a clock drift of -1000000 ppm"), "{failure}");
 }

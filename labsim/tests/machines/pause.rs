@@ -304,10 +304,10 @@ fn a_wait_for_a_paused_node_is_a_deadlock_at_once() {
             drop(spins);
         });
         assert_eq!(failure.kind, FailureKind::Deadlock, "{failure}");
-        assert!(failure.message.starts_with("deadlock: every thread waits or is paused"), "{failure}");
+        assert!(failure.message.starts_with("deadlock: every thread is blocked or paused"), "{failure}");
         assert!(failure.at < 10 * MS, "it waited for a timer that ends nothing: {failure}");
         let line = |name: &str| failure.message.lines().find(|line| line.contains(name)).expect(name).to_owned();
-        assert!(line("  `main`").contains("for the end of thread `naps` of S1"), "{failure}");
+        assert!(line("  `main`").contains("for thread `naps` of S1 to finish"), "{failure}");
         assert!(!line("  `main`").contains("paused"), "{failure}");
         assert!(line("  `naps`").ends_with("and its node is paused"), "{failure}");
         assert!(line("  `spins`").contains("`spins` of S1 is ready") && line("  `spins`").ends_with("paused"));

@@ -124,11 +124,11 @@ impl Pulse {
             let at = stack.place().map_or(String::new(), |place| format!(" at {place}"));
             format!("{count} of {} samples show thread `{}`{at}: ", stacks.len(), catch.thread)
         });
-        let of = if is_cpu_time && !spending.sleeps() { "CPU time" } else { "the machine's time" };
+        let of = if is_cpu_time && !spending.sleeps() { "CPU time" } else { "wall-clock time" };
         let asleep = if spending.sleeps() { ", most of it asleep," } else { "" };
         let used = format!("{:.1} s of {of}{asleep}", spending.used.as_secs_f32());
         let why = if spending.sleeps() {
-            "it waits for the machine again and again; a simulation does no blocking I/O"
+            "it keeps blocking in system calls; simulated code must not use blocking I/O"
         } else {
             "its steps are too slow"
         };
@@ -136,7 +136,7 @@ impl Pulse {
         let failure = self.failure(FailureKind::CpuLimit, String::new(), catch, stack);
         Box::new(move |at| {
             let got_to = Seconds(nanos(at.as_nanos()));
-            let message = format!("the run has used {used} and has got to {got_to}; {most_sampled}{why}");
+            let message = format!("the run used {used} to reach virtual time {got_to}; {most_sampled}{why}");
             Failure { message, at, ..failure }
         })
     }

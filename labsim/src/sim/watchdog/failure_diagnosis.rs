@@ -39,8 +39,8 @@ impl Pulse {
             Caught::StackOverflow => (
                 FailureKind::StackOverflow,
                 format!(
-                    "thread `{thread}` overflowed its stack; does it recurse without end? \
-                     (each simulated thread has Config::stack_bytes of stack)"
+                    "thread `{thread}` overflowed its stack; check for infinite recursion (Config::stack_bytes sets \
+                     the stack size of simulated threads)"
                 ),
             ),
             Caught::Abort if stack.mentions("handle_alloc_error") => {
@@ -48,7 +48,10 @@ impl Pulse {
             }
             Caught::Abort => (
                 FailureKind::Panic,
-                format!("thread `{thread}` aborted the program: by `abort`, or by a panic that may not unwind"),
+                format!(
+                    "thread `{thread}` aborted the program: it called `abort` or panicked where unwinding is not \
+                     allowed"
+                ),
             ),
             Caught::Segv | Caught::Bus | Caught::Ill | Caught::Fpe | Caught::Sampled => {
                 let Some((signal, why)) = catch.caught.fault() else { return };
@@ -79,12 +82,14 @@ impl Pulse {
                 return;
             }
             let cause = if computes {
-                "it seems to loop without a call into labsim; wait with a Condvar, a channel or a sleep"
+                "it seems to be looping without calling into labsim; wait with a Condvar, a channel or a sleep"
             } else {
-                "it seems to wait for a lock or a channel of std, or for the machine; use those of labsim"
+                "it seems to be blocked on a std lock, a std channel or a system call; use labsim's locks and channels"
             };
-            let message =
-                format!("the run took no step for {} s, and its thread does not answer: {cause}", limit.as_secs());
+            let message = format!(
+                "the run made no progress for {} s, and its thread is not responding: {cause}",
+                limit.as_secs()
+            );
             self.give_up(self.failure(FailureKind::Stuck, message, None, None), false, used);
             return;
         };
@@ -171,7 +176,7 @@ impl Pulse {
 /// Returns the failure message for a thread that keeps allocating in a loop that never calls labsim.
 fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
     format!(
-        "thread `{}` takes more and more memory, {} MiB so far, in a loop without a call into labsim",
+        "thread `{}` keeps allocating memory ({} MiB so far) in a loop without calling into labsim",
         name_of(catch),
         grown >> 20
     )
@@ -189,28 +194,27 @@ const ASYNC_RUNTIMES: [&str; 6] =
 
 /// Returns the failure kind and message for a stalled thread, by reading from its stack what it is doing.
 fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
-    let at = stack.place().map_or(String::new(), |place| format!(", at {place}"));
+    let at = stack.place().map_or(String::new(), |place| format!(" (at {place})"));
     let seconds = limit.as_secs_f32();
     if busy {
         let message = format!(
-            "thread `{thread}` runs without a call into labsim, for {seconds:.1} s of the machine's time{at}; \
-             no other thread can run meanwhile: wait with a Condvar, a channel or a sleep"
+            "thread `{thread}` ran without calling into labsim for {seconds:.1} s of real time{at}; this blocks all \
+             other threads, so wait with a Condvar, a channel or a sleep"
         );
         return (FailureKind::BusyLoop, message);
     }
     let what = match (known_wait(|name| stack.mentions(name)), stack.callee()) {
         // An async runtime waits with std's means, which the program's author has not written.
         _ if ASYNC_RUNTIMES.iter().any(|name| stack.mentions(name)) => {
-            "an async runtime, whose timers and threads are the machine's; use \
-             labsim::thread::spawn(\"name\", move || work()), \
-             labsim::thread::sleep and labsim::channel in place of async code"
+            "an async runtime; its timers and threads are not simulated, so use labsim::thread::spawn(\"name\", \
+             move || work()), labsim::thread::sleep and labsim::channel instead of async code"
                 .to_owned()
         }
         (Some((what, instead)), _) => format!("{what}; use {instead}"),
-        (None, Some(callee)) => format!("the machine, in {callee}; a simulation does no blocking I/O"),
-        (None, None) => "the machine; a simulation does no blocking I/O".to_owned(),
+        (None, Some(callee)) => format!("a system call in {callee}; simulated code must not use blocking I/O"),
+        (None, None) => "a system call; simulated code must not use blocking I/O".to_owned(),
     };
-    (FailureKind::OutsideWorld, format!("thread `{thread}` waits for {what}{at}"))
+    (FailureKind::OutsideWorld, format!("thread `{thread}` is blocked on {what}{at}"))
 }
 
 /// Returns what of std a stalled thread waits for, and what to use instead. `mentions` searches the function names

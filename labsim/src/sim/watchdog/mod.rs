@@ -170,7 +170,7 @@ impl Core {
                 // Between two threads, the place is where the last one stopped.
                 let stopped = || Some(self.schedule.borrow().slots.get(self.current.get() as usize)?.place);
                 let message = format!(
-                    "the run has taken {} MiB of memory, and its limit is below that; thread `{}` was running",
+                    "the run used {} MiB of memory, which exceeds its limit; thread `{}` was running",
                     self.pulse.grown(memory_in_use()) >> 20,
                     self.current_name()
                 );
