@@ -4,14 +4,14 @@ use labrpc::ClientEnd;
 
 use crate::interface::SessionExpired;
 
-/// A client of the sharded store. It makes one call at a time, and tries until it has the result.
+/// A client of the sharded store. It makes one call at a time and retries until it gets a result.
 pub struct Clerk {
-    /// The end to the server that keeps the configurations. `store.to(address)` returns the end to a server of a group.
+    /// The connection to the configuration store. Use `store.to(address)` to connect to a server in a group.
     store: ClientEnd,
 }
 
 impl Clerk {
-    /// Creates a clerk. `store` leads to the server that keeps the configurations.
+    /// Creates a clerk. `store` is connected to the configuration store.
     pub fn new(store: ClientEnd) -> Self {
         Self { store }
     }
@@ -32,11 +32,11 @@ impl Clerk {
         panic!("4A: not implemented yet: kvraft/shards/docs/4a.md")
     }
 
-    /// Adds a text to the end of a key's value.
+    /// Appends `value` to the key's current value.
     ///
     /// # Errors
     ///
-    /// The error of [`put`](Self::put).
+    /// Fails in the same case as [`put`](Self::put).
     pub fn append(&mut self, key: &str, value: &str) -> Result<(), SessionExpired> {
         let _ = (key, value);
         panic!("4A: not implemented yet: kvraft/shards/docs/4a.md")

@@ -1,15 +1,15 @@
-//! A sharded key-value store, which you write in labs 4A, 4B and 4C. Begin with `README.md` beside this folder; `docs`
-//! has a page for each part.
+//! A sharded key-value store, which you write in labs 4A, 4B and 4C. Start with this crate's `README.md`; the handout
+//! for each part is in `docs`.
 //!
-//! | file | is |
+//! | file | contents |
 //! |---|---|
-//! | `interface.rs` | given: the settings, the refusals, and the three phases of a move |
-//! | `message.rs` | the requests of a clerk, to which you add fields |
-//! | `controller.rs` | where to begin: the controller |
-//! | `server.rs` | one server of a group |
+//! | `interface.rs` | provided: settings, errors, and the requests that move a shard |
+//! | `message.rs` | the clerk's requests, which you extend |
+//! | `controller.rs` | the controller (start here) |
+//! | `server.rs` | one server in a group |
 //! | `clerk.rs` | the client |
 
-#![allow(dead_code)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code)] // Remove this line once you use all the provided code.
 
 mod clerk;
 mod controller;

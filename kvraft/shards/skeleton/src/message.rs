@@ -1,5 +1,5 @@
-//! The requests of a clerk. The tests read the fields that are given here, so keep them, and add what you need. You
-//! choose the names of the RPC methods.
+//! The clerk's requests. You can add fields, but keep the existing ones because the tests read them. You choose the
+//! names of the RPC methods.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,5 +24,5 @@ pub struct WriteArgs {
     pub write: Write,
 }
 
-/// `Ok` means that the write was executed, for this request or for an earlier try.
+/// `Ok` means that the write was executed, either by this request or by an earlier attempt.
 pub type WriteReply = Result<(), Refusal>;

@@ -1,4 +1,4 @@
-//! One server of a group, which you write in lab 4A.
+//! One server in a group. You write it in lab 4A.
 
 use std::sync::Arc;
 
@@ -10,13 +10,14 @@ use shard_config::GroupId;
 
 use crate::interface::Settings;
 
-/// One server of a group. It calls only the other servers of its group, and knows no configuration.
+/// One server in a group. It calls only the other servers in its group and never reads the configuration.
 pub struct ShardServer {
     raft: Arc<Raft>,
 }
 
 impl ShardServer {
-    /// Starts server `me` of `group` from the state on `disk`. `ends` lead to the servers of that group.
+    /// Starts server `me` of `group` from the state on `disk`. `ends` contains a connection to each server in the
+    /// group.
     ///
     /// # Panics
     ///
@@ -29,9 +30,9 @@ impl ShardServer {
         panic!("4A: not implemented yet: kvraft/shards/docs/4a.md")
     }
 
-    /// Returns the RPC methods of this server: those of Raft, those for clerks, and those for controllers.
+    /// Returns this server's RPC methods: Raft's own, plus the ones that clerks and controllers call.
     pub fn service(self: &Arc<Self>) -> Service {
-        self.raft().service() // 4A: and your own methods.
+        self.raft().service() // 4A: add your own methods.
     }
 
     /// Returns the Raft peer of this server.

@@ -1,6 +1,6 @@
-//! The client of the server, which you write in lab 1A.
+//! The clerk, which sends a client's requests to the server. You write it in lab 1A.
 //!
-//! Sleeps and locks come from `labsim`, and not from std. Write no `async` code.
+//! Use the sleep function and locks from `labsim` instead of `std`. Do not write `async` code.
 
 use labrpc::{CallError, ClientEnd};
 use labsim::thread;
@@ -20,8 +20,8 @@ impl Clerk {
         Self { server }
     }
 
-    /// Sends one request to the server's method "Get", and waits for the reply. The two types are those of the handler's
-    /// argument and result. An error means that the request or its reply was lost.
+    /// Sends one "Get" request to the server and waits for the reply. The type parameters of `call` must match the
+    /// handler's argument and return types. An error means that the request or its reply was lost.
     fn send_get(&self, args: &GetArgs) -> Result<Option<Versioned>, CallError> {
         self.server.call::<GetArgs, Option<Versioned>>("Get", args)
     }

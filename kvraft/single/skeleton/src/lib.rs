@@ -1,15 +1,15 @@
-//! One key-value server with versioned puts, and a lock on it, which you write in labs 1A and 1B. Begin with `README.md`
-//! beside this folder; `docs` has a page for each part.
+//! A key-value server with versioned puts, and a lock built on top of it. You write them in labs 1A and 1B. Start with
+//! this crate's `README.md`; the handout for each part is in `docs`.
 //!
-//! | file | is |
+//! | file | contents |
 //! |---|---|
-//! | `interface.rs` | given: the calls of a client, and their results |
+//! | `interface.rs` | provided: the client operations and their result types |
 //! | `message.rs` | 1A: the requests and replies, which you design |
 //! | `server.rs` | 1A: the server |
 //! | `clerk.rs` | 1A: the client |
 //! | `lock.rs` | 1B: the lock |
 
-#![allow(dead_code, unused_imports)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code, unused_imports)] // Remove this line once you use all the provided code.
 
 mod clerk;
 mod interface;

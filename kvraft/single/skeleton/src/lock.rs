@@ -5,9 +5,9 @@ use labsim::{rand, thread};
 
 use crate::interface::KeyValue;
 
-/// One client's handle to a lock. All handles with the same name exclude each other.
+/// One client's handle to a lock. Handles with the same name refer to the same lock.
 pub struct Lock {
-    /// The only way to the server, and to the other clients: `self.clerk.get(..)` and `self.clerk.put(..)`.
+    /// All communication with the server and other clients goes through `self.clerk.get(..)` and `self.clerk.put(..)`.
     clerk: Box<dyn KeyValue>,
     name: String,
 }
@@ -18,7 +18,7 @@ impl Lock {
         Self { clerk, name: name.to_owned() }
     }
 
-    /// Waits until this handle holds the lock. The tests never call this on a handle that holds the lock already.
+    /// Blocks until this handle holds the lock. The tests never call this on a handle that already holds it.
     pub fn acquire(&mut self) {
         panic!("1B: not implemented yet: kvraft/single/docs/1b.md")
     }

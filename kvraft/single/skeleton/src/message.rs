@@ -1,11 +1,11 @@
-//! The requests and replies between your clerk and your server, which you design in lab 1A. The tests never look into them.
+//! The messages that your clerk and server exchange. You design them in lab 1A; the tests do not inspect them.
 //!
-//! A message is any type that derives `Debug`, `Serialize` and `Deserialize`. The types of `interface.rs` do, and so do
-//! `String`, numbers, and an `Option` or a `Result` of such types.
+//! Any type that implements `Debug`, `Serialize` and `Deserialize` can be a message. This includes the types in
+//! `interface.rs`, `String`, numbers, and an `Option` or `Result` of these types.
 
 use serde::{Deserialize, Serialize};
 
-/// The request of a get. It is a suggestion: change it as you like.
+/// The arguments of the Get RPC. You are free to change this type.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct GetArgs {
     pub(crate) key: String,

@@ -1,6 +1,6 @@
 //! The server, which is an acceptor for every key.
 //!
-//! Locks, threads and clocks come from `labsim`, and not from std. Write no `async` code.
+//! Use the locks, threads and clocks from `labsim` instead of `std`. Do not write `async` code.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub struct Acceptor {
     registers: Mutex<BTreeMap<String, Register>>,
 }
 
-/// What the acceptor remembers for one key.
+/// The acceptor's state for one key.
 #[derive(Default, Serialize, Deserialize)]
 struct Register {
     // Your fields go here.

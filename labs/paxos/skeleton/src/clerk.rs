@@ -16,14 +16,15 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// Creates a clerk. No other running clerk has this `id`. After a crash, the tests create a clerk with the same `id`
-    /// and the same `disk`. The design of the handout does not need that disk.
+    /// Creates a clerk. `id` is unique among running clerks. After a crash, the tests create a new clerk with the same
+    /// `id` and `disk`. If you follow the handout, you do not need the disk.
     pub fn new(id: u64, acceptors: Vec<ClientEnd>, disk: Disk) -> Self {
         Self { id, acceptors }
     }
 
-    /// Sends a request of phase 1 to all acceptors at once. Returns a channel on which their replies arrive, which closes
-    /// when all calls have ended. A call whose request or reply is lost puts nothing into the channel.
+    /// Sends a `Prepare` to all acceptors in parallel and returns a channel that receives their replies. If a request
+    /// or reply is lost, the channel receives nothing for that acceptor. The channel closes once every RPC has
+    /// finished.
     fn send_prepares(&self, request: &Prepare) -> Receiver<PrepareReply> {
         let (reply_tx, reply_rx) = channel::unbounded();
         for acceptor in &self.acceptors {

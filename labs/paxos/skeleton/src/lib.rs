@@ -1,13 +1,13 @@
-//! A key-value store without a leader, which you write in lab PX. Begin with `README.md` beside this folder.
+//! A leaderless key-value store, which you write in lab PX. Start with this crate's `README.md`.
 //!
-//! | file | is |
+//! | file | contents |
 //! |---|---|
 //! | `acceptor.rs` | the server |
 //! | `clerk.rs` | the client, which is the proposer |
 //!
-//! The messages are given, in `labs/paxos/interface/src/message.rs`.
+//! The message types are provided in `labs/paxos/interface/src/message.rs`.
 
-#![allow(dead_code, unused_imports, unused_variables)] // Not all that is given is used yet. Take this out when it is.
+#![allow(dead_code, unused_imports, unused_variables)] // Remove this line once you use all the provided code.
 
 mod acceptor;
 mod clerk;
