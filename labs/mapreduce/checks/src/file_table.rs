@@ -74,9 +74,9 @@ impl FileTable {
     /// Says which limit the write to this file has exceeded, if any.
     pub(crate) fn excess(&self, inode: Inode) -> Option<String> {
         if self.files[inode].bytes.len() > FILE_BYTES_MAX {
-            return Some("a file has grown beyond 1 MiB, although the inputs have only a few lines".to_owned());
+            return Some("a file grew beyond 1 MiB, although the inputs contain only a few lines".to_owned());
         }
-        (self.writes > WRITES_MAX).then(|| format!("the files of one small job have changed {WRITES_MAX} times"))
+        (self.writes > WRITES_MAX).then(|| format!("files were modified {WRITES_MAX} times during one small job"))
     }
 
     /// Takes a name away from its file.

@@ -13,14 +13,14 @@ use crate::scenario::{Demand, Scenario};
 use crate::workload::Workload;
 
 pub(crate) const TESTS: &[LabTest] = &[
-    lab_test!(PART, word_count_mr).shows("three workers give the output of a sequential run"),
+    lab_test!(PART, word_count_mr).shows("three workers produce the same output as a sequential run"),
     lab_test!(PART, odd_input_mr).shows("keys and values may be any text, and inputs and partitions may be empty"),
-    lab_test!(PART, parallel_mr).shows("map tasks run at the same time, and so do reduce tasks"),
+    lab_test!(PART, parallel_mr).shows("map tasks run in parallel, and so do reduce tasks"),
     lab_test!(PART, no_needless_work_mr).shows("without faults, each task runs once"),
-    lab_test!(PART, early_exit_mr).shows("nobody leaves while the last task runs"),
+    lab_test!(PART, early_exit_mr).shows("no worker exits while the last task is still running"),
     lab_test!(PART, crashes_mr).shows("workers may crash at any file operation"),
-    lab_test!(PART, late_workers_mr).shows("a worker that wakes up late does no harm"),
-    lab_test!(PART, rival_attempts_mr).shows("two attempts at one task do not disturb each other"),
+    lab_test!(PART, late_workers_mr).shows("a worker that resumes after a long pause does not corrupt the output"),
+    lab_test!(PART, rival_attempts_mr).shows("two attempts at the same task do not interfere with each other"),
     lab_test!(PART, lossy_mr).shows("requests and replies may be lost"),
     lab_test!(PART, adversary_mr, Setup::ADVERSARY_TESTBED).shows("a random job survives random faults"),
 ];

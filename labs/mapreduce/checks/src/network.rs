@@ -66,8 +66,8 @@ pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Nod
 
 fn check_method(message: &ObservedMessage<'_>, methods: &[&str]) -> Option<Finding> {
     (!methods.contains(&message.method)).then(|| {
-        let call = format!("{} calls the method {:?}", message.caller.name(), message.method);
-        Finding::quoting(Code::UnknownMethod, format!("{call}, and the coordinator's service has only {methods:?}"))
+        let call = format!("{} called the method {:?}", message.caller.name(), message.method);
+        Finding::quoting(Code::UnknownMethod, format!("{call}, but the coordinator provides only {methods:?}"))
     })
 }
 
@@ -106,7 +106,7 @@ impl Caller {
         }
         self.polls.clear();
         let seconds = (now - first).as_secs_f64();
-        let text = format!("W{worker} makes {POLLS_MAX} calls in {seconds:.1} s, and begins no work meanwhile");
+        let text = format!("W{worker} sent {POLLS_MAX} requests in {seconds:.1} s without starting a task");
         Some(BUSY_POLLING.finding(&text).evidence([testbed::narrate(|| text)]))
     }
 }

@@ -48,11 +48,11 @@ impl Ledger {
             Some(_) => message,
             None => {
                 evidence.clear();
-                format!("no output has the key {:?} any more", self.check_lines().ok()??)
+                format!("the key {:?} is no longer in any output file", self.check_lines().ok()??)
             }
         };
         let evidence = self.with_incidents(evidence.into_iter().chain([finished_at, at]));
-        let finding = OUTPUT_DAMAGED.finding(format!("{operation} after the job has finished: {message}"));
+        let finding = OUTPUT_DAMAGED.finding(format!("{operation} after the job had finished: {message}"));
         Some(with_origin(finding.evidence(evidence), origin))
     }
 
@@ -67,7 +67,7 @@ impl Ledger {
         let Flaw { message, evidence, origin: (at, label) } = call.flaw.as_ref()?;
         Some(
             WRONG_VALUES_UNUSED
-                .finding(format!("{message}; the result is in no output"))
+                .finding(format!("{message}; the result did not reach an output file"))
                 .evidence(evidence.clone())
                 .origin(*at, *label),
         )
@@ -87,18 +87,18 @@ impl Ledger {
             let Some(file) = self.files.get(&name) else { continue };
             let wrong =
                 |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone(), origin: None };
-            let pairs =
-                decode(&file.bytes).map_err(|error| wrong(format!("the output {name} is unreadable: {error}")))?;
+            let pairs = decode(&file.bytes)
+                .map_err(|error| wrong(format!("the output file {name} cannot be decoded: {error}")))?;
             let mut attempts = BTreeMap::new();
             for (key, value) in pairs {
                 let Some(call) = self.reduce_calls.get(&value).filter(|call| call.key == key) else {
                     let pair = format!("the value {} for the key {}", quoted(&value), quoted(&key));
-                    return Err(wrong(format!("the output {name} has {pair}, which no call of reduce has returned")));
+                    return Err(wrong(format!("{name} contains {pair}, but reduce never returned that value")));
                 };
                 if let Some(first) = homes.insert(key, name.clone()) {
                     let places =
-                        if first == name { format!("twice in {name}") } else { format!("in {first} and in {name}") };
-                    let mut defect = wrong(format!("the key {:?} is {places}", call.key));
+                        if first == name { format!("twice in {name}") } else { format!("in both {first} and {name}") };
+                    let mut defect = wrong(format!("the key {:?} appears {places}", call.key));
                     defect.evidence.extend(self.files.history(&first));
                     return Err(defect);
                 }
@@ -128,7 +128,7 @@ impl Ledger {
             let first = *attempts.entry(input).or_insert(attempt);
             if first != attempt {
                 let input = &self.scenario.workload.inputs[input].name;
-                let message = format!("the output {output} is made from values of two calls of map({input:?})");
+                let message = format!("{output} mixes values from two calls to map({input:?})");
                 return Err(Defect {
                     code: Some(MIXED_ATTEMPTS),
                     message,
@@ -152,21 +152,26 @@ impl Ledger {
                     evidence.extend(self.files.history(name).last());
                     let last = output_name(workload.reduces - 1);
                     let outputs = if workload.reduces == 1 { last } else { format!("out-0 to {last}") };
-                    format!("its result is in the file {name}, and not in {outputs}")
+                    format!("its result is in {name} instead of {outputs}")
                 }
-                None => format!("W{} has called reduce for it, but its line is in no file", call.worker),
+                None => format!("W{} called reduce for it, but the result is not in any file", call.worker),
             }
         } else if let Some(input) = (0..workload.inputs.len())
             .find(|input| !workload.inputs[*input].keys.is_empty() && !self.mapped.contains(input))
         {
-            format!("no call of map({:?}) has returned", workload.inputs[input].name)
+            format!("no call to map({:?}) has returned", workload.inputs[input].name)
         } else {
             // If all reduce tasks seem to have run, the key was lost on its way to them.
             let has_all_outputs = (0..workload.reduces).all(|reduce| self.files.get(&output_name(reduce)).is_some());
             code = (has_all_outputs && !self.workers.iter().any(Worker::is_in_function)).then_some(KEY_LOST);
-            "map has returned it, and nobody has called reduce for it".to_owned()
+            "map returned it, but reduce was never called for it".to_owned()
         };
-        Defect { code, message: format!("no output has the key {key:?}; {progress}"), evidence, origin: None }
+        Defect {
+            code,
+            message: format!("the key {key:?} is missing from the output; {progress}"),
+            evidence,
+            origin: None,
+        }
     }
 
     fn file_with_result_of(&self, key: &str) -> Option<&str> {

@@ -17,7 +17,7 @@ impl Ledger {
     /// Treats a worker's error as a crash. Returns a finding if the test has given the worker no reason for an error.
     pub(crate) fn note_error(&mut self, number: usize, error: &str) -> Option<Finding> {
         let error = String::from_iter(error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX));
-        let text = format!("W{number} returns the error \"{error}\"");
+        let text = format!("W{number} returned the error \"{error}\"");
         let at = testbed::narrate_as("remark", || text.clone(), exit_fields);
         let worker = &mut self.workers[number];
         worker.state = WorkerState::Down { until: at + REPLACEMENT_DELAY };
@@ -37,7 +37,7 @@ impl Ledger {
             return None;
         }
         self.explain_early_read(&error).or_else(|| {
-            let message = format!("{}, although the test has caused no fault", error.text);
+            let message = format!("{}, although the test had injected no faults", error.text);
             Some(WORKER_FAILS.finding(message).evidence(error.evidence))
         })
     }
@@ -45,18 +45,18 @@ impl Ledger {
     fn explain_early_read(&self, error: &WorkerError) -> Option<Finding> {
         let input = error.unmapped?;
         let name = &self.scenario.workload.inputs[input].name;
-        let finding = READ_TOO_EARLY.finding(format!("{} before any call of map({name:?}) has returned", error.text));
+        let finding = READ_TOO_EARLY.finding(format!("{} before any call to map({name:?}) had returned", error.text));
         Some(finding.evidence(self.with_incidents(self.maps_of(input).max().into_iter().chain(error.evidence.clone()))))
     }
 
     pub(crate) fn explain_endless_job(&self) -> Finding {
         let missed = match self.scenario.goal {
-            Goal::Reply => "no call of a worker has got a reply",
-            Goal::MapCall => "no worker has called map",
-            Goal::Done | Goal::Exit => "`done` has not returned true",
+            Goal::Reply => "no worker received a reply",
+            Goal::MapCall => "no worker called map",
+            Goal::Done | Goal::Exit => "`done` did not return true",
         };
         let since = if self.last_fault.is_some() { "the last fault" } else { "the start" };
-        let mut message = format!("{missed} {} s after {since}", PATIENCE.as_secs());
+        let mut message = format!("{missed} within {} s of {since}", PATIENCE.as_secs());
         let mut evidence = Vec::new();
         let mut notes = Vec::new();
         let errors = Vec::from_iter(self.errors.iter().filter(|error| Some(error.at) > self.last_fault));
@@ -66,15 +66,18 @@ impl Ledger {
             }
             evidence.extend(&first.evidence);
             if errors.len() > 1 && errors.iter().all(|error| error.follows_read) {
-                let repeats =
-                    format!("{} after a read, and {} more workers fail after a read", first.text, errors.len() - 1);
+                let repeats = format!(
+                    "{} after reading a file, and {} more workers also failed after a read",
+                    first.text,
+                    errors.len() - 1
+                );
                 return UNUSABLE_FILE
                     .finding(repeats)
                     .evidence(self.with_incidents(evidence))
                     .notes(vec![message])
                     .by_omission();
             }
-            notes.push(format!("errors of workers since {since}: {}; at first {}", errors.len(), first.text));
+            notes.push(format!("worker errors since {since}: {}; the first: {}", errors.len(), first.text));
         } else {
             evidence.extend(self.workers.iter().filter_map(|worker| worker.active_at));
             evidence.extend(self.incidents.last().map(|incident| incident.at));
@@ -82,14 +85,14 @@ impl Ledger {
         match self.find_defect() {
             _ if self.scenario.goal < Goal::Done => {}
             Some(defect) => notes.push(defect.message),
-            None => message += ", although the outputs have all keys",
+            None => message += ", although the output contains every key",
         }
         JOB_NEVER_ENDS.finding(message).evidence(self.with_incidents(evidence)).notes(notes).by_omission()
     }
 
     pub(crate) fn explain_endless_worker(&self, stopped_at: Duration) -> Finding {
         let number = self.workers.iter().position(Worker::is_alive).expect("the director waits for a worker");
-        let message = format!("W{number} has not returned {} s after the coordinator was stopped", PATIENCE.as_secs());
+        let message = format!("W{number} was still running {} s after the coordinator was stopped", PATIENCE.as_secs());
         let evidence = self.with_incidents(
             self.done_at.into_iter().chain(self.workers[number].active_at).chain([stopped_at, labsim::elapsed()]),
         );

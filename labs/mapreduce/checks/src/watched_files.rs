@@ -18,7 +18,7 @@ use crate::machine::{Machine, Place, take_time};
 
 const EMPTIED: &str = "this leaves the file empty, and a reduce task then reads it";
 const INCOMPLETE: &str = "a reduce task reads the file before this write is complete";
-const MIXED: &str = "this appends to the data of another worker";
+const MIXED: &str = "this appends to data that another worker wrote";
 
 /// An operation that has happened, as its event describes it.
 struct Operation<'a> {
@@ -83,7 +83,7 @@ impl Files for Machine {
         let found = ledger.files.find(name);
         let inode = found.as_ref().ok().copied();
         let action = match inode {
-            Some(inode) => format!("reads {name}, which has {} bytes", ledger.files.files[inode].bytes.len()),
+            Some(inode) => format!("reads {name} ({} bytes)", ledger.files.files[inode].bytes.len()),
             None => format!("tries to read {name}, which is missing"),
         };
         let operation = Operation { verb: "read", name, to: None, inode, action, place: Location::caller() };
@@ -156,16 +156,16 @@ impl Machine {
         let (verb, action) = match write {
             Write::Create => match std::mem::take(&mut file.bytes).len() {
                 0 => ("create", format!("creates {name}")),
-                size => ("create", format!("creates {name} anew, and so drops its {size} bytes")),
+                size => ("create", format!("recreates {name}, discarding its {size} bytes")),
             },
             Write::FirstHalf(bytes) => {
                 file.bytes.extend(bytes);
-                ("half", format!("begins to append to {name}, which then has {} bytes", file.bytes.len()))
+                ("half", format!("starts appending to {name} (now {} bytes)", file.bytes.len()))
             }
             Write::SecondHalf(bytes, _, first_half) => {
                 file.bytes.extend(bytes);
                 file.changes.pop_if(|last| *last == first_half);
-                ("append", format!("appends to {name}, which then has {} bytes", file.bytes.len()))
+                ("append", format!("appends to {name} (now {} bytes)", file.bytes.len()))
             }
         };
         file.writer = Some(self.node);
@@ -219,7 +219,7 @@ impl Machine {
     /// Judges the outputs after a change, and passes the point after that change.
     fn end(&self, operation: &Operation<'_>, at: Duration, kind: Point, overwrites: bool) {
         let changed = operation.to.unwrap_or(operation.name);
-        let finding = self.ledger.lock().check_change(&format!("{} changes {changed}", self.node.name()), at);
+        let finding = self.ledger.lock().check_change(&format!("{} modified {changed}", self.node.name()), at);
         if let Some(finding) = finding {
             testbed::report(finding.place(Some(operation.place)));
         }

@@ -51,7 +51,7 @@ impl Job for Machine {
                 let at = self.narrate(&mut ledger, "remark", &format!("calls map({})", quoted(name)), place, Vec::new);
                 let evidence = ledger.files.history(name).into_iter().chain([at]);
                 drop(ledger);
-                let finding = WRONG_MAP_INPUT.finding(format!("{} calls map with {flaw}", self.node.name()));
+                let finding = WRONG_MAP_INPUT.finding(format!("{} called map with {flaw}", self.node.name()));
                 testbed::report(finding.evidence(evidence).place(Some(place)));
                 return Vec::new();
             }
@@ -134,15 +134,15 @@ impl Machine {
         drop(ledger);
         if calls > CALLS_MAX {
             let finding =
-                ENDLESS_WORK.finding(format!("map and reduce have been called {CALLS_MAX} times in one small job"));
+                ENDLESS_WORK.finding(format!("map and reduce were called {CALLS_MAX} times during one small job"));
             testbed::report(finding.evidence(call.earlier.into_iter().chain([at])).place(Some(call.place)));
         }
         match (demand, call.earlier) {
             (Some(Demand::Parallel), _) => self.wait_for_overlap(call, at),
             (Some(Demand::NoNeedlessWork), Some(earlier)) => {
                 let gap = (at - earlier).as_secs_f64();
-                let repeats = format!("{} calls {} again", self.node.name(), call.text());
-                let message = format!("{repeats}, {gap:.1} s after the first call, although nothing has failed");
+                let repeats = format!("{} called {} again", self.node.name(), call.text());
+                let message = format!("{repeats} {gap:.1} s after the first call, although nothing had failed");
                 testbed::report(TASK_REPEATED.finding(message).evidence([earlier, at]));
             }
             _ => {}
@@ -158,8 +158,8 @@ impl Machine {
     fn wait_for_overlap(&self, call: &Call<'_>, at: Duration) {
         while !self.ledger.lock().overlapped.contains(&call.function) {
             if labsim::elapsed() >= at + OVERLAP_PATIENCE {
-                let inside = format!("{} is inside of {} for {OVERLAP_PATIENCE:?}", self.node.name(), call.text());
-                let message = format!("{inside}, and no other worker begins another {} task", call.function);
+                let inside = format!("{} ran {} for {OVERLAP_PATIENCE:?}", self.node.name(), call.text());
+                let message = format!("{inside}, but no other worker started a different {} task", call.function);
                 return testbed::report(TASKS_IN_TURN.finding(message).evidence([at]).waited_since(at));
             }
             thread::sleep(OVERLAP_POLL);
@@ -183,10 +183,14 @@ impl Ledger {
     fn find_input(&self, name: &str, contents: &str) -> Result<usize, String> {
         let inputs = &self.scenario.workload.inputs;
         let number = inputs.iter().position(|input| input.name == name);
-        let number = number.ok_or_else(|| format!("the name {}, which no input has", quoted(name)))?;
+        let number = number.ok_or_else(|| format!("the name {}, which is not an input file", quoted(name)))?;
         let expected = inputs[number].contents();
         if contents != expected {
-            return Err(format!("{} bytes that are not the {} bytes of {name}", contents.len(), expected.len()));
+            return Err(format!(
+                "{} bytes that do not match the contents of {name} ({} bytes)",
+                contents.len(),
+                expected.len()
+            ));
         }
         Ok(number)
     }
@@ -194,22 +198,24 @@ impl Ledger {
     /// Compares the arguments of the call of reduce at the time `at` with what map makes of the inputs.
     fn find_flaw(&self, worker: usize, key: &str, values: &[String], at: Duration) -> Option<Flaw> {
         let flaw = |words: String, mut evidence: Vec<Duration>, origin: Option<Origin>| {
-            let origin = origin
-                .unwrap_or((Some(at), "the values are first wrong here; check how they are encoded, read and grouped"));
+            let origin = origin.unwrap_or((
+                Some(at),
+                "the wrong values first appear here; check how they are encoded, read and grouped",
+            ));
             evidence.push(at);
-            Some(Flaw { message: format!("W{worker} calls reduce({}) {words}", quoted(key)), evidence, origin })
+            Some(Flaw { message: format!("W{worker} called reduce({}) {words}", quoted(key)), evidence, origin })
         };
         let inputs = &self.scenario.workload.inputs;
         if inputs[0].count_of(key) == 0 {
-            return flaw("although map has returned no such key".to_owned(), Vec::new(), None);
+            return flaw("although map never returned that key".to_owned(), Vec::new(), None);
         }
         let mut counts = vec![0; inputs.len()];
         for value in values {
             let Some(source) = self.map_calls.get(value) else {
                 let example = self.map_calls.keys().find(|whole| whole.starts_with(value.as_str()));
-                let example = example.map_or_else(String::new, |whole| format!(" (it has returned {whole:?})"));
+                let example = example.map_or_else(String::new, |whole| format!(" (it did return {whole:?})"));
                 return flaw(
-                    format!("with the value {}, which map has not returned{example}", quoted(value)),
+                    format!("with the value {}, which map never returned{example}", quoted(value)),
                     Vec::new(),
                     None,
                 );
@@ -221,7 +227,7 @@ impl Ledger {
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
         flaw(
-            format!("with {values} from {}, for which map returns {}", input.name, input.count_of(key)),
+            format!("with {values} from {}, but map produces {} for that input", input.name, input.count_of(key)),
             evidence,
             origin,
         )
@@ -244,7 +250,7 @@ impl Ledger {
             evidence.extend(reads.iter().find(|read| read.is_missing).and_then(|read| read.evidence.last()));
             return (
                 evidence,
-                Some((None, "check that every map task has written its files before a reduce task reads")),
+                Some((None, "check that every map task has written its files before a reduce task reads them")),
             );
         };
         let changes = &self.files.files[inode].changes;
@@ -252,12 +258,12 @@ impl Ledger {
         if self.files.names.values().any(|named| *named == inode) {
             return (
                 evidence,
-                Some((Some(at), "the task has not read the file with these values; check which files it is given")),
+                Some((Some(at), "the task did not read the file with these values; check which files it is assigned")),
             );
         }
         let failed_read = reads.iter().find(|read| read.is_missing && read.evidence.first() == changes.last());
         evidence.extend(failed_read.and_then(|read| read.evidence.last()));
         let removal = self.files.files[inode].removed_at;
-        (evidence, Some((removal, "the file with these values is removed or replaced while a task still needs it")))
+        (evidence, Some((removal, "the file with these values was removed or replaced while a task still needed it")))
     }
 }

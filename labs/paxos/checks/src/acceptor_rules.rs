@@ -57,19 +57,19 @@ impl AcceptorRules {
         let ballot = request.ballot;
         self.raise(Yes { ballot, verb: "promised", at });
         self.promised.entry(ballot).or_insert((report.clone(), at));
-        let promises = || format!("{name} promises {}", request.ballot_text());
+        let promises = || format!("{name} promised {}", request.ballot_text());
         if let Some(earlier) = self.prepares[&ballot].filter(|earlier| earlier.ballot > ballot) {
-            let message = format!("{}, although it has {} ballot {} before", promises(), earlier.verb, earlier.ballot);
+            let message = format!("{}, although it had already {} ballot {}", promises(), earlier.verb, earlier.ballot);
             return Some(PROMISE_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
         }
 
-        let reports = || format!("{} and reports {}", promises(), report_text(report));
+        let reports = || format!("{} and reported {}", promises(), report_text(report));
         let last_accepted = self.accepted.range(..ballot).next_back();
         match self.accepts.get(&report.ballot).filter(|(_, state)| *state == report.state) {
             _ if *report == reported(None) => {}
             None => {
                 let finding =
-                    PROMISE_INVENTS_ACCEPT.finding(format!("{}, but no such Accept has reached it", reports()));
+                    PROMISE_INVENTS_ACCEPT.finding(format!("{}, but it never received such an Accept", reports()));
                 return Some(finding.evidence(last_accepted.map(|(_, at)| *at).into_iter().chain([at])));
             }
             Some((Some(earlier), _)) if earlier.ballot > report.ballot => {
@@ -81,7 +81,7 @@ impl AcceptorRules {
         }
 
         let (hidden, accepted_at) = last_accepted.filter(|(last, _)| **last > report.ballot)?;
-        let message = format!("{}, although it has accepted ballot {hidden}", reports());
+        let message = format!("{}, although it had accepted ballot {hidden}", reports());
         Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*accepted_at, at]))
     }
 
@@ -90,16 +90,17 @@ impl AcceptorRules {
         let ballot = request.ballot;
         self.raise(Yes { ballot, verb: "accepted", at });
         self.accepted.entry(ballot).or_insert(at);
-        let accepts = || format!("{name} accepts {}", request.ballot_text());
+        let accepts = || format!("{name} accepted {}", request.ballot_text());
         if let Some(earlier) = self.accepts[&ballot].0.filter(|earlier| earlier.ballot > ballot) {
-            let message = format!("{}, although it has {} ballot {} before", accepts(), earlier.verb, earlier.ballot);
+            let message = format!("{}, although it had already {} ballot {}", accepts(), earlier.verb, earlier.ballot);
             return Some(ACCEPT_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
         }
 
         // Whichever handler came first, one of the two replies is wrong.
         let mut higher_promises = self.promised.range((Excluded(ballot), Unbounded));
         let (higher, (report, promised_at)) = higher_promises.find(|(_, (report, _))| report.ballot < ballot)?;
-        let message = format!("{}, although its promise of ballot {higher} reports {}", accepts(), report_text(report));
+        let message =
+            format!("{}, although its promise for ballot {higher} reported {}", accepts(), report_text(report));
         Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*promised_at, at]))
     }
 

@@ -102,7 +102,7 @@ impl Client {
         }
         self.store.judge_history();
         let last = self.store.clients.history().last().cloned().expect("the clerk has made a call");
-        let finding = UNEXPECTED_ANSWER.finding(format!("{last}, and has to return {expected}"));
+        let finding = UNEXPECTED_ANSWER.finding(format!("{last}, but the correct result is {expected}"));
         let events = self.store.watcher.lock().last_events();
         self.store.end(finding.evidence(events.into_iter().chain([last.moment()])));
     }

@@ -42,9 +42,9 @@ impl Request {
         })
     }
 
-    /// Names the ballot and the key, as in `ballot 3.1 of "k"`.
+    /// Names the ballot and the key, as in `ballot 3.1 for "k"`.
     pub(crate) fn ballot_text(&self) -> String {
-        format!("ballot {} of {}", self.ballot, quoted(&self.key))
+        format!("ballot {} for {}", self.ballot, quoted(&self.key))
     }
 }
 

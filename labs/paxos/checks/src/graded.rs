@@ -15,14 +15,14 @@ use crate::corner_cases::corner_cases_px;
 use crate::store::{MS, Store};
 
 pub(crate) const TESTS: &[LabTest] = &[
-    lab_test!(PART, basic_px).shows("two clerks that take turns see one store"),
-    lab_test!(PART, minority_down_px).shows("a call is quick although a minority is down"),
-    lab_test!(PART, no_majority_px).shows("a call waits while a majority is down, and returns afterwards"),
-    lab_test!(PART, half_accepted_px).shows("a put that has reached one acceptor takes effect for all, or for nobody"),
-    lab_test!(PART, racing_puts_px).shows("at most one put wins each version, even if the values are equal"),
-    lab_test!(PART, duel_px).shows("five rivals do not outbid each other for ever"),
-    lab_test!(PART, restarts_px).shows("acceptors keep their word after a crash, and clerks may crash too"),
-    lab_test!(PART, corner_cases_px).shows("the rules hold in situations that random faults rarely reach"),
+    lab_test!(PART, basic_px).shows("two clerks that take turns see each other's writes"),
+    lab_test!(PART, minority_down_px).shows("calls return quickly while a minority of the acceptors are down"),
+    lab_test!(PART, no_majority_px).shows("a call blocks while a majority is down and returns once it is back"),
+    lab_test!(PART, half_accepted_px).shows("all clients agree on the outcome of a put that reached only one acceptor"),
+    lab_test!(PART, racing_puts_px).shows("at most one put succeeds per version, even if the values are equal"),
+    lab_test!(PART, duel_px).shows("five competing clerks do not outbid each other forever"),
+    lab_test!(PART, restarts_px).shows("promises are kept when acceptors and clerks crash"),
+    lab_test!(PART, corner_cases_px).shows("the rules hold in situations that random faults rarely produce"),
     lab_test!(PART, adversary_px, Setup::ADVERSARY_TESTBED).shows("the store is linearizable under random faults"),
 ];
 

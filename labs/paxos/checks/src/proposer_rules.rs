@@ -87,24 +87,23 @@ impl ProposerRules {
     /// Judges the first `Accept` of a ballot, which leaves the clerk `name` at the time `at`.
     pub(crate) fn check_proposal(&self, name: &str, request: &Request, state: &State, at: Duration) -> Option<Finding> {
         let promises = self.promises_for(request);
-        let proposes = || format!("{name} proposes {} in {}", state_text(state), request.ballot_text());
+        let proposes = || format!("{name} proposed {} in {}", state_text(state), request.ballot_text());
         let evidence = || promises.iter().map(|promise| promise.at).chain([at]);
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
-            let message =
-                format!("{}, and has promises for it from {promisers} of {} acceptors", proposes(), self.acceptors);
+            let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
             let finding = TOO_FEW_PROMISES.finding(message);
             let completes_majority = self.is_majority(promisers + self.late_promises.len());
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));
             };
             let note = format!(
-                "S{}'s late promise of {} arrived during this round, and must not count",
+                "S{}'s late promise of {} must not be counted toward the current round",
                 late.acceptor,
                 earlier.ballot_text()
             );
             let finding = finding.evidence(evidence().chain([late.at])).notes(vec![note]);
-            return Some(finding.origin(None, "look at how the clerk counts promises"));
+            return Some(finding.origin(None, "check how the clerk counts promises"));
         }
 
         let is_highest_of_a_majority = |report: &&Proposal| {
@@ -120,9 +119,11 @@ impl ProposerRules {
             return None;
         }
         let highest = report_text(reports().max_by_key(|report| report.ballot)?);
-        let finding =
-            WRONG_PROPOSAL.finding(format!("{}, but the highest report among its promises is {highest}", proposes()));
-        Some(finding.evidence(evidence()).notes(Vec::from_iter(call.map(|call| format!("{name}'s call is {call}")))))
+        let finding = WRONG_PROPOSAL
+            .finding(format!("{}, but the latest proposal reported in its promises was {highest}", proposes()));
+        Some(
+            finding.evidence(evidence()).notes(Vec::from_iter(call.map(|call| format!("{name} was executing {call}")))),
+        )
     }
 
     /// Judges the clerk's latest call as it returns.
@@ -130,7 +131,7 @@ impl ProposerRules {
         let answer = operation.reply()?;
         let evidence = || self.votes.iter().rev().take(self.acceptors).map(|vote| vote.at).chain([operation.moment()]);
         if *answer == Answer::Maybe {
-            let message = || format!("{operation}, although the clerk has sent no Accept with this change");
+            let message = || format!("{operation}, although the clerk never sent this change in an Accept");
             return self.proposed_at.is_none().then(|| GROUNDLESS_MAYBE.finding(message()).evidence(evidence()));
         }
 
@@ -150,20 +151,22 @@ impl ProposerRules {
             && fitting().next().is_none()
             && explains(&chosen.proposal.state, &operation.call, &right)
         {
-            let message =
-                format!("{operation}, and has to return {right} for the state {}", state_text(&chosen.proposal.state));
+            let message = format!(
+                "{operation}, but the correct result is {right} when the state is {}",
+                state_text(&chosen.proposal.state)
+            );
             return Some(UNEXPECTED_ANSWER.finding(message).evidence(evidence()));
         }
         let reason = match fitting().max_by_key(|vote| support(vote)) {
             Some(best) => {
                 let state = state_text(&best.proposal.state);
                 format!(
-                    "the replies that have reached the clerk show {state} under one ballot at only {} of {} acceptors",
+                    "the clerk has seen only {} of {} acceptors confirm {state} under the same ballot",
                     support(best),
                     self.acceptors
                 )
             }
-            None => "no reply during this call has shown a state that gives this answer".to_owned(),
+            None => "no reply during the call reported a state that justifies this result".to_owned(),
         };
         Some(ANSWER_NOT_CHOSEN.finding(format!("{operation}, but {reason}")).evidence(evidence()))
     }

@@ -64,7 +64,7 @@ impl Rival {
             calls.host().ends("")[acceptor].call_timeout::<A, Result<Yes, Refusal>>(method, &request, LONE_PATIENCE)
         });
         let Ok(reply) = self.store.join_client(task) else {
-            let message = format!("S{acceptor} gives no reply to a call of {method:?}, although no message is lost");
+            let message = format!("S{acceptor} did not reply to a {method:?} request, although no message was lost");
             self.store.end(UNEXPECTED_REPLY.finding(message))
         };
         reply.err()
@@ -103,10 +103,11 @@ impl Round<'_> {
     fn expect(&self, acceptor: usize, method: &str, refusal: Option<Refusal>, higher: Option<Ballot>) {
         let Some(Refusal { promised, .. }) = refusal.filter(|refusal| Some(refusal.promised) != higher) else { return };
         let reason = match higher {
-            Some(higher) => format!("and names ballot {promised} in place of {higher}"),
-            None => "although it has seen no higher ballot for that key".to_owned(),
+            Some(higher) => format!("but reported ballot {promised} as its promise instead of {higher}"),
+            None => "although it had seen no higher ballot for that key".to_owned(),
         };
-        let message = format!("S{acceptor} refuses the {method} of ballot {} of {:?}, {reason}", self.ballot, self.key);
+        let message =
+            format!("S{acceptor} refused the {method} with ballot {} for {:?}, {reason}", self.ballot, self.key);
         let store = &self.rival.store;
         let events = store.watcher.lock().last_events();
         store.end(UNEXPECTED_REPLY.finding(message).evidence(events));

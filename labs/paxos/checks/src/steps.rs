@@ -12,78 +12,104 @@ use crate::store::Store;
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     lab_step!(PART, task 1, step_promise_px)
-        .shows("an acceptor promises rising ballots")
-        .situation("The test, as C0, prepares two rising ballots for one key, and a low ballot for another key.")
+        .shows("an acceptor promises increasing ballots")
+        .situation(
+            "The test, acting as C0, prepares two increasing ballots for one key and a low ballot for another \
+             key.",
+        )
         .hints(&[
-            "`registers.entry(key).or_default()` returns the register of a key, and creates it if it is new.",
-            "Store the request's ballot in the register, and answer `Ok(Promise::new(..))` with its accepted proposal.",
+            "`registers.entry(key).or_default()` returns the key's register, creating it if necessary.",
+            "Store the request's ballot in the register. Then return `Ok(Promise::new(..))` with the register's \
+             accepted proposal.",
         ]),
     lab_step!(PART, task 2, step_accept_px)
         .shows("a promise reports the last accepted proposal")
-        .situation("The test, as C0, gets two proposals accepted, and prepares higher ballots after each of them.")
+        .situation("The test, acting as C0, gets two proposals accepted and prepares higher ballots after each one.")
         .hints(&[
-            "A promise reports the ballot under which the state was accepted, and not the ballot that was promised last.",
-            "Store `Some(Proposal::new(request.ballot, request.state))`. A later promise clones it, and leaves it in place.",
+            "A promise must report the ballot under which the state was accepted, not the most recently promised \
+             ballot.",
+            "Store `Some(Proposal::new(request.ballot, request.state))`. When you report the proposal in a promise, \
+             clone it so that it stays in the register.",
         ]),
     lab_step!(PART, task 3, step_refuse_px)
         .shows("an acceptor refuses ballots below its promise")
-        .situation("The requests of ballot 1 arrive after those of ballot 2. S2 has seen only the Accept of ballot 2.")
+        .situation(
+            "The requests for ballot 1 arrive after those for ballot 2. S2 received the Accept for ballot 2 \
+             but not the Prepare.",
+        )
         .hints(&[
-            "Ballots can be compared with `<`. A refusal names the ballot that the acceptor has promised, and changes nothing.",
-            "An acceptor that accepts a ballot has to raise its promise to that ballot too.",
+            "You can compare ballots with `<`. To refuse a request, reply with the promised ballot and leave the \
+             register unchanged.",
+            "When an acceptor accepts a proposal, it must also raise its promised ballot to the proposal's ballot.",
         ]),
     lab_step!(PART, task 4, step_restart_px)
         .shows("promises and accepted proposals survive a crash")
-        .situation("The acceptor crashes as soon as its promise has arrived, and again as soon as its acceptance has.")
+        .situation(
+            "The acceptor crashes right after its reply to a Prepare is delivered, and again after its reply \
+             to an Accept.",
+        )
         .hints(&[
-            "A crash loses all that was written since the last `disk.sync()`. Both handlers have to sync before they say yes.",
-            "Under the lock, call `disk.replace(name, labrpc::encode(&*registers))` and `disk.sync()`. In `new`, pass \
-             `disk.read(name)` to `labrpc::decode`, unless it is empty.",
+            "A crash loses everything written since the last `disk.sync()`. Both handlers must sync before they \
+             return `Ok`.",
+            "While holding the lock, call `disk.replace(name, labrpc::encode(&*registers))` and `disk.sync()`. In \
+             `new`, call `disk.read(name)` and, if the result is not empty, pass it to `labrpc::decode`.",
         ]),
     lab_step!(PART, task 5, step_create_px)
-        .shows("a lone clerk gets and puts")
-        .situation("One clerk makes each kind of call. All three acceptors answer, and refuse no rising ballot.")
+        .shows("a single clerk can get and put")
+        .situation(
+            "One clerk makes each kind of call. All three acceptors are up, and they grant every request as \
+             long as the ballots increase.",
+        )
         .hints(&[
-            "Each call needs a higher ballot than the call before it, so keep the round in the clerk.",
-            "Write one function for both phases, which takes the change of the state as a closure. A get changes nothing.",
+            "Each call needs a higher ballot than the previous one, so store the round number in the clerk.",
+            "Write one function that runs both phases and takes a closure to compute the new state. For a get, the \
+             closure leaves the state unchanged.",
         ]),
     lab_step!(PART, task 5, step_majority_px)
         .shows("a clerk waits only for a majority")
-        .situation("Two of five acceptors are down. A call to one of them takes up to 7 s to fail.")
+        .situation("Two of the five acceptors are down. An RPC to either of them takes up to 7 s to fail.")
         .hints(&[
-            "A loop over all replies ends only when the slowest call has ended.",
-            "Leave the loop as soon as `acceptors.len() / 2 + 1` acceptors have said yes. Do so in both phases.",
+            "A loop that waits for every reply does not finish until the slowest RPC returns or fails.",
+            "In both phases, exit the loop as soon as `acceptors.len() / 2 + 1` acceptors have replied `Ok`.",
         ]),
     lab_step!(PART, task 6, step_outbid_px)
-        .shows("a refused clerk tries again with a higher ballot")
-        .situation("The test, as C0, has prepared round 1,000,000 at all acceptors.")
+        .shows("a clerk retries with a higher ballot after a refusal")
+        .situation("The test, acting as C0, has already prepared round 1,000,000 on every acceptor.")
         .hints(&[
-            "Counting up by one for each try takes too long.",
-            "Raise the clerk's round to `refusal.promised.round`, and add one for the next ballot.",
+            "If the clerk increases its round number by only one per attempt, it takes too long to catch up.",
+            "Raise the clerk's round number to `refusal.promised.round`, then add one for the next ballot.",
         ]),
     lab_step!(PART, task 7, step_highest_ballot_px)
         .shows("a clerk builds on the state with the highest ballot")
-        .situation("S0 has version 2 from ballot 2. S1 has version 1 from ballot 3, which is chosen. The clerk reaches both.")
+        .situation(
+            "S0 accepted version 2 in ballot 2. S1 accepted version 1 in ballot 3, and that state was chosen. \
+             The clerk can reach both.",
+        )
         .hints(&[
-            "The higher version belongs to a put that a later round has overruled.",
-            "Use `max_by_key(|proposal| proposal.ballot)` on the reported proposals, even if the winner's state is `None`.",
+            "The higher version comes from an unfinished put that was superseded by a later round.",
+            "Select among the reported proposals with `max_by_key(|proposal| proposal.ballot)`. Use the selected \
+             proposal even if its state is `None`.",
         ]),
     lab_step!(PART, task 7, step_write_back_px)
-        .shows("a get and a refused put complete the state that they have found")
-        .situation("A put has reached only S0. The clerk finds it through S0 and S1, and then asks S1 and S2.")
+        .shows("gets and rejected puts write back the state that they read")
+        .situation(
+            "A put has reached only S0. The clerk's first call reaches S0 and S1, and its second call reaches \
+             S1 and S2.",
+        )
         .hints(&[
-            "What would the second call find, if the first call had only looked?",
-            "Run phase 2 for every call, with the unchanged state if the call changes nothing.",
+            "What would the second call see if the first call read the state without writing it back?",
+            "Run phase 2 for every call. If the call does not modify the state, propose the state unchanged.",
         ]),
     lab_step!(PART, task 8, step_maybe_px)
-        .shows("a put that may have taken effect says so")
+        .shows("a put whose outcome is unknown returns Maybe")
         .situation(
-            "A proposal of C0 reaches only S0. Before C0 can retry, C1 completes that proposal in one case, and overrules it \
-             with an equal put of its own in another.",
+            "C0's proposal reaches only S0. Before C0 can retry, C1 either completes that proposal or supersedes it \
+             with an identical put. The step tests both cases.",
         )
         .hints(&[
             "In both cases the retry finds the same state, so neither `Ok` nor `WrongVersion` is safe.",
-            "Keep a flag across the rounds of one put, and set it when you send the put's own change.",
+            "Set a flag when you send an Accept that contains the put's own change, and keep the flag for the \
+             remaining rounds of that put.",
         ]),
 ];
 

@@ -121,8 +121,9 @@ impl Store {
         let open = self.clients.history().open_call(number as u64).cloned();
         let call = open.as_ref().map_or_else(|| "`Clerk::new`".to_owned(), |open| open.call.to_string());
         let seconds = patience.as_secs();
-        let message =
-            format!("no call returns for {seconds} s, although C{number} waits in {call} and reaches {reached}");
+        let message = format!(
+            "no call returned for {seconds} s, although C{number} was waiting in {call} and could reach {reached}"
+        );
 
         let watcher = self.watcher.lock();
         let events = &watcher.timeline[watcher.timeline.partition_point(|(at, _)| *at < since)..];
@@ -158,7 +159,7 @@ impl Store {
                 && [other, breach.bad].iter().all(|put| history[*put].answer() == Some(&Answer::Stored))
         };
         let finding = match denied {
-            Some(put) => DENIED_PUT.finding(format!("{}, although its own proposal has taken effect", history[put])),
+            Some(put) => DENIED_PUT.finding(format!("{}, although its own proposal took effect", history[put])),
             None if breach.other.is_some_and(is_twin) => PUT_CLAIMED_TWICE.finding(breach.message),
             None => Finding::quoting(Code::NotLinearizable, breach.message),
         };

@@ -43,7 +43,9 @@ impl Watcher {
 
     pub(crate) fn check(&mut self, message: &ObservedMessage<'_>) -> Option<Finding> {
         if message.moment == CallPhase::RequestLeaves {
-            let Some(request) = request_in(message) else { return Some(unknown(message, "Prepare or Accept")) };
+            let Some(request) = request_in(message) else {
+                return Some(unknown(message, "`Prepare` or `Accept` type"));
+            };
             let finding = self.check_request(message, &request);
             self.requests.insert(message.call, request);
             return finding;
@@ -53,7 +55,7 @@ impl Watcher {
             self.records_of(&request.key)[acceptor_of(message)].note_arrival(&request);
             return None;
         }
-        let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "reply to it")) };
+        let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "reply type")) };
         if message.moment == CallPhase::ReplyLeaves {
             return self.check_reply(message, &request, reply);
         }
@@ -93,7 +95,12 @@ impl Watcher {
         clerk.note_proposal(&request.key, state, at);
         let Some((first_state, first_at)) = first else { return clerk.check_proposal(&name, request, state, at) };
         (first_state != *state).then(|| {
-            let message = format!("{}, and that ballot has carried {} before", proposes(), state_text(&first_state));
+            let message = format!(
+                "{name} proposed {} in {}, but that ballot was already used for {}",
+                state_text(state),
+                request.ballot_text(),
+                state_text(&first_state)
+            );
             TWO_STATES.finding(message).evidence([first_at, at].into_iter().chain(clerk.last_promises(request)))
         })
     }
@@ -106,13 +113,14 @@ impl Watcher {
         let proposal = match reply {
             Ok(proposal) => proposal,
             Err(Refusal { promised, .. }) => {
-                let text = || format!("{name} refuses the {} of {}, and names {promised}", message.method, subject());
+                let text =
+                    || format!("{name} refuses the {} with {}, having promised {promised}", message.method, subject());
                 self.narrate(request, "refuse", text);
                 return None;
             }
         };
         if request.proposed.is_none() {
-            let text = || format!("{name} promises {}, and reports {}", subject(), report_text(&proposal));
+            let text = || format!("{name} promises {} and reports {}", subject(), report_text(&proposal));
             let at = self.narrate(request, "promise", text);
             self.granted_at.entry(message.call).or_insert(at);
             return self.records_of(&request.key)[acceptor].check_promise(&name, request, &proposal, at);
@@ -171,8 +179,9 @@ fn reply_in(message: &ObservedMessage<'_>, request: &Request) -> Option<Reply> {
 }
 
 fn unknown(message: &ObservedMessage<'_>, expected: &str) -> Finding {
-    let call = format!("{}'s call of the method {:?}", message.caller.name(), message.method);
-    let advice = "use the given types as they are, without an `Arc` or a `Box`, and the constants for the methods";
-    let finding = UNKNOWN_MESSAGE.finding(format!("{call} carries a value that is no given {expected}"));
+    let call = format!("{}'s call to the method {:?}", message.caller.name(), message.method);
+    let advice =
+        "send the provided types without an `Arc` or `Box`, and use `PREPARE` and `ACCEPT` as the method names";
+    let finding = UNKNOWN_MESSAGE.finding(format!("{call} did not use the provided {expected}"));
     finding.notes(vec![advice.to_owned()])
 }

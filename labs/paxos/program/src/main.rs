@@ -20,10 +20,10 @@ use self::table::{Column, SECTIONS};
 // A student's HashMap and `rand::rng()` obey the seed too.
 labsim::interpose!();
 
-/// Compare the Paxos store of this workspace with its Raft service
+/// Compare this workspace's Paxos store with its Raft service
 #[derive(Parser)]
 struct Options {
-    /// Run each scenario under the seeds below this number
+    /// Run each scenario with N seeds, starting at 0
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: u64,
 }
@@ -43,7 +43,10 @@ fn run(seeds: u64) -> Result<(), String> {
     }
     match raft {
         Err(error) if error.contains("not implemented yet") => {
-            eprintln!("note: Raft's column needs parts 2A to 3A; labs/paxos/docs/px.md has measured figures for it");
+            eprintln!(
+                "note: the Raft column is empty until you complete parts 2A to 3A; see labs/paxos/docs/results.md for \
+                 reference results"
+            );
             Ok(())
         }
         other => other.map(drop),
@@ -57,8 +60,8 @@ fn measure(protocol: Protocol, seeds: u64, raft: Option<&Column>) -> Result<Colu
         let run = |seed: u64| {
             let leader = raft.map_or(0, |raft| raft[index][seed as usize].leader);
             trial::run(protocol, section.scenario, seed, leader).map_err(|error| {
-                let advice = format!("`cargo lab run {}` tests that code", protocol.part());
-                format!("{protocol:?} fails under seed {seed} in \"{}\": {error}\n{advice}", section.title)
+                let advice = format!("run `cargo lab run {}` to test that implementation", protocol.part());
+                format!("{protocol:?} failed with seed {seed} in \"{}\": {error}\n{advice}", section.title)
             })
         };
         column.push((0..seeds).map(run).collect::<Result<_, _>>()?);

@@ -21,10 +21,10 @@ type Figure = (&'static str, fn(&Sample) -> f64);
 const PAUSE: Figure = ("longest pause between writes, ms", |sample| {
     millis(sample.writes.windows(2).map(|pair| pair[1].end - pair[0].end).max().unwrap_or_default())
 });
-const MESSAGES: Figure = ("messages for a write", |sample| per_write(sample, sample.messages));
-const SYNCS: Figure = ("syncs for a write", |sample| per_write(sample, sample.syncs));
-const FAILED_PUTS: Figure = ("failed puts for 100 writes", |sample| per_write(sample, 100 * sample.failed_puts));
-const WRITES: Figure = ("writes begun in one second", |sample| sample.writes.len() as f64);
+const MESSAGES: Figure = ("messages per write", |sample| per_write(sample, sample.messages));
+const SYNCS: Figure = ("syncs per write", |sample| per_write(sample, sample.syncs));
+const FAILED_PUTS: Figure = ("failed puts per 100 writes", |sample| per_write(sample, 100 * sample.failed_puts));
+const WRITES: Figure = ("writes started per second", |sample| sample.writes.len() as f64);
 const MEDIAN_WRITE: Figure = ("median write, ms", |sample| percentile(write_times(sample), 50));
 const SLOWEST_WRITE: Figure = ("slowest write, ms", |sample| percentile(write_times(sample), 100));
 
@@ -44,7 +44,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     },
     Section { title: "one client", scenario: ALONE, figures: &[MESSAGES, SYNCS, MEDIAN_WRITE] },
     Section {
-        title: "eight clients, own keys",
+        title: "eight clients, separate keys",
         scenario: OWN_KEYS,
         figures: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE],
     },
@@ -57,7 +57,7 @@ pub(crate) const SECTIONS: &[Section] = &[
 
 pub(crate) fn render(seeds: u64, paxos: &Column, raft: Option<&Column>) -> String {
     let mut text =
-        format!("Medians of {seeds} runs, with 99th percentiles in brackets. Each failed put costs a get.\n\n");
+        format!("Medians of {seeds} runs (99th percentiles in parentheses). Each failed put adds a get.\n\n");
     let mut row = |label: &str, [paxos, raft]: [&str; 2]| {
         writeln!(text, "{}", format!("{label:<36}{paxos:>18}{raft:>18}").trim_end()).expect("a String takes any text");
     };

@@ -23,7 +23,7 @@ fn the_figures_follow_from_the_protocols_and_repeat() {
     assert!(paxos < 50.0 && raft > 200.0, "{text}");
     assert!(medians("a follower crashes", "pause").iter().all(|pause| *pause < 50.0), "{text}");
 
-    let [own, shared] = ["own keys", "one key"].map(|section| medians(section, "slowest"));
+    let [own, shared] = ["separate keys", "one key"].map(|section| medians(section, "slowest"));
     assert!(shared[0] > 10.0 * own[0] && shared[1] < 2.0 * own[1], "{text}");
     assert_eq!(table(), text);
 }

@@ -56,7 +56,7 @@ const chartOf = (run, job) => {
 
   /** @type {(task: typeof tasks[0]) => Bar[]} */
   const barsOf = ({ phase, number, x, width: room }) => {
-    const subject = phase === "map" ? `map of ${job.inputs[number]}` : `reduce of the keys of partition ${number}`;
+    const subject = phase === "map" ? `map of ${job.inputs[number]}` : `reduce of partition ${number}`;
     const own = attempts.filter(({ from }) => from.function === phase && from.task === number);
     const laneWidth = room / (1 + Math.max(0, ...own.map(({ lane }) => lane)));
     const ofAttempts = own.flatMap(({ from, to, lane, pauses, isKilled }, index) => {
@@ -123,7 +123,7 @@ const chartOf = (run, job) => {
       ]),
       rowOf("slots-of-tasks", tasks.map((task) => placed(html("span", "", `${task.number}`), task))),
       rowOf("slots-of-tasks", now.map((bar) => placed(chip(bar.look, workerLabel(bar), bar.about), bar))),
-      html("div", "file-count", `files: ${existing.length}, the last changed first${verdict}`),
+      html("div", "file-count", `files: ${existing.length}, most recently changed first${verdict}`),
       rowOf("files", existing.map((file) => chip(lookOfFile(file), file.name, aboutFile(file)))),
     ];
   };

@@ -10,9 +10,9 @@ const labelsOf = (event) => {
   if (kind !== "file" || operation === "list") return undefined;
   if (inode === undefined) return [`cannot ${operation} ${name}: missing`, `no ${name}`];
   if (operation === "rename") return [`renames ${name} to ${to}`, `${name} \u2192 ${to}`, `\u2192 ${to}`];
-  if (operation === "half") return [`begins to append to ${name}`, `\u00bd append ${name}`, "\u00bd append"];
+  if (operation === "half") return [`starts appending to ${name}`, `\u00bd append ${name}`, "\u00bd append"];
   if (operation === "append") return [`appends to ${name}, now ${size} bytes`, `append ${name}`, "append"];
-  if (operation === "create" && / drops its /.test(event.narration)) return [`empties ${name}`, "empties"];
+  if (operation === "create" && / discarding its /.test(event.narration)) return [`empties ${name}`, "empties"];
   const short = [`${operation}s ${name}`, `${operation}s`];
   return operation === "read" ? [`reads ${name}, ${size} bytes`, ...short] : short;
 };

@@ -35,7 +35,7 @@ path.done { stroke: var(--ink); stroke-width: 2; }
 `;
 
 const LEGEND = [
-  [{ look: "sentence", words: "An attempt is a worker's calls for one task, and the writes that follow them." }],
+  [{ look: "sentence", words: "An attempt is one worker's execution of a task, including its file writes." }],
   [
     { look: "part attempt w0", sign: "W0", words: "attempt" },
     { look: "part asleep w0", sign: "W0", words: "paused" },
@@ -49,5 +49,5 @@ const LEGEND = [
     { look: "part file written", words: "written" },
     { look: "part file emptied", words: "emptied" },
   ],
-  [{ look: "bar down", words: "the node is killed, or has ended" }],
+  [{ look: "bar down", words: "the node was killed or has exited" }],
 ];

@@ -18,7 +18,7 @@ extendPage((run) => {
   const keys = [...new Set(uses)];
   const lastUsed = [...new Set(uses.toReversed())].slice(0, Math.ceil(COLUMNS_MAX / acceptorCount));
   const shown = keys.filter((key) => lastUsed.includes(key));
-  const notice = { look: "sentence", words: `Of ${keys.length} keys, the chart has the ${shown.length} used last.` };
+  const notice = { look: "sentence", words: `Showing the ${shown.length} most recently used of ${keys.length} keys.` };
   return {
     style: STYLE,
     legend: shown.length < keys.length ? [[notice], ...LEGEND] : LEGEND,

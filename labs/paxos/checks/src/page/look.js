@@ -32,7 +32,7 @@ path.choice { stroke: var(--ink); }
 `;
 
 const LEGEND = [
-  [{ look: "sentence", words: "Ballot 3.0 is round 3 of C0, and has the colour of that proposer." }],
+  [{ look: "sentence", words: "Ballot 3.0 is C0's round 3. Ballots are colored by proposer." }],
   [
     { look: "sample promise p0", sign: "3.0", words: "promises" },
     { look: "sample accept p0", sign: "3.0", words: "accepts" },
@@ -43,5 +43,5 @@ const LEGEND = [
     { look: "sample promised p0", words: "highest ballot promised or accepted" },
     { look: "sample accepted p0", words: "highest ballot accepted" },
   ],
-  [{ look: "sentence", words: "The chart shows an acceptor's replies. It cannot see what the acceptor remembers." }],
+  [{ look: "sentence", words: "The chart shows each acceptor's replies, not its internal state." }],
 ];

@@ -116,7 +116,7 @@ impl Cluster {
             Diagnosis::Found(finding) => self.end(finding.waited_since(since)),
             Diagnosis::SilentGroup(group, text) => {
                 let group = self.raft_of(group);
-                let waits = format!("{name}'s {} does not return", call.method);
+                let waits = format!("{name}'s {} did not return", call.method);
                 if let Some(finding) = group.clerk_at_fault(node, call.since, since, &waits) {
                     group.end(finding);
                 }
@@ -174,7 +174,8 @@ impl Controller {
     fn expect_current(&mut self, wanted: &ShardConfig, code: Code, method: &str, returned_at: Duration) {
         let (current, wanted) = (self.query().number, wanted.number);
         if current < wanted {
-            let text = format!("after {}'s {method}, configuration {current} is current, and not {wanted}", self.name);
+            let text =
+                format!("after {}'s {method}, the current configuration was {current} instead of {wanted}", self.name);
             let moments = self.cluster.with_watcher(|watcher| watcher.moments_of_change(wanted));
             let moments = moments.into_iter().chain([returned_at, remark(|| text.clone())]);
             self.cluster.end(Finding::quoting(code, text).evidence(moments).by_omission());

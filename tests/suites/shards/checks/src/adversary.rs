@@ -28,11 +28,11 @@ use testbed::{Actor, ClientHandle};
 
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4A, "adversary_4a", DRAWN, |lab| run(lab, Level::Moves))
-        .shows("moves against an adversary that crashes groups between phases, and repeats old requests"),
+        .shows("shards move although groups crash between phases and old requests arrive again"),
     test(PART_4B, "adversary_4b", DRAWN, |lab| run(lab, Level::Crashes))
-        .shows("recovery against an adversary that crashes controllers at any point"),
+        .shows("changes are recovered although controllers crash at random points"),
     test(PART_4C, "adversary_4c", DRAWN, |lab| run(lab, Level::Rivals))
-        .shows("controllers against an adversary that lets them race, and wakes them late"),
+        .shows("changes are safe although controllers race and resume after long delays"),
 ];
 
 /// The network is unreliable under a third of the seeds. No check depends on a fault.

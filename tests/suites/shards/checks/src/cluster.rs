@@ -250,8 +250,7 @@ impl Shared {
         let methods = self.methods.lock();
         if group.is_some() && !methods.contains(method) {
             let known = Vec::from_iter(methods.iter().copied()).join("`, `");
-            let text =
-                format!("{caller} calls the method `{method}`, and the service of a group's server has only `{known}`");
+            let text = format!("{caller} called the method `{method}`, but the group's servers provide only `{known}`");
             drop(methods);
             testbed::report(Finding::quoting(Code::UnknownMethod, text));
         }

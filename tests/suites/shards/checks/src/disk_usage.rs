@@ -64,8 +64,8 @@ impl DiskUsage {
     /// Ends the run if the disks have grown by the data of shards that have moved away.
     pub(crate) fn check_moved_shards_are_gone(&self, store: &Driver) {
         let (what, copies) = match self.files {
-            Files::OneSnapshotOfEachGroup => ("the snapshots of the groups", 1),
-            Files::All => ("the disks of all servers", SERVERS),
+            Files::OneSnapshotOfEachGroup => ("the groups' snapshots", 1),
+            Files::All => ("the files on all servers", SERVERS),
         };
         let bytes = self.files.bytes(store);
         let allowed = allowed_bytes(self.bytes, copies * self.values.values().map(String::len).sum::<usize>());
@@ -81,15 +81,15 @@ impl DiskUsage {
             let (count, key) = (kept.len(), kept.first()?);
             let (shard, owner) = (shard_of(key), config.owners[shard_of(key)]);
             Some(format!(
-                "g{group} still has the values of {count} keys that it has given away, such as {key} in shard {shard}, which is at g{owner}"
+                "g{group} still stores the values of {count} keys that it no longer owns, such as {key} in shard \
+                 {shard}, which moved to g{owner}"
             ))
         };
         let kept = Vec::from_iter((1..).zip(&contents).filter_map(kept_by));
         if is_readable && kept.is_empty() {
             return;
         }
-        let text =
-            format!("{what} had {} bytes before the moves, and have {bytes} now; the limit is {allowed}", self.bytes);
+        let text = format!("{what} grew from {} bytes to {bytes} during the moves; the limit is {allowed}", self.bytes);
         let moments = store.with_watcher(|watcher| watcher.moments_of_change(config.number));
         let moments = moments.into_iter().chain([remark(|| text.clone())]);
         let mut finding = Finding::quoting(Code::MovedShardKept, text).evidence(moments).by_omission();

@@ -171,7 +171,8 @@ impl Driver {
             for (key, value) in values {
                 if client.get(&key) != value {
                     cluster.judge_history();
-                    cluster.end(Finding::quoting(Code::HarnessFault, format!("another client has written {key}")));
+                    cluster
+                        .end(Finding::quoting(Code::HarnessFault, format!("another client unexpectedly wrote {key}")));
                 }
             }
         })
@@ -189,8 +190,10 @@ impl Driver {
         served.into_iter().for_each(|(_, read)| self.finish(read));
         self.run_for(Duration::from_secs(1));
         if let Some((_, read)) = waiting.iter().find(|(_, read)| read.is_done()) {
-            let text =
-                format!("{} has read a shard of g{group} while all servers of that group are down", read.node().name());
+            let text = format!(
+                "{} read a shard owned by g{group} while all of that group's servers were down",
+                read.node().name()
+            );
             self.end(Finding::quoting(Code::ForeignShardServed, text));
         }
         self.bring_up(group);

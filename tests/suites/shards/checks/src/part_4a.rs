@@ -19,15 +19,15 @@ use crate::workload::Workload;
 use crate::{PART_4A, RELIABLE, UNRELIABLE};
 
 pub(crate) const TESTS: &[LabTest] = &[
-    test(PART_4A, "init_query_4a", RELIABLE, init_query).shows("the first configuration is stored, and read back"),
+    test(PART_4A, "init_query_4a", RELIABLE, init_query).shows("the first configuration is stored and read back"),
     test(PART_4A, "static_one_group_4a", RELIABLE, |lab| play(lab, None, static_one_group))
-        .shows("one group serves all shards, also under a new leader"),
+        .shows("one group serves all shards, even after a leader change"),
     test(PART_4A, "join_basic_4a", RELIABLE, |lab| play(lab, None, join_basic))
-        .shows("a group joins, and each group serves just its own shards"),
+        .shows("a group joins, and each group serves only its own shards"),
     test(PART_4A, "delete_basic_4a", RELIABLE, |lab| play(lab, Some(10_000), delete_basic))
-        .shows("the snapshot of a group lacks the shards that it has given away"),
+        .shows("a group's snapshot omits the shards that have moved away"),
     test(PART_4A, "join_leave_basic_4a", RELIABLE, |lab| play(lab, None, join_leave_basic))
-        .shows("a group leaves, and comes back"),
+        .shows("a group leaves and rejoins"),
     test(PART_4A, "many_join_leave_reliable_4a", RELIABLE, |lab| play(lab, None, many_join_leave))
         .shows("eight groups join and leave"),
     test(PART_4A, "many_join_leave_unreliable_4a", UNRELIABLE, |lab| play(lab, None, many_join_leave))
@@ -36,23 +36,23 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4A, "progress_shutdown_4a", RELIABLE, |lab| play(lab, None, progress_shutdown))
         .shows("groups serve their shards while other groups are down"),
     test(PART_4A, "progress_join_4a", RELIABLE, |lab| play(lab, None, progress_join))
-        .shows("the shards that stay are served during a change"),
+        .shows("shards that do not move stay available during a change"),
     test(PART_4A, "one_concurrent_clerk_reliable_4a", RELIABLE, |lab| play(lab, None, concurrent_clerks::<1>))
-        .shows("a client works while eight groups join and leave"),
+        .shows("one client runs while eight groups join and leave"),
     test(PART_4A, "many_concurrent_clerks_reliable_4a", RELIABLE, |lab| play(lab, None, concurrent_clerks::<10>))
-        .shows("ten clients work while eight groups join and leave"),
+        .shows("ten clients run while eight groups join and leave"),
     test(PART_4A, "one_concurrent_clerk_unreliable_4a", UNRELIABLE, |lab| play(lab, None, concurrent_clerks::<1>))
-        .shows("a client works during those changes, on an unreliable network"),
+        .shows("one client runs while groups join and leave on an unreliable network"),
     test(PART_4A, "many_concurrent_clerks_unreliable_4a", UNRELIABLE, |lab| play(lab, None, concurrent_clerks::<10>))
-        .shows("ten clients work during those changes, on an unreliable network"),
+        .shows("ten clients run while groups join and leave on an unreliable network"),
     test(PART_4A, "snapshot_kv_4a", RELIABLE, |lab| play(lab, Some(1000), snapshot_kv))
         .shows("shards move, and all groups restart from their snapshots"),
     test(PART_4A, "miss_change_4a", RELIABLE, |lab| play(lab, Some(1000), miss_change))
-        .shows("servers miss moves, and catch up"),
+        .shows("servers catch up after missing moves"),
     test(PART_4A, "concurrent_3_4a", RELIABLE, |lab| play(lab, Some(300), concurrent_3))
-        .shows("all groups restart in the middle of changes, while clients work"),
+        .shows("all groups restart during changes while clients are running"),
     test(PART_4A, "unreliable_3_4a", UNRELIABLE, |lab| play(lab, Some(100), unreliable_3))
-        .shows("clients work during changes, with snapshots and on an unreliable network"),
+        .shows("clients run during changes, with snapshots and an unreliable network"),
     test(PART_4A, "deletion_4a", RELIABLE, |lab| play(lab, Some(1), deletion))
         .shows("no disk keeps a shard that has moved away"),
 ];
@@ -194,7 +194,7 @@ fn progress_join(store: &mut Driver) {
         took
     });
     let took_ms = store.finish(reads).as_millis() as u64;
-    store.economy(took_ms, ALLOWED.as_millis() as u64, "ms for 100 gets of shards that stay during changes");
+    store.economy(took_ms, ALLOWED.as_millis() as u64, "ms for 100 gets on unmoved shards during changes");
     is_over.store(true, Ordering::Relaxed);
     store.finish(changes);
     store.check();

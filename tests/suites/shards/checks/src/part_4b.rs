@@ -44,7 +44,7 @@ fn change_while_down(store: &Driver, group: GroupId, down: GroupId) {
     store.run_for(Duration::from_secs(2));
     if change.is_done() {
         let text =
-            format!("configuration {} is current, although g{down} was down during its whole change", next.number);
+            format!("configuration {} became current although g{down} was down throughout the change", next.number);
         store.end(Finding::quoting(Code::PublishedEarly, text));
     }
     store.bring_up(down);

@@ -11,21 +11,21 @@ use crate::{PART_4C, RELIABLE, UNRELIABLE};
 
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4C, "numbers_out_of_turn_4c", RELIABLE, |lab| play(lab, None, numbers_out_of_turn))
-        .shows("a number that is taken, and a number that is too far ahead, change nothing"),
+        .shows("a configuration is ignored if its number is taken or too high"),
     test(PART_4C, "concurrent_reliable_4c", RELIABLE, |lab| play(lab, None, concurrent))
         .shows("four controllers race for each change"),
     test(PART_4C, "concurrent_unreliable_4c", UNRELIABLE, |lab| play(lab, None, concurrent))
         .shows("four controllers race on an unreliable network"),
     test(PART_4C, "partition_controller_join_4c", RELIABLE, |lab| play(lab, None, partition_controller_join))
-        .shows("a controller returns after another controller has completed its join"),
+        .shows("a controller reconnects after another one has completed its change"),
     test(PART_4C, "partition_recovery_reliable_no_clerk_4c", RELIABLE, |lab| play(lab, None, no_clerk::<5>))
-        .shows("controllers return after a take-over"),
+        .shows("old controllers reconnect after a takeover"),
     test(PART_4C, "partition_recovery_unreliable_no_clerk_4c", UNRELIABLE, |lab| play(lab, None, no_clerk::<3>))
-        .shows("controllers return after a take-over, on an unreliable network"),
+        .shows("old controllers reconnect after a takeover on an unreliable network"),
     test(PART_4C, "partition_recovery_reliable_clerks_4c", RELIABLE, |lab| play(lab, None, clerks::<5>))
-        .shows("clients work during those take-overs"),
+        .shows("clients run during controller takeovers"),
     test(PART_4C, "partition_recovery_unreliable_clerks_4c", UNRELIABLE, |lab| play(lab, None, clerks::<3>))
-        .shows("clients work during those take-overs, on an unreliable network"),
+        .shows("clients run during controller takeovers on an unreliable network"),
 ];
 
 const SECOND: Duration = Duration::from_secs(1);

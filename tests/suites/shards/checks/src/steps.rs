@@ -17,167 +17,202 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_4A, 1, "step_query_4a", RELIABLE, init_query)
         .shows("a controller stores the first configuration, and another controller reads it")
         .hints(&[
-            "A controller remembers nothing. `init` puts the configuration into the store, and `query` gets it there.",
+            "A controller keeps no state of its own. `init` writes the configuration to the configuration store, and \
+             `query` reads it from there.",
             "The key is `shard_config::CURRENT`, the value is `config.encode()`, and version 0 creates the key. Import \
              `versioned::KeyValue` for `get` and `put`.",
         ]),
     step(PART_4A, 2, "step_one_group_4a", RELIABLE, |lab| play(lab, None, one_group))
         .shows("one group serves puts, appends and gets in all shards")
-        .situation("Group 1 owns all shards, and has a leader before the first call.")
+        .situation("Group 1 owns all shards and elects a leader before the first call.")
         .hints(&[
-            "Three pieces take part: a `Machine` with the values, handlers that pass each request to `Replica::submit`, \
-             and a clerk that tries one server of the group after the other.",
-            "A server whose `submit` fails answers `Refusal::NotLeader`.",
-            "The clerk reads the configuration as `query` does. `config.groups[&config.owners[shard_of(key)]]` has the \
-             addresses, and `store.to(address)` makes an end from an address.",
+            "You need three pieces: a `Machine` that stores the values, handlers that pass each request to \
+             `Replica::submit`, and a clerk that tries each server in the group in turn.",
+            "If `submit` fails, reply with `Refusal::NotLeader`.",
+            "The clerk reads the configuration in the same way as `query`. \
+             `config.groups[&config.owners[shard_of(key)]]` lists the server addresses, and `store.to(address)` \
+             creates a `ClientEnd` for one of them.",
         ]),
     step(PART_4A, 2, "step_new_leader_4a", RELIABLE, |lab| play(lab, None, static_one_group))
         .shows("the clerk finds a new leader")
         .hints(&[
-            "A call to a crashed server ends with an error. Treat that error like `NotLeader`.",
-            "During an election no server has a result. Pause for about 50 ms, and ask all servers again.",
+            "An RPC to a crashed server returns an error. Treat that error like `NotLeader`.",
+            "During an election, no server can handle the request. Sleep for about 50 ms, then try all the servers \
+             again.",
         ]),
     step(PART_4A, 3, "step_once_4a", RELIABLE, |lab| play(lab, None, once))
         .shows("a write whose reply is lost takes effect once")
-        .situation("For half a second, each `Ok` for an append is lost.")
+        .situation("For half a second, every `Ok` reply to an append is lost.")
         .hints(&[
-            "All tries of one write need the same identity: an id of the clerk, and a number. Add both to `WriteArgs`.",
-            "Keep the table of executed numbers in each shard, beside its values. It has to move with them later.",
+            "To recognize a retry, the server needs a clerk ID and a sequence number that stay the same across \
+             attempts. Add both to `WriteArgs`.",
+            "Give each shard its own session table, which records the highest sequence number executed for each \
+             clerk. In a later task, the table moves with the shard's values.",
         ]),
     step(PART_4A, 4, "step_move_4a", RELIABLE, |lab| play(lab, None, one_move))
-        .shows("a shard moves, and a new clerk finds its keys at the next group")
+        .shows("a shard moves, and a new clerk finds its keys at the new owner")
         .situation("Group 2 joins and gets one shard. Then group 1 goes down.")
         .hints(&[
-            "`current.moves_to(next)` lists the moves. For each move send Freeze, Install and Delete, all with \
-             `next.number`, and each only after the `Ok` for the step before it.",
-            "The three phases are commands of your `Machine`. `labrpc::encode` turns a shard into bytes.",
-            "Put the new configuration last, at the version at which you have read the old configuration.",
+            "`current.moves_to(next)` lists the moves. For each move, send Freeze, Install and Delete, all with \
+             `next.number`. Wait for each phase to return `Ok` before starting the next.",
+            "Make each phase a command for your `Machine`. Use `labrpc::encode` to serialize a shard.",
+            "Store the new configuration last. Pass `put` the version that you got when you read the old \
+             configuration.",
         ]),
     step(PART_4A, 5, "step_follow_4a", RELIABLE, |lab| play(lab, None, follow))
-        .shows("a clerk with an old configuration follows a shard")
+        .shows("a clerk with an old configuration finds a shard's new owner")
         .hints(&[
-            "A group answers `WrongGroup` for each shard that it does not serve. Only group 1 begins with shards.",
-            "After `WrongGroup` the clerk reads the configuration again, and sends the same request to the owner.",
+            "A group replies `WrongGroup` for any shard that it does not serve. Initially, group 1 serves all shards \
+             and the other groups serve none.",
+            "After `WrongGroup`, the clerk must reread the configuration and send the same request to the shard's \
+             current owner.",
         ]),
     step(PART_4A, 5, "step_frozen_4a", RELIABLE, |lab| play(lab, None, |store| while_frozen(store, false)))
-        .shows("a frozen shard answers no call, and the other shards are served")
-        .situation("The controller is held up for a second after its Freeze.")
+        .shows("a group stops serving a frozen shard but still serves the others")
+        .situation("The controller is delayed for one second after its Freeze.")
         .hints(&[
-            "A shard has three states at a group: served, frozen and absent. Gets and writes need the first.",
-            "Look at the state in `Machine::apply`, and for the key's shard alone.",
+            "Within a group, each shard is either served, frozen or absent. Accept gets and writes only for a served \
+             shard.",
+            "Check the state in `Machine::apply`, and check only the shard that contains the key.",
         ]),
     step(PART_4A, 5, "step_removed_4a", RELIABLE, |lab| play(lab, None, removed))
-        .shows("a clerk leaves a group that is gone")
-        .situation("Group 1 leaves and is turned off. The clerk has not noticed.")
+        .shows("a clerk stops calling a group that has been removed")
+        .situation("Group 1 leaves and is shut down while the clerk still has the old configuration.")
         .hints(&[
-            "A group that is turned off cannot answer `WrongGroup`.",
-            "Read the configuration again whenever you have asked all servers of a group in vain.",
+            "A group that has been shut down cannot reply `WrongGroup`.",
+            "Reread the configuration whenever you have tried every server in a group without success.",
         ]),
     step(PART_4A, 5, "step_restart_4a", RELIABLE, |lab| play(lab, None, restart))
-        .shows("a group that has restarted learns from its log that it owns a shard")
+        .shows("a restarted group learns from its log that it owns a shard")
         .situation("A shard moves to group 2. Then all servers restart, without snapshots.")
         .hints(&[
-            "A new leader applies its old log only when a command of its own term has been committed.",
-            "So pass every request to `submit`. A server that refuses a request from its own state, before the log, \
-             never gets that command.",
+            "A new leader applies its old log entries only after it commits a command in its own term.",
+            "Pass every request to `submit`. If the server rejects requests before they reach the log, it never \
+             commits a new command and so never catches up.",
         ]),
     step(PART_4A, 6, "step_session_moves_4a", RELIABLE, |lab| play(lab, None, session_moves))
-        .shows("the next group recognises the retry of a write")
+        .shows("a shard's new owner recognizes a retried write")
         .situation("Group 1 executes an append. Its replies are lost until the shard has moved to group 2.")
         .hints(&[
-            "Group 2 has never heard of this write, unless the shard's data tells it.",
-            "Encode the table of executed numbers together with the values. The clerk keeps the write's number when it \
-             goes to another group.",
+            "Group 2 can know that this write was already executed only if the shard's data records it.",
+            "Encode the session table together with the values. The clerk must keep the same sequence number when it \
+             retries a write at another group.",
         ]),
     step(PART_4A, 7, "step_late_install_4a", RELIABLE, |lab| play(lab, None, |store| late_copies(store, false)))
-        .shows("a repeated Install leaves newer writes alone")
-        .situation("A shard moves and is written. Then each phase of the move arrives again.")
+        .shows("a repeated Install does not overwrite newer writes")
+        .situation("A shard moves, and a client writes to it. Then the Freeze, Install and Delete are delivered again.")
         .hints(&[
-            "Keep, for each shard, the number of the last phase that the group has executed.",
-            "An Install with that very number changes nothing, and is answered with `Ok`. A Freeze that comes after its \
-             Delete is answered with `Outdated`.",
+            "For each shard, store the configuration number of the last phase that the group executed.",
+            "If an Install carries the number already stored for the shard, reply `Ok` without changing anything. If \
+             a Freeze arrives after the Delete of the same move, reply `Outdated`.",
         ]),
     step(PART_4A, 7, "step_late_steps_4a", RELIABLE, |lab| play(lab, None, |store| late_copies(store, true)))
-        .shows("the phases of an earlier move are refused")
-        .situation("A shard moves to group 2 and back. Then each phase of the first move arrives again.")
+        .shows("requests from an earlier move are rejected")
+        .situation("A shard moves to group 2 and back. Then the requests from the first move are delivered again.")
         .hints(&[
-            "All three phases compare their number with the shard's number first. A lower number means `Outdated`.",
-            "A Delete removes the data, and keeps the number.",
+            "In all three phases, first compare the request's configuration number with the one stored for the shard. \
+             If the request's number is lower, reply `Outdated`.",
+            "A Delete removes the shard's data but keeps its configuration number.",
         ]),
     step(PART_4A, 8, "step_snapshot_4a", RELIABLE, |lab| play(lab, Some(1), |store| while_frozen(store, true)))
         .shows("a group restarts from its snapshot in the middle of a move")
-        .situation("A snapshot follows each command. Group 1 restarts between the Freeze and the Install. \
-                    Later both groups restart, and the steps arrive again.")
+        .situation(
+            "The servers take a snapshot after every command. Group 1 restarts between the Freeze and the \
+             Install. Later, both groups restart and the move's requests are delivered again.",
+        )
         .hints(&[
-            "`Replica` calls `snapshot` and `restore` of your machine when they are due.",
-            "A snapshot needs the whole machine: values, sessions, numbers, and which shards are frozen or absent.",
+            "`Replica` calls your machine's `snapshot` and `restore` methods for you.",
+            "A snapshot must contain the machine's entire state: values, session tables, configuration numbers, and \
+             which shards are frozen or absent.",
         ]),
     step(PART_4B, 1, "step_nothing_to_recover_4b", RELIABLE, |lab| play(lab, None, nothing_to_recover))
-        .shows("recover does nothing while no change is under way")
+        .shows("recover does nothing when no change is in progress")
         .hints(&[
-            "Before the first change there may be no next configuration in the store.",
-            "After a change, the next configuration has the number of the current configuration.",
+            "Before the first change, the key for the next configuration may not exist yet.",
+            "Once a change is complete, the stored next configuration and the current configuration have the same \
+             number.",
         ]),
     step(PART_4B, 2, "step_recover_frozen_4b", RELIABLE, |lab| play(lab, None, |store| crash_after(store, Freeze)))
-        .shows("a successor completes a change whose controller has crashed after a Freeze")
+        .shows("a new controller completes a change that was interrupted after a Freeze")
         .hints(&[
-            "The successor knows only what is in the store. So `change_to` puts its configuration under a second key, \
-             before the first Freeze.",
-            "`recover` goes through all phases of the change again. A repeated Freeze returns the same data.",
+            "The new controller knows only what is in the configuration store, so `change_to` must save its \
+             configuration under a second key before the first Freeze.",
+            "`recover` repeats every phase of the change. A repeated Freeze must return the same data as the first \
+             one.",
         ]),
     step(PART_4B, 2, "step_recover_installed_4b", RELIABLE, |lab| play(lab, None, |store| crash_after(store, Install)))
-        .shows("a successor completes a change whose controller has crashed after an Install")
+        .shows("a new controller completes a change that was interrupted after an Install")
         .hints(&[
-            "The successor sends the Install a second time.",
-            "The group answers `Ok` to a repeated phase, so that the successor goes on with the Delete.",
+            "The new controller repeats an Install that the group has already executed.",
+            "The group must reply `Ok` to the repeated Install so that the controller can continue with the Delete.",
         ]),
     step(PART_4B, 3, "step_recover_deleted_4b", RELIABLE, |lab| play(lab, None, |store| crash_after(store, Delete)))
-        .shows("a successor completes a change whose controller has crashed after a Delete")
+        .shows("a new controller completes a change that was interrupted after a Delete")
         .hints(&[
-            "The giving group has no data any more, so it answers the successor's Freeze with `Outdated`.",
-            "`Outdated` means that this move is complete. Go on with the next move, and publish the configuration.",
+            "The old owner has already deleted the shard, so it replies `Outdated` to the new controller's Freeze.",
+            "`Outdated` means that this move is complete. Continue with the remaining moves, then publish the \
+             configuration.",
         ]),
     step(PART_4C, 1, "step_rival_4c", RELIABLE, |lab| play(lab, None, |store| rivals(store, false)))
-        .shows("of two controllers that claim one number, only one moves shards")
-        .situation("The claim of one controller is held back until another controller has claimed the same number.")
+        .shows("when two controllers claim the same number, only one moves shards")
+        .situation(
+            "One controller's claim is delayed until another controller has claimed the same configuration \
+             number.",
+        )
         .hints(&[
-            "Read the key of the next configuration, and put yours at that version. Of two such puts only one succeeds.",
-            "Return without moving a shard if the key has your number already, or if the put is refused.",
+            "Read the key that holds the next configuration, then put your configuration with the version that you \
+             read. If two controllers do this at the same time, only one put succeeds.",
+            "If another configuration has already claimed your number, or if your put is rejected, return without \
+             moving any shards.",
         ]),
     step(PART_4C, 1, "step_wrong_number_4c", RELIABLE, |lab| play(lab, None, wrong_number))
-        .shows("a configuration whose number is taken, or too high, changes nothing")
+        .shows("a configuration is ignored if its number is taken or too high")
         .hints(&[
-            "The moves of a change are the difference between two configurations that follow each other.",
-            "Read the current configuration before the claim, and return unless yours has the next number.",
+            "The list of moves is correct only if it is computed from two consecutive configurations.",
+            "Read the current configuration before making your claim. Return unless your configuration's number is \
+             exactly one higher.",
         ]),
     step(PART_4C, 2, "step_doubtful_loss_4c", RELIABLE, |lab| play(lab, None, |store| rivals(store, true)))
-        .shows("a controller whose claim ends in doubt notices that it has lost")
-        .situation("The first try of a claim is lost, and another controller claims the number before the second try.")
+        .shows("after Maybe, a controller detects that its claim failed")
+        .situation(
+            "A controller's first attempt to store its claim is lost. Another controller claims the same \
+             number before the retry.",
+        )
         .hints(&[
-            "The put returns `Maybe`: either your first try has raised the version, or a rival has.",
-            "Get the key, and compare the whole configuration with yours.",
+            "The put returns `Maybe`, which means that either your first attempt or another controller changed the \
+             key.",
+            "Read the key and compare the entire stored configuration with yours.",
         ]),
     step(PART_4C, 2, "step_doubtful_win_4c", RELIABLE, |lab| play(lab, None, doubtful_win))
-        .shows("a controller whose claim ends in doubt notices that it has won")
-        .situation("The reply to a claim is lost. There is no rival.")
+        .shows("after Maybe, a controller detects that its claim succeeded")
+        .situation("The reply to a claim is lost. No other controller is running.")
         .hints(&[
-            "The put returns `Maybe`, and nobody else will make this change.",
-            "Get the key, and go on if it has your configuration.",
+            "The put returns `Maybe` even though it took effect. If the controller gives up now, the change never \
+             happens.",
+            "Read the key, and continue if it contains your configuration.",
         ]),
     step(PART_4C, 3, "step_late_publish_4c", RELIABLE, |lab| play(lab, None, |store| returns(store, Delete)))
-        .shows("a controller that returns late publishes nothing")
-        .situation("A controller is held up after its last Delete. Others complete its change, and make another.")
+        .shows("a delayed controller does not publish an old configuration")
+        .situation(
+            "A controller is delayed after its last Delete. Meanwhile, other controllers complete its change \
+             and make another one.",
+        )
         .hints(&[
-            "The put of the current configuration has to fail if another controller has written that key meanwhile.",
-            "Use the version at which you have read the configuration before yours, and do not try again.",
+            "The put that publishes your configuration must fail if another controller has written that key in the \
+             meantime.",
+            "Pass `put` the version that you got when you read the previous configuration. Do not retry if the put is \
+             rejected.",
         ]),
     step(PART_4C, 4, "step_late_controller_4c", RELIABLE, |lab| play(lab, None, |store| returns(store, Freeze)))
-        .shows("a controller that returns late leaves a group that is gone")
-        .situation("A controller is held up after its Freeze. Others complete the join, and remove the group again.")
+        .shows("a delayed controller stops calling a group that has been removed")
+        .situation(
+            "A controller that is adding a group is delayed after its Freeze. Other controllers finish adding \
+             the group and then remove it.",
+        )
         .hints(&[
-            "The controller's Install goes to a group that is turned off.",
-            "Read the current configuration whenever you have asked all servers in vain. Return if it has your number, \
-             or a higher number.",
+            "The controller is sending its Install to a group that has been shut down.",
+            "Read the current configuration whenever you have tried every server without success. Return if its \
+             number is at least as high as yours.",
         ]),
 ];
 
@@ -208,9 +243,9 @@ fn begin_until(store: &Driver, next: &ShardConfig, trap: &Trap) -> (Actor<Contro
     store.set_trap(actor.node(), trap);
     let change = actor.start(move |controller| controller.change_to(&next));
     let has_sprung = store.wait_for_trap(trap, &change);
-    store
-        .lab
-        .check(has_sprung, || format!("the test means to stop `change_to` {}, and it never came there", trap.point));
+    store.lab.check(has_sprung, || {
+        format!("the test needs to stop `change_to` {}, but the call never reached that point", trap.point)
+    });
     (actor, change)
 }
 

@@ -26,14 +26,15 @@ const GROWTH_BYTES_MAX: usize = 200;
 
 /// The tests of lab part 1A (one server).
 pub(crate) const TESTS: &[LabTest] = &[
-    test(PART_1A, "reliable_put_1a", RELIABLE, versions).shows("a put takes effect only at the version of its key"),
+    test(PART_1A, "reliable_put_1a", RELIABLE, versions)
+        .shows("a put takes effect only if its version matches the key's"),
     test(PART_1A, "racing_puts_1a", RELIABLE, |lab| race(lab, 10, 25))
-        .shows("of the clients that put at one version, exactly one succeeds"),
+        .shows("exactly one of several puts with the same version succeeds"),
     test(PART_1A, "memory_1a", RELIABLE, memory).shows("the server remembers nothing about its clients"),
     test(PART_1A, "lossy_put_1a", UNRELIABLE, lossy_put)
-        .shows("a put takes effect at most once, and says Maybe only in doubt"),
+        .shows("a put takes effect at most once, and Maybe is used only when needed"),
     test(PART_1A, "adversary_1a", ADVERSARY, |lab| against_adversary(lab, random_calls))
-        .shows("clients against an adversary that loses, delays and duplicates"),
+        .shows("calls are linearizable when messages are lost, delayed or duplicated"),
 ];
 
 /// Starts the server, and runs `task` with a clerk of its only client.
@@ -98,23 +99,24 @@ fn memory(lab: &Lab) {
     client.run(move |client| create(&mut client.clerk(), "k", &value(0)));
     let before = server.state_size();
     if before < empty + VALUE_BYTES {
-        let message =
-            format!("the `Debug` text of the server does not grow when it stores a value of {VALUE_BYTES} bytes");
+        let message = format!(
+            "the server's `Debug` output did not grow by the size of a {VALUE_BYTES}-byte value that it stored"
+        );
         server.end(Finding::quoting(Code::ServerStateHidden, message));
     }
 
     for version in 1..=CLERKS {
         client.run(move |client| {
             let mut clerk = client.clerk();
-            clerk.expect_put("k", "refused", 0, &WrongVersion, "the key exists");
-            clerk.expect_put("k", &value(version), version, &Stored, "the key has that version");
+            clerk.expect_put("k", "refused", 0, &WrongVersion, "the key already exists");
+            clerk.expect_put("k", &value(version), version, &Stored, "the versions match");
             clerk.expect_get("k", Some((&value(version), version + 1)));
         });
         let growth = server.state_size().saturating_sub(before);
         if growth > GROWTH_BYTES_MAX {
             let message = format!(
-                "the server has grown by {growth} bytes while {version} clerks replaced the value of one key; \
-                 {GROWTH_BYTES_MAX} are allowed"
+                "the server's state grew by {growth} bytes while {version} clerks overwrote one key; the limit is \
+                 {GROWTH_BYTES_MAX}"
             );
             server.end(Finding::quoting(Code::ServerGrows, message));
         }
@@ -155,7 +157,7 @@ fn lossy_put(lab: &Lab) {
                 client.server().judge_history();
                 client
                     .server()
-                    .blame_last_call(Code::WrongAnswer, &format!("and has to return {}", Found(value, version)));
+                    .blame_last_call(Code::WrongAnswer, &format!("but should have returned {}", Found(value, version)));
             }
         }
     });
@@ -166,7 +168,7 @@ fn lossy_put(lab: &Lab) {
 pub(crate) fn lost_requests(client: &Client, clerk: &mut RecordedClerk) {
     let loss = lose_first(Leg::Request).lasting(Duration::from_secs(2));
     client.disturb_next_put(loss.clone());
-    clerk.expect_put("a", "one", 0, &Stored, "only requests were lost, and the server has accepted the last try");
+    clerk.expect_put("a", "one", 0, &Stored, "only requests were lost, so the server saw only the last attempt");
     for loss in [loss, lose_first(Leg::Reply)] {
         client.disturb_next_get(loss.clone());
         clerk.expect_get("a", Some(("one", 1)));
@@ -187,15 +189,15 @@ pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
             return clerk.expect_get("b", Some((&value, version + 1)));
         }
     }
-    let reason = "although the reply to its first try was lost; the server has to refuse the second try, and the clerk \
-                  has to return Maybe";
+    let reason =
+        "although its first reply was lost; the server must reject the retry, and the clerk must then return Maybe";
     client.server().blame_last_call(Code::MaybeMissing, reason);
 }
 
 /// Shows that a clerk reports a refusal where there is no doubt, also after a call that was in doubt.
 pub(crate) fn certain_refusals(client: &Client, clerk: &mut RecordedClerk) {
     client.disturb_next_put(lose_first(Leg::Reply));
-    clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no try has taken effect");
+    clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no attempt took effect");
     create(clerk, "c", "one");
     clerk.expect_put("c", "two", 0, &WrongVersion, "the key has version 1");
 }

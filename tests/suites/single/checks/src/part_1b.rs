@@ -27,15 +27,15 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("a client waits for a lock until its holder releases it"),
     test(PART_1B, "two_locks_1b", RELIABLE, two_locks).shows("locks with different names are independent"),
     test(PART_1B, "lone_client_1b", RELIABLE, |lab| take_turns(&SingleServer::start(lab), 1, 30))
-        .shows("one client takes a lock again and again"),
+        .shows("one client acquires and releases a lock repeatedly"),
     test(PART_1B, "rival_clients_1b", RELIABLE, |lab| take_turns(&SingleServer::start(lab), 10, 3))
-        .shows("ten clients take turns"),
+        .shows("ten clients take turns holding a lock"),
     test(PART_1B, "lossy_lone_client_1b", UNRELIABLE, |lab| lossy_turns(lab, 1, 30))
-        .shows("one client takes a lock again and again, and messages are lost"),
+        .shows("one client acquires a lock repeatedly on a lossy network"),
     test(PART_1B, "lossy_rival_clients_1b", UNRELIABLE, |lab| lossy_turns(lab, 10, 3))
-        .shows("ten clients take turns, and messages are lost"),
+        .shows("ten clients take turns holding a lock on a lossy network"),
     test(PART_1B, "adversary_1b", ADVERSARY, |lab| against_adversary(lab, random_turns))
-        .shows("locks against an adversary that loses, delays and duplicates"),
+        .shows("locks work when messages are lost, delayed or duplicated"),
 ];
 
 /// Starts the server, and runs `script` with two clients.

@@ -13,110 +13,115 @@ use grading::suites::{PART_1A, PART_1B};
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_1A, 1, "step_get_1a", RELIABLE, |lab| with_clerk(lab, |_, clerk| clerk.expect_get("k", None)))
-        .shows("a get reaches the server, and finds no key")
+        .shows("a get reaches the server and returns None for a missing key")
         .hints(&[
-            "Two functions take part: `Server::service` in server.rs offers a method under a name, and `Clerk::get` in \
-             clerk.rs calls that name. The handout's section \"A call\" has a whole example.",
-            "The handler is a closure that owns a clone of the server's `Arc`. It takes the lock, looks the key up, and \
-             returns an `Option<Versioned>`.",
-            "The clerk and the handler must agree on the name and on both types. No message is lost in this step, so \
-             you may `expect` the reply for now.",
+            "You need two functions: `Server::service` in server.rs registers a method under a name, and `Clerk::get` \
+             in clerk.rs calls the method by that name. See \"Making an RPC\" in the handout for a complete example.",
+            "The handler is a closure that owns a clone of the server's `Arc`. It locks the state, looks up the key \
+             and returns an `Option<Versioned>`.",
+            "The clerk and the handler must use the same method name, request type and reply type. No messages are \
+             lost in this step, so for now you can call `expect` on the result.",
         ]),
-    step(PART_1A, 2, "step_create_1a", RELIABLE, creates)
-        .shows("a put creates a key, and a get finds it")
-        .hints(&[
-            "Add a second method to the service, and call it in `Clerk::put`. Its request has the key, the value and \
-             the version.",
-            "A new key has version 1, although the put that creates it names version 0.",
-        ]),
+    step(PART_1A, 2, "step_create_1a", RELIABLE, creates).shows("a put creates a key, and a get finds it").hints(&[
+        "Add a second method to the service and call it from `Clerk::put`. Its request contains the key, the \
+             value and the version.",
+        "The put that creates a key passes version 0, but the new key is stored with version 1.",
+    ]),
     step(PART_1A, 3, "step_versions_1a", RELIABLE, versions)
-        .shows("a put takes effect only at the version of its key")
+        .shows("a put takes effect only if its version matches the key's")
         .hints(&[
-            "Go through the table in the handout row by row. The report names the call that has the wrong answer.",
-            "A refused put changes nothing. In particular, it must not create its key, as `entry(key).or_default()` \
-             would.",
-            "The versions have to be equal: a put with a higher version than the key's is refused too.",
+            "Check your handler against each row of the table in the handout. The report shows which call returned \
+             the wrong result.",
+            "A rejected put must not change anything. In particular, it must not create the key, which \
+             `entry(key).or_default()` would do.",
+            "The versions must be equal. Reject a put whose version is too high as well as one whose version is too \
+             low.",
         ]),
     step(PART_1A, 3, "step_race_1a", RELIABLE, |lab| race(lab, 4, 10))
-        .shows("of the clients that put at one version, exactly one succeeds")
+        .shows("exactly one of several puts with the same version succeeds")
         .hints(&[
             "Each request runs on its own thread, so another put may run whenever your handler does not hold the lock.",
-            "Take the lock once, and keep the guard in a variable while you compare the version and write.",
+            "Acquire the lock once, and keep the guard in a variable while you compare the version and write the \
+             value.",
         ]),
     step(PART_1A, 4, "step_retry_1a", RELIABLE, |lab| with_clerk(lab, lost_requests))
-        .shows("the clerk repeats a call until a reply comes")
+        .shows("the clerk retries a request until it receives a reply")
         .hints(&[
-            "`call` returns an error if the request or the reply is lost. That says nothing about the key, so it is no \
-             answer for your caller.",
-            "Put the call into a loop without a limit on the tries, in `get` and in `put`. Pause between the tries with \
-             `labsim::thread::sleep`.",
+            "`call` returns an error if the request or the reply is lost. The error tells you nothing about the key, \
+             so do not turn it into a result for your caller.",
+            "In both `get` and `put`, retry the RPC in a loop until it succeeds. Use `labsim::thread::sleep` to wait \
+             between attempts.",
         ]),
     step(PART_1A, 5, "step_maybe_1a", RELIABLE, |lab| with_clerk(lab, lost_replies))
         .shows("a put whose reply is lost returns Maybe")
         .hints(&[
-            "The first try has taken effect, and its reply is lost. Which version does the second try find?",
-            "The server cannot help, since it does not know that a request is a retry. The clerk knows: let its loop \
-             remember whether an earlier try of this put went without a reply.",
+            "The first attempt took effect, but its reply was lost. What is the key's version when the retry arrives?",
+            "The server cannot tell that a request is a retry, but the clerk can. In the retry loop, record whether \
+             an earlier attempt of this put went unanswered.",
         ]),
     step(PART_1A, 5, "step_certain_1a", RELIABLE, |lab| with_clerk(lab, certain_refusals))
-        .shows("a put that certainly had no effect says so")
+        .shows("a put that definitely had no effect does not return Maybe")
         .hints(&[
-            "Only one of the server's answers becomes doubtful on a later try. Can an earlier try have taken effect if \
-             the key is still missing?",
-            "The doubt belongs to one call of `put`. Keep it in a local variable, and not in the clerk.",
+            "Only one of the server's replies is ambiguous after a retry. If the key is still missing, could an \
+             earlier attempt have taken effect?",
+            "A retry affects only the current call to `put`. Track it in a local variable rather than in a field of \
+             the clerk.",
         ]),
     step(PART_1B, 1, "step_acquire_1b", RELIABLE, |lab| acquire(&SingleServer::start(lab).client()))
-        .shows("a client takes a free lock by a put")
+        .shows("a client acquires a free lock with a put")
         .hints(&[
-            "Let the lock's name be a key, and let the key's value say who holds the lock.",
-            "Nobody has used this lock before, so the get finds no key. A put with version 0 creates it.",
+            "Use the lock's name as a key, and store the holder's ID as the value.",
+            "This lock has never been used, so its key does not exist yet. Create the key with a put at version 0.",
         ]),
     step(PART_1B, 2, "step_wait_1b", RELIABLE, |lab| with_clients(lab, waits))
-        .shows("a client does not get a lock that another client holds")
+        .shows("a client cannot acquire a lock that another client holds")
         .hints(&[
-            "`acquire` must not return while the key says that another client holds the lock.",
-            "The server does not tell a client when a key changes. So get the key in a loop, and sleep between the gets.",
+            "`acquire` must not return while the key contains another handle's ID.",
+            "The server does not notify clients when a key changes, so you need to poll: call `get` in a loop and \
+             sleep between calls.",
         ]),
     step(PART_1B, 3, "step_release_1b", RELIABLE, |lab| with_clients(lab, hand_over))
         .shows("a waiting client gets the lock when its holder releases it")
         .hints(&[
-            "A key cannot be removed. So `release` puts a value that means \"free\", and `acquire` has to know that value.",
-            "A put needs the key's current version. `release` can get it, or `acquire` can remember it. A free lock \
-             whose key exists is taken at the version that the get has returned, and not at version 0.",
+            "Keys cannot be deleted, so `release` must write a value that `acquire` recognizes as \"free\".",
+            "A put needs the key's current version. Either read it in `release` or save it in `acquire`. To acquire a \
+             free lock whose key already exists, pass the version that `get` returned instead of 0.",
         ]),
-    step(PART_1B, 3, "step_names_1b", RELIABLE, two_locks)
-        .shows("locks with different names are independent")
-        .hints(&[
-            "One client holds two locks here. It waits for ever if both locks use the same key.",
-            "Derive the key from the `name` that `Lock::new` is given.",
-        ]),
+    step(PART_1B, 3, "step_names_1b", RELIABLE, two_locks).shows("locks with different names are independent").hints(
+        &[
+            "In this step, one client acquires two locks. If both locks use the same key, the client waits forever.",
+            "Derive the key from the `name` argument of `Lock::new`.",
+        ],
+    ),
     step(PART_1B, 4, "step_rivals_1b", RELIABLE, |lab| take_turns(&SingleServer::start(lab), 3, 2))
-        .shows("of the clients that see a free lock, only one gets it")
+        .shows("when several clients see a free lock, only one acquires it")
         .hints(&[
-            "Several clients may all get the key before any of them puts. The server accepts only one of their puts.",
-            "Look at the result of the put. A client whose put is refused does not hold the lock, and begins again with \
-             a get.",
+            "Several clients may read the key before any of them writes it. The server accepts only one of their puts.",
+            "Check the result of the put. If the put was rejected, the client does not hold the lock and must start \
+             over by reading the key.",
         ]),
     step(PART_1B, 5, "step_maybe_won_1b", RELIABLE, |lab| with_clients(lab, doubtful_success))
-        .shows("a client finds out that its doubtful put has taken the lock")
+        .shows("after Maybe, a client detects that it acquired the lock")
         .hints(&[
-            "The put has taken effect, and returns `Maybe`. If the client takes that for a failure, it waits for a lock \
-             that it holds itself.",
-            "Get the key again. If the value is this handle's own id, the handle holds the lock.",
+            "The put took effect but returned `Maybe`. A client that treats this as a failure ends up waiting for a \
+             lock that it already holds.",
+            "Read the key again. If it contains this handle's ID, the handle holds the lock.",
         ]),
     step(PART_1B, 5, "step_maybe_lost_1b", RELIABLE, |lab| with_clients(lab, doubtful_failure))
-        .shows("a client finds out that its doubtful put has not taken the lock")
+        .shows("after Maybe, a client detects that it did not acquire the lock")
         .hints(&[
-            "This put returns `Maybe` too, but here a rival has taken the lock between two tries.",
-            "Only the key's value tells the two cases apart, and only if each handle writes a value of its own. Draw an \
-             id in `Lock::new`, with `labsim::rand::next_u64()`.",
+            "The put returns `Maybe` in this step too, but this time another client acquired the lock between two \
+             attempts.",
+            "The key's value shows who acquired the lock, provided that every handle writes a different value. \
+             Generate an ID in `Lock::new` with `labsim::rand::next_u64()`.",
         ]),
     step(PART_1B, 6, "step_maybe_freed_1b", RELIABLE, |lab| with_clients(lab, doubtful_release))
-        .shows("a doubtful release does not free the lock of the next holder")
+        .shows("a release that gets Maybe does not free the next holder's lock")
         .hints(&[
-            "The put of `release` returns `Maybe`. Who else can have changed the key while this handle held the lock?",
-            "Nobody can, so the put has taken effect. By now another client may hold the lock: never put \"free\" over \
-             another client's id.",
+            "The put in `release` returned `Maybe`. Could anyone else have changed the key while this handle held the \
+             lock?",
+            "Only the holder changes the key, so the put must have taken effect. Another client may hold the lock by \
+             now, so never overwrite another client's ID with \"free\".",
         ]),
 ];
 

@@ -35,12 +35,12 @@ const ownerIn = ({ holders }) => holders.find(({ isFrozen }) => !isFrozen) ?? ho
 const aboutPeriod = (run, { shard, from, to, holders }) => {
   const states = holders.map(({ group, isFrozen }) => (isFrozen ? `frozen at ${group}` : `served by ${group}`));
   const end = to ? `${momentOf(run, to.at)}\u00a0s (${((to.at - from.at) / 1000).toFixed(1)}\u00a0ms)` : "the end";
-  return `shard ${shard} is ${states.join(" and ") || "at no group"}, from ${momentOf(run, from.at)}\u00a0s to ${end}`;
+  return `shard ${shard} is ${states.join(" and ") || "not held by any group"}, from ${momentOf(run, from.at)}\u00a0s to ${end}`;
 };
 
 // The words for a step, in the column of its group.
 const stepWords = ({ step, shard, configuration, turn }) => {
-  const before = { repeated: "a repeated ", outdated: "accepts the outdated ", refused: "refuses the outdated " }[turn] ?? "";
+  const before = { repeated: "a repeated ", outdated: "accepts the outdated ", refused: "rejects the outdated " }[turn] ?? "";
   return [`${before}${step}(shard ${shard}, number ${configuration})`, `${before}${step}(shard ${shard})`, `${before}${step}`];
 };
 

@@ -37,8 +37,8 @@ const LEGEND = [
     { look: "sign first", sign: "I", words: "Install" },
     { look: "sign first", sign: "D", words: "Delete" },
     { look: "sign", sign: "I", words: "repeated" },
-    { look: "sign refused", sign: "F", words: "outdated, and refused" },
-    { look: "sign outdated", sign: "F!", words: "outdated, and accepted" },
+    { look: "sign refused", sign: "F", words: "outdated and rejected" },
+    { look: "sign outdated", sign: "F!", words: "outdated but accepted" },
   ],
   [{ look: "bar thin", words: "a call" }, { look: "bar notable", words: "a call across a move" }],
 ];

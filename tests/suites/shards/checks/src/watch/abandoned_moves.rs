@@ -14,7 +14,7 @@ use super::shard_history::{AnsweredStep, ShardHistory};
 pub(crate) const FROZEN_SHARD_LEFT: CodeDefinition = CodeDefinition::warning(
     "frozen-shard-left",
     "CompleteChange",
-    "No client sees the frozen copy. But no later change removes it, so the group never gets that room back.",
+    "Clients never see the frozen copy, but no later change deletes it, so the group never reclaims the space.",
 );
 
 /// The Freeze of a move whose configuration was current when a `recover` returned, and whose Delete was missing.
@@ -42,8 +42,8 @@ impl Watcher {
         let AbandonedMove { freeze, controller, recovered_at } = self.abandoned.iter().find(is_left)?;
         let AnsweredStep { step, group, .. } = *freeze;
         let text = format!(
-            "g{group} has frozen shard {} for configuration {}; that change is published, {controller}'s recover returns, \
-             and no Delete reaches g{group} until the test ends",
+            "g{group} froze shard {} for configuration {} but never received a Delete, although the change was \
+             published and {controller}'s recover returned",
             step.shard, step.number
         );
         let moments = self.shards[step.shard].moments_of(step.number).chain([*recovered_at]);

@@ -51,7 +51,7 @@ impl Configurations {
             return None;
         }
         let last = installs.last()?;
-        let text = format!("g{} executes {} for another configuration {number} than the first", last.group, last.step);
+        let text = format!("g{} executed {} for a second, different configuration {number}", last.group, last.step);
         let first = published.map_or(installs[0].at, |(_, at)| *at);
         Some(Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at])))
     }
@@ -86,25 +86,32 @@ impl Watcher {
             _ if !is_proposed => {
                 let moments =
                     proposed.keys().last().into_iter().flat_map(|latest| self.configurations.moments_of(*latest));
-                found(Code::WrongConfiguration, format!("{text}: {}", config.encode()), moments)
+                found(
+                    Code::WrongConfiguration,
+                    format!("{text}, but the test never requested it: {}", config.encode()),
+                    moments,
+                )
             }
             Some((first, at)) if first != config => {
-                let text = format!("{text}, which differs from the first configuration {number}");
+                let text = format!("{text}, but it differs from an earlier configuration {number}");
                 found(Code::TwoConfigurations, text, self.configurations.moments_of(number).chain([*at]))
             }
             first if number < floor => {
                 let moments = first.into_iter().chain(published.get(&floor)).map(|(_, at)| *at);
                 let moments = self.configurations.moments_of(number).take(1).chain(moments);
-                found(Code::ConfigurationGoesBack, format!("{text}, after configuration {floor}"), moments)
+                found(
+                    Code::ConfigurationGoesBack,
+                    format!("{text}, although configuration {floor} was already published"),
+                    moments,
+                )
             }
             Some(_) => return,
             None if !sent.contains(&number) => {
-                let text =
-                    format!("{text}, which no controller has put under `CURRENT` as `ShardConfig::encode` writes it");
+                let text = format!("{text}, but no controller stored it under `CURRENT` using `ShardConfig::encode`");
                 found(Code::GivenMessageMissing, text, self.configurations.moments_of(number))
             }
             None if number > 1 && !sent.contains(&(number - 1)) => {
-                let text = format!("{text}, and there was no configuration {}", number - 1);
+                let text = format!("{text}, but configuration {} was skipped", number - 1);
                 found(Code::WrongConfiguration, text, self.configurations.moments_of(number))
             }
             None => {
@@ -130,7 +137,7 @@ impl Watcher {
                 _ => return None,
             };
             let code = if is_foreign_step && is_rivalled { Code::TwoConfigurations } else { Code::PublishedEarly };
-            let text = format!("configuration {number} is current and gives shard {shard} to g{owner}, but {flaw}");
+            let text = format!("configuration {number} is current and assigns shard {shard} to g{owner}, but {flaw}");
             let moments = self.configurations.moments_of(number).chain(history.moments_of(number).take(2));
             Some(Finding::quoting(code, text).evidence(moments.chain([at])))
         })

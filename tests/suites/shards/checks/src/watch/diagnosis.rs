@@ -40,7 +40,7 @@ impl Watcher {
             Some(_) => [Code::NoProgress, Code::ClerkStuck],
             None => [Code::ChangeStuck; 2],
         };
-        let waits = format!("{caller}'s {} does not return", call.method);
+        let waits = format!("{caller}'s {} did not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
             let finding = Finding::quoting(code, format!("{waits}: it {text}"));
@@ -49,43 +49,47 @@ impl Watcher {
 
         let Some((last, group)) = recent().find_map(|rpc| Some((rpc, rpc.route.group?))) else {
             let (code, text) = match own().next() {
-                _ if recent().next().is_some() => (at_fault, "calls only the store of configurations".to_owned()),
+                _ if recent().next().is_some() => (at_fault, "kept calling only the configuration store".to_owned()),
                 Some(Rpc { route, reply: None, open: (1.., _), .. }) => {
-                    (stuck, format!("waits for {} to answer its {}", route.server, route.method))
+                    (stuck, format!("kept waiting for {} to answer its {}", route.server, route.method))
                 }
-                _ => (at_fault, "sends no request".to_owned()),
+                _ => (at_fault, "was not sending any requests".to_owned()),
             };
             return conclude(code, text, Vec::new());
         };
         let asks = match &last.purpose {
-            Purpose::Step(step) => format!("sends {step} to g{group} again and again"),
-            _ => format!("sends {} to g{group} again and again", last.route.method),
+            Purpose::Step(step) => format!("kept sending {step} to g{group}"),
+            _ => format!("kept sending {} to g{group}", last.route.method),
         };
         let published = || self.configurations.published.values();
         if down.contains(&group) {
             let without = published().rev().take_while(|(config, _)| !config.groups.contains_key(&group));
             let left_at = without.last().map(|(_, at)| *at);
-            return conclude(Code::CallsRemovedGroup, format!("{asks}, which is turned off"), Vec::from_iter(left_at));
+            return conclude(
+                Code::CallsRemovedGroup,
+                format!("{asks}, which had been shut down"),
+                Vec::from_iter(left_at),
+            );
         }
         if let (Some(shard), Some((current, at))) = (call.shard, published().last())
             && current.owners[shard] != group
         {
             let (number, owner) = (current.number, current.owners[shard]);
-            let text = format!("{asks}, and configuration {number} gives shard {shard} to g{owner}");
+            let text = format!("{asks}, but configuration {number} assigns shard {shard} to g{owner}");
             return conclude(Code::CallsFormerOwner, text, vec![*at]);
         }
         let to_group = || recent().filter(|rpc| rpc.route.group == Some(group));
         let Some(reply) = to_group().find_map(|rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader)) else {
             let asked = BTreeSet::from_iter(to_group().map(|rpc| &*rpc.route.server));
             let asked = Vec::from_iter(asked).join(", ");
-            return Diagnosis::SilentGroup(group, format!("{waits}: it {asks}, and has no result from {asked}"));
+            return Diagnosis::SilentGroup(group, format!("{waits}: it {asks} but got no result from {asked}"));
         };
         let answer = match reply {
             Reply::Done(_) => "Ok".to_owned(),
-            Reply::Unknown => "with a reply of your own".to_owned(),
+            Reply::Unknown => "with an unrecognized reply".to_owned(),
             refusal => format!("{refusal:?}"),
         };
-        let text = format!("{asks}, which answers {answer}");
+        let text = format!("{asks}, which answered {answer}");
         match (call.shard, &last.purpose) {
             (Some(shard), _) if reply == Reply::WrongGroup => {
                 let (code, fact, moments) = self.why_refused(shard, group);
@@ -107,7 +111,7 @@ impl Watcher {
     fn why_refused(&self, shard: ShardId, owner: GroupId) -> (Code, String, Vec<Duration>) {
         let history = &self.shards[shard];
         if let Some(frozen) = history.frozen_at(owner) {
-            let fact = format!("no controller completes the change to configuration {}", frozen.step.number);
+            let fact = format!("no controller completed the change to configuration {}", frozen.step.number);
             return (Code::ChangeNotRecovered, fact, history.moments_of(frozen.step.number).collect());
         }
         let installed =
@@ -115,11 +119,13 @@ impl Watcher {
         let moments = installed.map(|installed| installed.at).into_iter();
         match self.late_step(shard, owner) {
             Some(late) => {
-                let fact = format!("g{owner} has answered Ok to the outdated {}", late.step);
+                let fact = format!("g{owner} had answered Ok to the outdated {}", late.step);
                 (Code::OutdatedStepExecuted, fact, moments.chain([late.at]).collect())
             }
             None => {
-                let fact = format!("g{owner} owns shard {shard}, but has lost its Install or refuses before `submit`");
+                let fact = format!(
+                    "g{owner} owns shard {shard}, so it either lost the Install or rejects requests before `submit`"
+                );
                 (Code::OwnShardRefused, fact, moments.collect())
             }
         }
@@ -151,16 +157,17 @@ impl Watcher {
                 finding.moments.push(again.at);
                 (
                     Some(again.step.number),
-                    "an Install has come again between the two calls, and must not replace the shard",
+                    "a repeated Install arrived between the two calls, and it must not overwrite the shard",
                 )
             }
             (None, Some(freeze)) if finding.code == Code::ExecutedTwice => (
                 Some(freeze.step.number),
-                "the shard has moved during the write, and has to carry along which writes were executed",
+                "the shard moved during the write, so its data must record which writes were executed",
             ),
             (None, Some(freeze)) => (
                 Some(freeze.step.number),
-                "the shard was frozen during the earlier call: a command that follows the Freeze in the log must be refused",
+                "the shard was frozen during the earlier call, and commands that follow the Freeze in the log must be \
+                 rejected",
             ),
             (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), ""),
         };

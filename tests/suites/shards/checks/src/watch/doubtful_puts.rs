@@ -27,12 +27,12 @@ impl Watcher {
         let of_call = self.calls.get(caller).and_then(|call| call.number);
         let configuration = config.as_ref().map(|config| config.number).or(of_call).unwrap_or(rpc.current_before + 1);
         let is_claim = matches!(rpc.purpose, Purpose::Claim(_));
-        let what = if is_claim { "claim to" } else { "put of the current" };
+        let what = if is_claim { "claim to" } else { "put to publish" };
         let why = match tries.iter().any(|earlier| earlier.was_done) {
-            true => "it has taken effect, but the reply was lost, and the store refuses the retry",
-            false => "its first try was lost, and the store refuses the retry, since another put has changed the key",
+            true => "it took effect, but the reply was lost and the store rejected the retry",
+            false => "the first attempt was lost, and the retry was rejected because another put had changed the key",
         };
-        let at = remark(|| format!("{caller}'s {what} configuration {configuration} ends in `Maybe`: {why}"));
+        let at = remark(|| format!("{caller}'s {what} configuration {configuration} returns `Maybe`: {why}"));
         self.configurations.claims.push((configuration, at));
         if let Some(call) = self.calls.get_mut(caller).filter(|_| is_claim) {
             call.doubt = Some(configuration);
@@ -49,7 +49,7 @@ impl Watcher {
     /// Tells of an act of a controller if that is its first after a claim has ended in `Maybe`, and returns its time.
     pub(super) fn acts_in_doubt(&mut self, caller: &str, act: impl FnOnce() -> String) -> Option<Duration> {
         let configuration = self.calls.get_mut(caller)?.doubt.take()?;
-        let at = remark(|| format!("{}, without a get after the `Maybe` to see whose claim is stored", act()));
+        let at = remark(|| format!("{} without checking whose claim was stored after the `Maybe`", act()));
         self.configurations.claims.push((configuration, at));
         Some(at)
     }

@@ -9,7 +9,7 @@ use super::shard_history::{ShardHistory, found};
 use super::{OpenCall, Purpose, Watcher};
 use crate::student::StepKind;
 
-const ADVICE: &str = "give each request a method of its own, whose argument and reply have the given types themselves";
+const ADVICE: &str = "use a separate RPC method for each request, and do not wrap the provided request and reply types";
 
 impl Watcher {
     /// Checks that a group has answered the call of a clerk which returns now.
@@ -20,7 +20,7 @@ impl Watcher {
         if !during.any(|rpc| rpc.was_done && rpc.purpose == purpose && &*rpc.route.caller == caller) {
             let [args, reply] = if is_get { ["GetArgs", "GetReply"] } else { ["WriteArgs", "WriteReply"] };
             let text = format!(
-                "{caller}'s {} returns, and no group has answered its `{args}` with an Ok `{reply}`",
+                "{caller}'s {} returned, but no group had answered its `{args}` with an Ok `{reply}`",
                 call.method
             );
             self.findings.push(with_advice(found(Code::GivenMessageMissing, text, [call.since])));
@@ -52,8 +52,7 @@ impl Watcher {
         let kinds = [StepKind::Freeze, StepKind::Install, StepKind::Delete];
         let kind = kinds.into_iter().find(|kind| answers().all(|answered| answered.step.kind != *kind))?;
         let reply = if kind == StepKind::Freeze { "FreezeReply" } else { "StepReply" };
-        let text =
-            format!("shards change their owner, and no group has answered a `{kind:?}Args` with an Ok `{reply}`");
+        let text = format!("shards changed owners, but no group answered a `{kind:?}Args` with an Ok `{reply}`");
         Some(with_advice(found(Code::GivenMessageMissing, text, self.moments_of_change(2))))
     }
 }

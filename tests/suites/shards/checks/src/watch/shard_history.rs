@@ -94,17 +94,17 @@ impl ShardHistory {
         }
         let (holder, has_frozen) = (self.holder, self.frozen_data.iter().any(|(number, _)| *number == step.number));
         let flaw = match has_frozen {
-            true => format!("with other bytes than g{holder} has handed out"),
-            false => format!("and g{holder}, which holds the shard, has not frozen it"),
+            true => format!("with data that differs from g{holder}'s Freeze reply"),
+            false => format!("before the shard's owner, g{holder}, had frozen it"),
         };
-        let text = format!("{caller} sends {step} {flaw}");
+        let text = format!("{caller} sent {step} {flaw}");
         let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
         Some(found(Code::InstalledDataDiffers, text, moments))
     }
 
     pub(super) fn check_delete(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
         (group == self.holder && step.number > self.installed).then(|| {
-            let text = format!("{caller} sends {step} to g{group}, and no other group has confirmed the Install");
+            let text = format!("{caller} sent {step} to g{group} before any other group had confirmed the Install");
             found(Code::DeletedBeforeInstalled, text, self.moments_of(step.number))
         })
     }
@@ -112,9 +112,9 @@ impl ShardHistory {
     /// Checks that a group which answers a clerk may have served the shard at some moment since the tick `begun`.
     pub(super) fn check_service(&self, route: &Route, group: GroupId, begun: u64) -> Option<Finding> {
         let Route { caller, server, method, .. } = route;
-        let answers = || format!("{server} answers a {method} of {caller} for shard {}", self.shard);
+        let answers = || format!("{server} served {caller}'s {method} for shard {}", self.shard);
         if self.groups.get(&group).is_none_or(|known| known.received.is_none()) {
-            let text = format!("{}, which no Install has brought to g{group}", answers());
+            let text = format!("{}, which was never installed at g{group}", answers());
             return Some(found(Code::ForeignShardServed, text, self.moments_of(self.installed)));
         }
         let frozen = self.frozen_at(group).filter(|frozen| frozen.tick < begun)?;
@@ -123,7 +123,7 @@ impl ShardHistory {
                 && late.tick > frozen.tick
         };
         let late = self.answered.iter().rfind(is_late_install);
-        let text = format!("{}, which was sent after g{group} had answered {}", answers(), frozen.step);
+        let text = format!("{}, although it was sent after g{group} answered {}", answers(), frozen.step);
         let code = if late.is_some() { Code::OutdatedStepExecuted } else { Code::FrozenShardServed };
         Some(found(code, text, self.moments_of(frozen.step.number).chain(late.map(|late| late.at))))
     }
@@ -172,7 +172,8 @@ impl ShardHistory {
             StepKind::Delete => {}
         }
         later.map(|later| {
-            let text = format!("{} answers Ok to {step}, after g{group} has answered {}", route.server, later.step);
+            let text =
+                format!("{} answered Ok to {step} after g{group} had already answered {}", route.server, later.step);
             Finding::quoting(Code::OutdatedStepAccepted, text).evidence([later.at, answered.at])
         })
     }
@@ -188,21 +189,21 @@ impl ShardHistory {
         let arrivals = self.groups.get(&group).into_iter().flat_map(|known| known.arrivals.range(step..));
         if reply == Reply::Outdated && arrivals.map(|(_, count)| count).sum::<u32>() == 1 {
             let text =
-                format!("{} refuses {step} as outdated, and it is the latest phase for that shard", route.server);
+                format!("{} rejected {step} as outdated, but it is the latest phase for that shard", route.server);
             let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
             let mut finding = found(Code::NewStepRefused, text, moments);
             finding.notes.extend((step.kind == StepKind::Freeze).then(|| match group == self.holder {
                 true => {
-                    format!("g{group} may lack the shard, if it has answered Ok to an Install that was not committed")
+                    format!("g{group} may be missing the shard because it answered Ok to an uncommitted Install")
                 }
                 false => {
-                    format!("the shard is at g{}, so the controller has started from an old configuration", self.holder)
+                    format!("the shard is at g{}, so the controller started from an old configuration", self.holder)
                 }
             }));
             return Some(finding);
         }
         if reply == Reply::Outdated {
-            let text = || format!("{} refuses the outdated {step} of {}", route.server, route.caller);
+            let text = || format!("{} rejects the outdated {step} from {}", route.server, route.caller);
             record_step(group, step, "refused", text);
         }
         match (step.kind, reply) {
@@ -229,9 +230,9 @@ pub(super) fn found(code: Code, text: String, moments: impl IntoIterator<Item = 
 
 fn narrated_step(route: &Route, group: GroupId, step: Step, turn: Turn) -> Duration {
     let text = || match turn {
-        Turn::First => format!("{} answers Ok to {step} of {}", route.server, route.caller),
-        Turn::Repeated => format!("{} answers Ok to a repeated {step} of {}", route.server, route.caller),
-        Turn::Outdated => format!("{} answers Ok to the outdated {step} of {}", route.server, route.caller),
+        Turn::First => format!("{} answers Ok to {step} from {}", route.server, route.caller),
+        Turn::Repeated => format!("{} answers Ok to a repeated {step} from {}", route.server, route.caller),
+        Turn::Outdated => format!("{} answers Ok to the outdated {step} from {}", route.server, route.caller),
     };
     let turn = match turn {
         Turn::First => "first",

@@ -21,12 +21,12 @@ impl Watcher {
             return None;
         }
         let (number, before) = (step.number, call.current_before);
-        let text = format!("{caller} sends {step} for a new configuration {number}, and that number is taken");
+        let text = format!("{caller} sent {step} for a new configuration {number}, but that number was already taken");
         let moments = self.configurations.moments_of(number).chain([*published_at]);
         let mut finding = found(Code::ChangeWithTakenNumber, text, moments);
         finding.notes.push(format!(
-            "configuration {before} was current before the call, so `change_to` has to return without a move unless its \
-             configuration has the number {}",
+            "configuration {before} was current before the call, so `change_to` may move shards only for a \
+             configuration numbered {}",
             before + 1
         ));
         Some(finding)
@@ -49,11 +49,11 @@ impl Watcher {
         } else {
             return None;
         };
-        let text = format!("{caller} sends {step}, which has to carry the number {wanted}");
+        let text = format!("{caller} sent {step}, but the number should be {wanted}");
         let mut finding = found(Code::WrongStepNumber, text, self.configurations.moments_of(wanted));
         finding.notes.push(
-            "Freeze, Install and Delete all carry `next.number`, the number of the new configuration; the tests cannot \
-             follow another convention, even if your groups do"
+            "Freeze, Install and Delete must all carry `next.number`, the number of the new configuration; the tests \
+             require this even if your groups work with another convention"
                 .to_owned(),
         );
         Some(finding)

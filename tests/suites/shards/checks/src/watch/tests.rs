@@ -272,8 +272,8 @@ fn a_step_with_the_number_of_the_old_configuration_is_told_its_number() {
         });
         (found[0].0.code, found[0].0.sentence().rsplit(", ").next().unwrap().to_owned())
     };
-    assert_eq!(freeze(2), (WrongStepNumber, "which has to carry the number 2".to_owned()));
-    assert_eq!(freeze(3), (WrongStepNumber, "which has to carry the number 3".to_owned()));
+    assert_eq!(freeze(2), (WrongStepNumber, "but the number should be 2".to_owned()));
+    assert_eq!(freeze(3), (WrongStepNumber, "but the number should be 3".to_owned()));
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn a_claim_that_ends_in_maybe_is_in_the_story() {
             run.step_with(3, (Install, 2), DATA, OK);
         });
         let story = found[0].1.join("\n");
-        ["`Maybe`: its first try was lost", "`Maybe`: it has taken effect", "without a get"]
+        ["`Maybe`: the first attempt was lost", "`Maybe`: it took effect", "without checking whose claim"]
             .map(|part| story.contains(part))
     };
     assert_eq!(story(None, false, false), [true, false, true]);
@@ -339,6 +339,6 @@ fn a_frozen_shard_is_left_only_if_its_delete_is_missing_after_a_recovery_and_at_
     };
     let left = warnings(true, false);
     assert!(matches!(&left[..], [(finding, _)] if finding.definition() == super::FROZEN_SHARD_LEFT), "{left:?}");
-    assert!(left[0].0.sentence().starts_with("g2 has frozen shard"), "{left:?}");
+    assert!(left[0].0.sentence().starts_with("g2 froze shard"), "{left:?}");
     assert!(warnings(true, true).is_empty() && warnings(false, false).is_empty());
 }

@@ -36,9 +36,9 @@ impl SingleServer {
         let mut open = history.iter().filter(|call| call.returned.is_none());
         let Some(call) = open.find(|call| labsim::elapsed() >= call.called_at + PATIENCE) else { return };
         let Tries { sent, has_reply, .. } = self.ledger.lock().clients[call.client as usize].tries;
-        let replies = if has_reply { "has had a reply" } else { "has had no reply" };
+        let replies = if has_reply { "received a reply" } else { "received no reply" };
         let message = format!(
-            "{} after {} s; the clerk has sent {sent} requests, and {replies}",
+            "{} after {} s; the clerk sent {sent} requests and {replies}",
             for_checker(call),
             PATIENCE.as_secs()
         );
@@ -104,7 +104,7 @@ impl RecordedClerk {
     pub(crate) fn expect_get(&mut self, key: &str, expected: Option<(&str, u64)>) {
         let expected = expected.map_or(Answer::Missing, |(value, version)| Answer::Found(value.to_owned(), version));
         if self.get(key) != expected {
-            self.client.server.blame_last_call(Code::WrongAnswer, &format!("and has to return {expected}"));
+            self.client.server.blame_last_call(Code::WrongAnswer, &format!("but should have returned {expected}"));
         }
     }
 
@@ -113,7 +113,7 @@ impl RecordedClerk {
         let answer = self.put(key, value, version);
         if answer != *expected {
             let code = if answer == Answer::Maybe { Code::NeedlessMaybe } else { Code::WrongAnswer };
-            self.client.server.blame_last_call(code, &format!("and has to return {expected}: {why}"));
+            self.client.server.blame_last_call(code, &format!("but should have returned {expected}: {why}"));
         }
     }
 
@@ -141,11 +141,11 @@ impl RecordedClerk {
         };
 
         let (code, reason) = if tries.sent == 0 {
-            (Code::ReturnsWithoutReply, "although the clerk has sent no request")
+            (Code::ReturnsWithoutReply, "although the clerk sent no request")
         } else if !tries.has_reply {
-            (Code::ReturnsWithoutReply, "although no reply has reached the clerk")
+            (Code::ReturnsWithoutReply, "although the clerk received no reply")
         } else if answer == Answer::Maybe && !tries.was_repeated {
-            (Code::NeedlessMaybe, "although its first try got a reply")
+            (Code::NeedlessMaybe, "although its first attempt received a reply")
         } else {
             return answer;
         };

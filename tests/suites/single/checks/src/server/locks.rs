@@ -37,12 +37,12 @@ impl WatchedLock {
         let has_written = history[calls_before..].iter().any(|put| put.client == client && may_write(put));
         let (finding, since) = match former_holder {
             Some((holder, since)) => {
-                let message = format!("C{client} acquires the lock {name:?}, which C{holder} holds");
+                let message = format!("C{client} acquired the lock {name:?} while C{holder} held it");
                 (Finding::quoting(Code::TwoHolders, message), Some(since))
             }
             None if has_written => return,
             None => {
-                let message = format!("C{client} acquires the lock {name:?} without a put that can have taken effect");
+                let message = format!("C{client} acquired the lock {name:?} without storing anything on the server");
                 (Finding::quoting(Code::LockNotStored, message), None)
             }
         };
@@ -88,7 +88,7 @@ impl SingleServer {
         }
         let held = Vec::from_iter(ledger.holders.iter().map(|(name, (holder, _))| format!("C{holder} holds {name:?}")));
         let held = if held.is_empty() { "no client holds a lock".to_owned() } else { held.join(" and ") };
-        let message = format!("{open} after {} s, while {held}", PATIENCE.as_secs());
+        let message = format!("{open} after {} s; {held}", PATIENCE.as_secs());
         let finding = Finding::quoting(Code::LockStuck, message).evidence(evidence(&history, open.client, 1));
         drop((ledger, history, lock_calls));
         self.blame_lock(finding.waited_since(since))

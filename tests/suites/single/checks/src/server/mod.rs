@@ -66,7 +66,8 @@ impl SingleServer {
     /// Starts the server, as `S0`, on a testbed that has no other servers.
     pub(crate) fn start(testbed: &Testbed) -> Self {
         let Some(programs) = programs() else {
-            let advice = "this workspace lacks the crate of this part; commit, and then add it: lab starter . --update";
+            let advice = "this workspace does not contain the crate for this part; commit your work, then add the \
+                 crate: lab starter . --update";
             testbed.end(Finding::quoting(Code::HarnessFault, advice))
         };
         let started = Arc::new(OnceLock::new());
@@ -129,7 +130,7 @@ impl SingleServer {
             breach.refused_writers.iter().copied().find(|put| self.ledger.lock().repeated_calls.contains(put));
         let finding = match concealed {
             Some(put) => {
-                let message = format!("{}, although an earlier try of that put has taken effect", history[put]);
+                let message = format!("{}, although an earlier attempt of that put took effect", history[put]);
                 Finding::quoting(Code::RefusedPutTookEffect, message)
             }
             None => Finding::quoting(Code::NotLinearizable, breach.message),
@@ -154,7 +155,7 @@ fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&st
     if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
         let known =
             if methods.is_empty() { "no methods".to_owned() } else { format!("only `{}`", methods.join("`, `")) };
-        let message = format!("the clerk calls the method `{}`, and the server's service has {known}", message.method);
+        let message = format!("the clerk called the method `{}`, but the server provides {known}", message.method);
         testbed.end_in_any_case(Finding::quoting(Code::UnknownMethod, message));
     }
 }
