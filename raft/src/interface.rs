@@ -31,7 +31,7 @@ pub enum StartError {
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotLeader => write!(f, "this server does not lead; try another"),
+            Self::NotLeader => write!(f, "this server is not the leader; try another server"),
             Self::Killed => write!(f, "this server was killed"),
         }
     }
@@ -56,9 +56,9 @@ pub enum ReadError {
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NotLeader => "this server does not lead; try another",
-            Self::NothingCommitted => "nothing is committed in this term yet; read through the log",
-            Self::TimedOut => "no majority has answered in time; try another server",
+            Self::NotLeader => "this server is not the leader; try another server",
+            Self::NothingCommitted => "no entry has been committed in this term yet; read through the log instead",
+            Self::TimedOut => "a majority did not reply in time; try another server",
             Self::Killed => "this server was killed",
         })
     }

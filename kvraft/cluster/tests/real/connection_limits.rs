@@ -25,7 +25,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
         stream
     };
     let _crowd: Vec<_> = openings.iter().cycle().take(300).map(connect).collect();
-    server.wait_for("clients have 64 connections");
+    server.wait_for("clients have reached the limit of 64 connections");
 
     // Each commit needs both servers, and these values make snapshots in files of their own.
     let _peer = SingleServer::start(&folder.path().join("1"), &["--id=1", &cluster]);
@@ -47,6 +47,6 @@ fn a_server_raises_its_soft_limit_and_refuses_a_request_that_is_too_large() {
 
     let (end, large) = (tcp::end(&address), "x".repeat(5 << 20));
     eventually("a refusal", || (end.call::<_, ()>("Get", &large) == Err(CallError::Refused)).then_some(()));
-    has(&end.trouble().unwrap().to_string(), "and the server takes at most");
+    has(&end.trouble().unwrap().to_string(), "but the server accepts at most");
     server.wait_for("refused a client's request of more than");
 }

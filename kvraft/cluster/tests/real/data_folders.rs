@@ -16,7 +16,7 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     let mut journal = fs::read(&path).unwrap();
     journal.truncate(journal.iter().rposition(|byte| *byte != 0).unwrap() + 1);
     fs::write(&path, [&journal[..], b"\xA5torn"].concat()).unwrap();
-    has(&machines.try_start(0, &[]).unwrap(), "ends with 5 bytes of a sync that was not finished");
+    has(&machines.try_start(0, &[]).unwrap(), "ends with 5 bytes of incomplete or damaged data");
 
     machines.kill(&[0]);
     let at = journal.windows(8).position(|bytes| bytes == b"precious").unwrap();
@@ -80,7 +80,7 @@ fn a_full_disk_stops_promises_and_not_the_process() {
     [leader, second].into_iter().for_each(|machine| machines.set_disk(machine, "full", false));
     machines.ask("append key +third").unwrap();
     assert_eq!(machines.ask("get key").unwrap(), "first+third\n");
-    eventually("the log", || machines.log(leader).contains("has room again").then_some(()));
+    eventually("the log", || machines.log(leader).contains("is available again").then_some(()));
 }
 
 /// The current server can still open a data folder that was written in version 1 of the storage format. The stored test

@@ -33,7 +33,7 @@ fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
     let server = SingleServer::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
     server.wait_for("listens on");
     ask(&["put", "more", "--file=-"], &"x".repeat(1 << 20));
-    server.wait_for("a large file waits");
+    server.wait_for("a large file is blocked");
 
     let written = || {
         let counts = std::fs::read_to_string(format!("/proc/{}/io", server.process.id())).unwrap();

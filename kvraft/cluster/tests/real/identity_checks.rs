@@ -126,7 +126,7 @@ fn an_added_server_that_is_emptied_does_not_answer_under_its_number() {
     machines.kill(&[3]);
     fs::remove_dir_all(machines.path(3, "data")).unwrap();
     has(&join(&mut machines), "S4 listens");
-    wait_for_line(&machines, 3, "the caller asks for `S3 ");
+    wait_for_line(&machines, 3, "the caller asked for `S3 ");
     assert_eq!(eventually("its log", || machines.status()[3]["figures"]["log"]["last"].as_u64()), 0);
 }
 
@@ -198,7 +198,7 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     let mut machines = Machines::new();
     let list = format!("--cluster={},{},{}", machines.address(3), machines.address(1), machines.address(2));
     machines.start(3, &["--id=0", &list]);
-    wait_for_line(&machines, 1, "the caller asks for `S1 of");
+    wait_for_line(&machines, 1, "the caller asked for `S1 of");
     wait_for_line(&machines, 3, "S0 and S1 are of different clusters: they began with other lists");
     let output = eventually("both refusals", || {
         let output = run(&["status", "--cluster", &machines.address(3)], "").unwrap_err();

@@ -107,7 +107,7 @@ mod built {
             fs::write(path(name) + ".pem", made.certificate).and(fs::write(path(name) + ".key", made.key)).unwrap();
         }
         for (flags, why) in [
-            (&[][..], "the server uses TLS, and the caller does not"),
+            (&[][..], "the server uses TLS, but the caller does not"),
             (&["--tls", &path("theirs")], "the server's certificate is signed by another authority"),
             (&["--tls", &path("forged")], "the caller's certificate is signed by another authority"),
             (&["--tls", &path("expired")], "the caller's certificate has expired"),
@@ -121,8 +121,8 @@ mod built {
 
         drop(server);
         let plain = SingleServer::start(Path::new(&path("data")), &[]);
-        has(&ask(&["--tls", &path("user")]).unwrap_err(), "the caller uses TLS, and the server does not");
-        plain.wait_for("the caller uses TLS, and the server does not");
+        has(&ask(&["--tls", &path("user")]).unwrap_err(), "the caller uses TLS, but the server does not");
+        plain.wait_for("the caller uses TLS, but the server does not");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The calls that a client can make, and their results. This file is given; the tests rely on it.
+//! The calls that a client can make, and their results. This file is provided; the tests rely on it.
 
 use std::fmt;
 
@@ -10,9 +10,9 @@ pub type Version = u64;
 /// The value of a key, with the key's version.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Versioned {
-    /// The text that the last successful put has stored.
+    /// The value stored by the last successful put.
     pub value: String,
-    /// The version, which is 1 after the put that has created the key.
+    /// The version, which is 1 after the put that creates the key.
     pub version: Version,
 }
 
@@ -21,9 +21,9 @@ pub struct Versioned {
 pub enum PutError {
     /// The key does not exist, and the put's version is not 0. The put had no effect.
     NoKey,
-    /// The key has another version than the put. The put had no effect.
+    /// The put's version does not match the key's. The put had no effect.
     WrongVersion,
-    /// The put has taken effect once or not at all, and the clerk cannot know which.
+    /// The put took effect either once or not at all; the clerk cannot tell which.
     Maybe,
 }
 
@@ -39,15 +39,15 @@ impl fmt::Display for PutError {
 
 impl std::error::Error for PutError {}
 
-/// The calls of a client. The clerk implements them, and the lock uses them.
+/// The client operations. The clerk implements them, and the lock uses them.
 pub trait KeyValue: Send {
     /// Returns the value and the version of a key, or `None` if the key does not exist.
     fn get(&mut self, key: &str) -> Option<Versioned>;
 
-    /// Stores `value` if the key has `version`, and raises the key's version by one. Version 0 creates a key.
+    /// Stores `value` and increments the key's version, provided that it equals `version`. Version 0 creates a key.
     ///
     /// # Errors
     ///
-    /// Each [`PutError`] says whether the put can have taken effect.
+    /// Each [`PutError`] says whether the put may have taken effect.
     fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), PutError>;
 }

@@ -86,7 +86,7 @@ impl Finished {
     pub fn new(arguments: &str, output: Output) -> Self {
         let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         // A sweep shows its progress every few seconds of wall time, on which no test may depend.
-        let stderr = stderr.split_inclusive('\n').filter(|line| !line.contains(" runs are made, ")).collect();
+        let stderr = stderr.split_inclusive('\n').filter(|line| !line.contains(" runs finished, ")).collect();
         Self { arguments: arguments.to_owned(), code: output.status.code(), stdout, stderr }
     }
 

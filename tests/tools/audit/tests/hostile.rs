@@ -48,7 +48,10 @@ impl WallLimit {
         let limit_ms = SHORTEST_MS.max(5 * begun.elapsed().as_millis() as u64);
         Self {
             option: format!("--limit-wall-ms {limit_ms}"),
-            message: format!("no end after {} s of wall time", Duration::from_millis(limit_ms).as_secs_f64()),
+            message: format!(
+                "the run did not finish within {} s of wall time",
+                Duration::from_millis(limit_ms).as_secs_f64()
+            ),
         }
     }
 }
@@ -214,7 +217,7 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
 
     // If no step differs, the report says how the runs end.
     let [panicking, ending] = ["panicking_dice", "ending_dice"].map(|test| report_of(&output.stdout, test));
-    assert!(panicking.contains("this is how they end: it passed; "), "{panicking:?}");
+    assert!(panicking.contains("the two outcomes: it passed; "), "{panicking:?}");
     assert!(ending.contains("in the other: it passed"), "{ending:?}");
 
     run(&cli(), "dice --seeds 3 --jobs 1").exits(0);
@@ -234,7 +237,7 @@ fn two_processes_differ_at_once_and_at_a_place() {
             let output = run(&cli, &format!("{test} --seed 7 --jobs {jobs} --check-determinism")).exits(18);
             assert_eq!(output.stderr, format!("run {test} --seed 7\n"), "it is announced once");
             let report = report_of(&output.stdout, test);
-            for part in ["they part at switch ", "`decides` at ", "/dice.rs:", "had run until then", &again] {
+            for part in ["diverge at context switch ", "`decides` at ", "/dice.rs:", "ran just before", &again] {
                 assert!(report.contains(part), "{part}: {output}");
             }
         }
@@ -248,13 +251,13 @@ fn two_processes_differ_at_once_and_at_a_place() {
 #[test]
 fn without_room_for_traces_a_difference_is_still_found() {
     let output = run(&cli().with("TMPDIR", "no/such/folder"), "process_dice --seed 7 --check-determinism");
-    output.prints(&["two runs of one seed differ", "no trace of both: "]);
+    output.prints(&["two runs with the same seed differ", "a trace is missing: "]);
 }
 
 #[test]
 fn one_process_finds_only_what_changes_from_run_to_run() {
     let output = run(&cli(), "static_dice process_dice --seed 0 --check-determinism --debug");
-    assert_passed(&output.prints(&["= run: static_dice, seed 0", "they part at switch "]), "process_dice", 1);
+    assert_passed(&output.prints(&["= run: static_dice, seed 0", "diverge at context switch "]), "process_dice", 1);
 }
 
 /// Asserts that the JSON in `output` has the right verdict for each of `seeds` seeds, in order. The tested program
@@ -304,9 +307,9 @@ fn a_timeout_is_no_difference_between_two_runs() {
 fn a_report_says_if_its_seed_fails_only_after_other_runs() {
     let output = run(&cli(), "panicking_dice thread_panics --seeds 8 --jobs 1");
     let [leftover, alone] = ["panicking_dice", "thread_panics"].map(|test| report_of(&output.stdout, test));
-    let caveat = "it does not fail so by its seed alone: in a process that made no other run, it passed";
+    let caveat = "the seed alone does not reproduce this failure: in a fresh process, it passed";
     assert!(leftover.contains("panicking_dice, seed 3") && leftover.contains(caveat), "{output}");
-    assert!(!alone.is_empty() && !alone.contains("by its seed alone"), "{output}");
+    assert!(!alone.is_empty() && !alone.contains("the seed alone"), "{output}");
 }
 
 /// The runner kills a hung program's worker process at the wall-time limit, even if labsim's watchdog in that process
@@ -331,7 +334,7 @@ fn a_test_that_only_costs_time_is_given_up() {
     for test in ["bare_loops", "mutex_outside"] {
         assert!(has_row(&output, [test, "0.0/1", "0/40"]), "{output}");
         let [report, note] =
-            [format!("= run: {test}, seed "), format!("note: {test} seed 3: not tried: 3 seeds in a row ")];
+            [format!("= run: {test}, seed "), format!("note: {test} seed 3: not tried: the previous 3 seeds ")];
         assert!(output.stdout.find(&report).unwrap() < output.stdout.find(&note).unwrap(), "{output}");
     }
     assert_eq!(output.stdout.matches("= run: ").count(), 2, "{output}");
@@ -357,7 +360,7 @@ fn a_mistake_that_many_tests_find_is_reported_once() {
     let output = run(&cli(), &format!("{} --seeds 1 --jobs 1", tests.join(" ")));
     let reports = tests.map(|test| report_of(&output.stdout, test));
     assert_eq!(
-        reports.each_ref().map(|report| report.contains("the same mistake")),
+        reports.each_ref().map(|report| report.contains("the same bug")),
         [false, true, false, false],
         "{output}"
     );
@@ -383,7 +386,7 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     let cli = cli();
     for flags in ["", "--log short", "--ndjson lost.ndjson"] {
         let output = cli.run(&format!("replay exit_endings --seed 3 --verbose {flags}"));
-        hostile::find("exit_endings").assert_reported(&output.exits(13).warns(&["there is no record"]).stdout);
+        hostile::find("exit_endings").assert_reported(&output.exits(13).warns(&["no events were recorded"]).stdout);
     }
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
@@ -420,7 +423,7 @@ fn a_debugger_gets_the_code_in_this_very_process() {
     let output = run(&cli(), "innocent_first exit_endings innocent_last --seeds 1 --jobs 1 --debug");
     assert_reported(["innocent_first", "exit_endings"].map(hostile::find), &output, 1);
     assert!(!output.stderr.contains("innocent_last"), "{output}");
-    output.exits(13).prints(&["so long\n"]).warns(&["has ended the process; 1 were not made"]);
+    output.exits(13).prints(&["so long\n"]).warns(&["terminated the process; 1 runs were skipped"]);
 }
 
 #[test]
@@ -428,12 +431,12 @@ fn workers_that_cannot_start_are_the_machines_fault() {
     // The first worker to create this file lives, and all other workers die.
     let (cli, file) = (cli().with("HOSTILE_WORKERS_DIE", "started"), "started");
     assert_passed(&run(&cli, "innocent_last --seeds 9 --jobs 3").exits(0), "innocent_last", 9);
-    let parts = ["died before they began a run", "code 9", "does not even start", "200 runs were not made"];
+    let parts = ["died before starting a run", "code 9", "does not even start", "200 runs were skipped"];
     run(&cli, "innocent --seeds 100 --jobs 2").exits(70).warns(&parts);
 
     // The first of two runs is made, and no worker is found for the second.
     fs::remove_file(cli.folder.join(file)).unwrap();
-    run(&cli, "innocent_last --seeds 2 --jobs 1 --check-determinism").exits(70).warns(&["2 runs were not made"]);
+    run(&cli, "innocent_last --seeds 2 --jobs 1 --check-determinism").exits(70).warns(&["2 runs were skipped"]);
 }
 
 #[test]
@@ -466,7 +469,8 @@ fn a_run_without_a_processor_is_unknown() {
         spinner.kill().and_then(|()| spinner.wait()).unwrap();
     }
 
-    let parts = ["starved_harmless seed 0: unknown after 3 tries", "starved_harmless: 1 of 1 runs are unknown"];
+    let parts =
+        ["starved_harmless seed 0: inconclusive after 3 attempts", "starved_harmless: 1 of 1 runs were inconclusive"];
     assert_passed(&output.exits(70).prints(&parts), "innocent_last", 1);
     let line: serde_json::Value =
         serde_json::from_str(cli.read("target/lab/1.ndjson").lines().nth(1).unwrap()).unwrap();

@@ -217,7 +217,7 @@ fn assert_reports_and_ends(cli: &Cli, program: &Program) {
         Some(_) => program.assert_reported(&output.stderr),
         None if program.kind.is_none() => _ = output.warns(&["keeps the lock on what tests print to"]),
         // The test runner keeps the output, so a flood of output is a flood of memory.
-        None => _ = output.warns(&["without a call into labsim"]),
+        None => _ = output.warns(&["without calling into labsim"]),
     }
 }
 

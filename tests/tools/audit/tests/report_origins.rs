@@ -65,7 +65,7 @@ fn a_vote_that_is_never_cleared_fails_the_task_about_votes() {
 fn a_mixed_snapshot_is_traced_to_its_sender() {
     Report::of("snapshot-read-late", "run snapshot_install_unreliable_2d --seeds 5")
         .marks("\"InstallSnapshot\"")
-        .says("sends the data of its snapshot up to entry")
+        .says("sends snapshot data up to entry")
         .says("= noticed at: ");
 }
 
@@ -74,14 +74,14 @@ fn a_mixed_snapshot_is_traced_to_its_sender() {
 fn a_state_that_is_overwritten_at_a_restart_is_traced_to_the_constructor() {
     Report::of("saved-before-loaded", "run persist1_2c --seed 0")
         .marks("save_blank(&disk)")
-        .says("saved, but not restored");
+        .says("saved but not restored");
 }
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn the_story_follows_the_file_that_was_not_read() {
     let report =
-        Report::of("input-skipped", "run word_count_mr --seed 0").says("to map-1-").says("has not read the file");
+        Report::of("input-skipped", "run word_count_mr --seed 0").says("to map-1-").says("did not read the file");
     assert!(!report.text.contains("reads map-"));
 }
 

@@ -123,11 +123,11 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
         10,
         &[&format!("again: cargo lab run {FAILING}\n")],
     );
-    assert!(!whole.contains(failure) && !whole.contains("smaller"), "{whole}");
+    assert!(!whole.contains(failure) && !whole.contains("smaller") && !whole.contains("shrunk"), "{whole}");
 
-    student.lab(&format!("diff {file} a.ndjson"), 0, &["they have the same events"]);
+    student.lab(&format!("diff {file} a.ndjson"), 0, &["the runs have identical events"]);
     student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {FAILING} fails with StaleReply")]);
-    student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "does next:\n  A: "]);
+    student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "behavior:\n  A: "]);
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
 fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
     let student = Student::with_bug();
     let parts = [
-        "a safety violation, which limits a part to 50 %",
+        "a safety violation, which caps a part at 50%",
         "error[stale-match-index]",
         "--> raft/src/replication.rs:",
         "^^^",
@@ -155,8 +155,8 @@ fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
 fn two_seeds_are_compared_in_words() {
     let student = Student::new();
     student.lab("diff reelection 3 4", 1, &["S1 votes for S2 in term 1", "S1 becomes a candidate in term 1"]);
-    student.lab("diff reelection 3 3", 0, &["the same events"]);
-    student.lab("diff 3 4", 2, &["of which test"]);
+    student.lab("diff reelection 3 3", 0, &["identical events"]);
+    student.lab("diff 3 4", 2, &["need a test name"]);
 }
 
 #[test]
@@ -166,22 +166,22 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.lab(
         &format!("shrink {FAILING} -o 1.run --jobs 1"),
         10,
-        &["each line is needed", "is released", "links are repaired", "has counted it in term"],
+        &["every remaining line is needed", "are released", "links are repaired", "has counted it in term"],
     );
     student.lab(&format!("shrink {FAILING} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));
-    student.lab(&format!("shrink {FAILING} -o 0.run --steps 0"), 10, &["the budget is spent"]);
-    student.lab("shrink 0.run -o 0.run", 10, &["each line is needed", "is now in 0.old1"]);
+    student.lab(&format!("shrink {FAILING} -o 0.run --steps 0"), 10, &["the budget ran out"]);
+    student.lab("shrink 0.run -o 0.run", 10, &["every remaining line is needed", "was moved to 0.old1"]);
     student.lab("run 0.old1 --verbose", 10, &["243 faults"]);
     student.lab(&format!("shrink {FAILING} -o raft/runs/mine"), 2, &["ends in .run"]);
     let story = student.read("1.run");
     let needed = format!("[{}]", story.lines().find_map(|line| line.strip_prefix("passes without: ")).unwrap());
     student.write("less.run", &Vec::from_iter(story.lines().filter(|line| !line.ends_with(&needed))).join("\n"));
-    student.lab("run less.run", 0, &["passed less.run, without 1 of the decisions"]);
-    student.lab(&format!("shrink {FAILING} -o raft/src/lib.rs"), 2, &["is no run"]);
-    student.lab("replay 1.run --ndjson 1.run", 2, &["would replace"]);
+    student.lab("run less.run", 0, &["passed less.run, with 1 of its original decisions removed"]);
+    student.lab(&format!("shrink {FAILING} -o raft/src/lib.rs"), 2, &["is not a saved run"]);
+    student.lab("replay 1.run --ndjson 1.run", 2, &["would overwrite"]);
     student.lab("shrink reelection --seed 1", 2, &["this run does not fail"]);
-    student.lab("run 1.run --seed 1", 2, &["name files alone"]);
+    student.lab("run 1.run --seed 1", 2, &["cannot be combined with tests"]);
 }
 
 #[cfg(unix)]
@@ -193,7 +193,7 @@ fn ctrl_c_keeps_the_best_run_so_far() {
     let student = Student::with_bug();
     let mut command = student.command(&format!("shrink {FAILING} -o best.run --jobs 1"));
     command.process_group(0).env("LAB_EMULATOR", root().join("tests/tools/audit/tests/interrupt-search"));
-    expect(&mut command, 130, &["the best so far"]);
+    expect(&mut command, 130, &["the best result so far"]);
     student.lab("run best.run", 10, &["StaleReply"]);
 }
 
@@ -203,19 +203,19 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     let (student, file, sweep) = (Student::with_bug(), "raft/runs/stale.run", "run adversary_2b --seeds 1..2");
     let points = student.lab(&format!("{sweep} --json"), 0, &["\"failed\":0"]).lines().count();
     student.lab(&format!("shrink {FAILING} -o {file}"), 10, &[]);
-    let parts = ["a saved run fails: cargo lab run raft/runs/stale.run", "again: cargo lab run raft/runs/stale.run"];
+    let parts = ["a saved run failed: cargo lab run raft/runs/stale.run", "again: cargo lab run raft/runs/stale.run"];
     student.lab(sweep, 10, &parts);
     let json = student.lab(&format!("{sweep} --json"), 10, &["\"failed\":0"]);
     assert_eq!(json.lines().filter(|line| line.starts_with('{')).count() + 1, points, "it is in no grade");
-    student.lab("run --failed", 10, &["a saved run fails"]);
+    student.lab("run --failed", 10, &["a saved run failed"]);
     student.lab("run reelection --seeds 2", 0, &[]);
 
     let student = student.fixed();
     student.lab(sweep, 0, &["passed raft/runs/stale.run\n"]);
     student.write(file, &(student.read(file) + "1.0 `gone` is preempted [preemption 1 1]"));
-    student.lab(sweep, 0, &["no longer fits the program: \"`gone` is preempted\" does not happen any more"]);
+    student.lab(sweep, 0, &["no longer matches the program: \"`gone` is preempted\" no longer happens"]);
     student.write(file, &student.read(file).replace("adversary_2b", "mine_2b"));
-    student.lab(sweep, 0, &["there is no such test"]);
+    student.lab(sweep, 0, &["does not exist in this workspace"]);
     student.write(file, "nonsense");
     student.lab(sweep, 2, &["stale.run, line 1", "1/1"]);
 }
@@ -250,11 +250,11 @@ fn cargo_test_shrinks_and_tries_saved_runs_2a() {
             parts,
         )
     };
-    let report = test(&[("LAB_SEED", "9")], 101, &["made smaller, to 1 fault and no preemption", "S1 crashes", file]);
+    let report = test(&[("LAB_SEED", "9")], 101, &["shrunk to 1 fault and no preemption", "S1 crashes", file]);
     assert!(report.lines().filter(|line| line.ends_with("one run")).count() <= 2, "what trials print is not shown");
     test(&[("LAB_SEED", "9"), ("LAB_SHRINK", "0")], 101, &["again: cargo lab run runs_2a --seed 9"]);
     test(&[("LAB_RUN", file)], 101, &["S1 crashes"]);
     test(&[], 0, &[]);
     student.write("raft/runs/nine.run", &student.read(file));
-    test(&[], 101, &["this is the run of raft/runs/nine.run"]);
+    test(&[], 101, &["replayed from raft/runs/nine.run"]);
 }

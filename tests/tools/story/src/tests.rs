@@ -184,7 +184,7 @@ fn a_wrong_snapshot_has_what_its_server_did_2d() {
             "S2's snapshot covers its log up to entry 9",
             "S2 crashes",
             "S2 restarts",
-            "The snapshot up to index 9 on S2 is none",
+            "S2's snapshot up to index 9 is none",
         ]
     );
 }

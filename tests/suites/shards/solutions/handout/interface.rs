@@ -1,4 +1,4 @@
-//! The settings of a server, its refusals, and the three phases of a move. This file is given; the tests rely on it.
+//! Server settings, errors, and the requests that move a shard. This file is provided; the tests rely on it.
 
 use std::fmt;
 
@@ -18,41 +18,41 @@ pub struct Settings {
 /// A change to the value of a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Write {
-    /// Replaces the key's value by this text.
+    /// Replaces the key's value with this string.
     Put(String),
-    /// Adds this text to the end of the key's value.
+    /// Appends this string to the key's value.
     Append(String),
 }
 
-/// The first phase of a move: the group stops serving the shard, and hands its data out. The reply is a [`FreezeReply`].
+/// The first phase of a move: the group stops serving the shard and returns its data. The reply is a [`FreezeReply`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FreezeArgs {
     /// The shard that moves.
     pub shard: ShardId,
-    /// The number of the configuration that gives the shard to another group.
+    /// The number of the configuration that assigns the shard to another group.
     pub number: ConfigNumber,
 }
 
 /// The data of a frozen shard, in an encoding that only the groups have to know.
 pub type FreezeReply = Result<Vec<u8>, Refusal>;
 
-/// The second phase of a move: the group takes the shard, and serves it from then on. The reply is a [`StepReply`].
+/// The second phase of a move: the group stores the shard and starts serving it. The reply is a [`StepReply`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallArgs {
     /// The shard that moves.
     pub shard: ShardId,
-    /// The number of the configuration that gives the shard to this group.
+    /// The number of the configuration that assigns the shard to this group.
     pub number: ConfigNumber,
     /// The bytes of the [`FreezeReply`], unchanged.
     pub data: Vec<u8>,
 }
 
-/// The third phase of a move: the group forgets the data of the shard that it has frozen. The reply is a [`StepReply`].
+/// The third phase of a move: the group discards its frozen copy of the shard. The reply is a [`StepReply`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DeleteArgs {
     /// The shard that has moved.
     pub shard: ShardId,
-    /// The number of the configuration that gives the shard to another group.
+    /// The number of the configuration that assigns the shard to another group.
     pub number: ConfigNumber,
 }
 
@@ -63,19 +63,19 @@ pub type StepReply = Result<(), Refusal>;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// The server does not lead, or has not learned the result in time. The request may still take effect. Send it to
+    /// The server is not the leader, or timed out waiting for a result. The request may still take effect. Send it to
     /// another server of the group.
     NotLeader,
-    /// The group does not serve the shard now. The shard is frozen, or is at another group.
+    /// The group does not serve the shard because the shard is frozen or belongs to another group.
     WrongGroup,
     /// The group has executed a later phase for this shard: a phase with a higher number, or the Delete that follows this
     /// Freeze. The refused phase had no effect.
     Outdated,
-    /// The shard has evicted the clerk's session. A store that remembers all clerks never says this.
+    /// The shard has evicted the clerk's session. A store that remembers all clerks never returns this.
     SessionExpired,
 }
 
-/// The error of a write whose shard has evicted the clerk's session. The write has taken effect once or not at all.
+/// Returned by a write if the shard has evicted the clerk's session. The write took effect either once or not at all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SessionExpired;
 

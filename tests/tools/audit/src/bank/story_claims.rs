@@ -9,7 +9,7 @@ use story::Step;
 use story::events::node_of;
 
 /// The words between a server's name and a term, and the role that they claim.
-const ROLE_CLAIMS: [(&str, &str); 10] = [
+const ROLE_CLAIMS: [(&str, &str); 12] = [
     (" becomes a candidate in term ", "candidate"),
     (" become candidates in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
@@ -20,6 +20,8 @@ const ROLE_CLAIMS: [(&str, &str); 10] = [
     (" is a follower in term ", "follower"),
     (" is in term ", ""),
     (" starts in term ", ""),
+    (" enters term ", ""),
+    (" remains leader in term ", "leader"),
 ];
 
 /// Returns true unless the record contradicts `step`. Only a server that publishes views has recorded roles.

@@ -41,7 +41,7 @@ pub(super) const PROGRAMS: &[Program] = &[
 ];
 
 /// The text with which the failure message for a nondeterministic program must begin.
-const DIFFER: &str = "two runs of one seed differ";
+const DIFFER: &str = "two runs with the same seed differ";
 
 /// The expected verdict for the test programs that use std's clocks or random numbers. On GNU/Linux labsim simulates
 /// those, so the programs pass (`None`). Elsewhere they fail as nondeterministic.

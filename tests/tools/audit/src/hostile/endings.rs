@@ -12,20 +12,19 @@ use super::{Program, bad, lost, run};
 pub(super) const PART: Part = Part { name: "endings", title: "programs that end" };
 
 pub(super) const PROGRAMS: &[Program] = &[
-    bad(PART, "exit_endings", exit, Panic, "exits", "`exits` ended the program by process::exit(3)").under_cargo(Ends),
-    bad(PART, "exit_0_endings", exit_0, Panic, "main", "`main` ended the program by process::exit(0)")
-        .under_cargo(Ends),
-    bad(PART, "now_and_then_endings", now_and_then, Panic, "main", "by process::exit(4)").under_cargo(Ends),
+    bad(PART, "exit_endings", exit, Panic, "exits", "`exits` called process::exit(3)").under_cargo(Ends),
+    bad(PART, "exit_0_endings", exit_0, Panic, "main", "`main` called process::exit(0)").under_cargo(Ends),
+    bad(PART, "now_and_then_endings", now_and_then, Panic, "main", "called process::exit(4)").under_cargo(Ends),
     bad(PART, "abort_endings", abort, Panic, "aborts", "`aborts` aborted the program"),
     bad(PART, "midway_endings", midway, Panic, "prints", "`prints` aborted the program").under_cargo(Ends),
     bad(PART, "allocating_endings", allocating, Limit, "allocates", "`allocates` overflowed its stack")
         .under_cargo(Ends),
     bad(PART, "fault_endings", fault, Panic, "writes", "`writes` was killed by SIGSEGV: unsafe code").under_cargo(Ends),
-    lost(PART, "another_endings", |_| become_another("exit 5"), Panic, "the program ended itself with code 5")
+    lost(PART, "another_endings", |_| become_another("exit 5"), Panic, "the program exited with code 5")
         .under_cargo(Dies),
-    lost(PART, "another_0_endings", |_| become_another("exit 0"), Panic, "the program ended itself with code 0")
+    lost(PART, "another_0_endings", |_| become_another("exit 0"), Panic, "the program exited with code 0")
         .under_cargo(Spoils),
-    lost(PART, "killed_endings", |_| signal_myself("-KILL"), Limit, "the program was killed by SIGKILL, and not by us")
+    lost(PART, "killed_endings", |_| signal_myself("-KILL"), Limit, "the program was killed by an external SIGKILL")
         .under_cargo(Dies),
     // No code is to blame: the signal is sent to the whole process.
     lost(PART, "sent_fault_endings", |_| signal_myself("-SEGV"), Panic, "the program was killed by SIGSEGV")

@@ -19,8 +19,8 @@ pub(super) const PART: Part = Part { name: "floods", title: "programs that want 
 pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "recursion_floods", recursion, Limit, "recurses", "`recurses` overflowed its stack"),
     bad(PART, "threads_floods", threads, Limit, "spawns", "more than 10000 threads at once"),
-    bad(PART, "channel_floods", channel, Limit, "sends", "more than 1000000 messages wait in the"),
-    bad(PART, "memory_floods", memory, Limit, "hoards", "in a loop without a call into labsim").under_cargo(Ends),
+    bad(PART, "channel_floods", channel, Limit, "sends", "which holds more than 1000000 messages"),
+    bad(PART, "memory_floods", memory, Limit, "hoards", "in a loop without calling into labsim").under_cargo(Ends),
     bad(PART, "memory_calls_floods", memory_calls, Limit, "hoards", "MiB of memory"),
     lost(PART, "memory_killed_floods", memory, Limit, "used more than 64 MiB of memory")
         .needs(LittleMemory)

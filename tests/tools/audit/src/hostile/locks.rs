@@ -18,14 +18,14 @@ use super::{Program, bad, run};
 pub(super) const PART: Part = Part { name: "locks", title: "programs that lock" };
 
 pub(super) const PROGRAMS: &[Program] = &[
-    bad(PART, "opposite_order_locks", opposite_order, Deadlock, "main", "deadlock: every thread waits"),
+    bad(PART, "opposite_order_locks", opposite_order, Deadlock, "main", "deadlock: every thread is blocked"),
     bad(PART, "opposite_order_timer_locks", opposite_order_timer, Deadlock, "main", "two locks in opposite orders"),
-    bad(PART, "twice_locks", twice, Deadlock, "main", "deadlock: thread `main` locks again"),
+    bad(PART, "twice_locks", twice, Deadlock, "main", "deadlock: thread `main` tried to relock"),
     bad(PART, "leaked_locks", leaked, Stuck, "wants", "stuck: `wants` has waited for 5."),
-    bad(PART, "lost_wake_up_locks", lost_wake_up, Stuck, "waits", "its condition has come true"),
-    bad(PART, "across_call_locks", across_call, Panic, "asks", "`asks` makes a call while it holds a lock"),
-    bad(PART, "across_sleep_locks", across_sleep, Panic, "naps", "`naps` sleeps while it holds a lock"),
-    bad(PART, "across_receive_locks", across_receive, Panic, "hears", "`hears` receives while it holds a lock"),
+    bad(PART, "lost_wake_up_locks", lost_wake_up, Stuck, "waits", "its condition became true"),
+    bad(PART, "across_call_locks", across_call, Panic, "asks", "`asks` makes a call while holding the lock"),
+    bad(PART, "across_sleep_locks", across_sleep, Panic, "naps", "`naps` sleeps while holding the lock"),
+    bad(PART, "across_receive_locks", across_receive, Panic, "hears", "`hears` receives while holding the lock"),
 ];
 
 /// Spawns a thread that wakes every 100 ms, so that the simulation always has a pending timer.

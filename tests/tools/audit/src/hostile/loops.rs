@@ -20,15 +20,15 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "yield_loops", yields, Stuck, "spins", "busy loop: "),
     bad(PART, "lock_loops", locks, Stuck, "spins", "busy loop: "),
     bad(PART, "atomic_loops", reads_an_atomic, Stuck, "spins", "busy loop: "),
-    bad(PART, "bare_loops", bare, Stuck, "spins", "`spins` runs without a call into labsim"),
-    bad(PART, "holding_loops", holding, Stuck, "spins", "`spins` runs without a call into labsim").under_cargo(Ends),
-    bad(PART, "hook_loops", hook, Stuck, "panics", "`panics` runs without a call into labsim").under_cargo(Ends),
+    bad(PART, "bare_loops", bare, Stuck, "spins", "`spins` ran without calling into labsim"),
+    bad(PART, "holding_loops", holding, Stuck, "spins", "`spins` ran without calling into labsim").under_cargo(Ends),
+    bad(PART, "hook_loops", hook, Stuck, "panics", "`panics` ran without calling into labsim").under_cargo(Ends),
     bad(PART, "everywhere_loops", everywhere, Limit, "main", SLOW).needs(CpuLimit),
     bad(PART, "slow_loops", slow, Limit, "plods", SLOW).needs(CpuLimit),
 ];
 
 /// The text with which the failure message must begin when a run exceeds its CPU limit of one second.
-const SLOW: &str = "the run has used 1.";
+const SLOW: &str = "the run used 1.";
 
 fn yields(_: &Lab) {
     run("spins", || {

@@ -14,12 +14,12 @@ use super::{Program, bad, run};
 pub(super) const PART: Part = Part { name: "outside", title: "programs that leave the simulation" };
 
 pub(super) const PROGRAMS: &[Program] = &[
-    bad(PART, "sleep_outside", sleep, Panic, "naps", "`naps` sleeps by std::thread::sleep; use labsim"),
-    bad(PART, "spawn_outside", spawn, Panic, "starts", "`starts` starts an OS thread; use labsim"),
-    bad(PART, "mutex_outside", mutex, Panic, "wants", "`wants` waits for a std::sync::Mutex; use labsim"),
-    bad(PART, "stdin_outside", stdin, Panic, "reads", "`reads` waits for standard input"),
-    bad(PART, "pipe_outside", pipe, Panic, "reads", "`reads` waits for the machine, in "),
-    bad(PART, "accept_outside", accept, Panic, "listens", "`listens` waits for the machine, in "),
+    bad(PART, "sleep_outside", sleep, Panic, "naps", "`naps` called std::thread::sleep; use labsim"),
+    bad(PART, "spawn_outside", spawn, Panic, "starts", "`starts` started an OS thread; use labsim"),
+    bad(PART, "mutex_outside", mutex, Panic, "wants", "`wants` is blocked on a std::sync::Mutex; use labsim"),
+    bad(PART, "stdin_outside", stdin, Panic, "reads", "`reads` is blocked on standard input"),
+    bad(PART, "pipe_outside", pipe, Panic, "reads", "`reads` is blocked on a system call in "),
+    bad(PART, "accept_outside", accept, Panic, "listens", "`listens` is blocked on a system call in "),
 ];
 
 fn sleep(_: &Lab) {

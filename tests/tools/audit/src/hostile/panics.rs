@@ -21,8 +21,8 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "drop_panics", |_| run("drops", || drop(Bomb)), Panic, "drops", "in a destructor"),
     bad(PART, "crash_panics", while_crashing, Panic, "bomber", "in a destructor"),
     bad(PART, "twice_panics", twice, Panic, "panics", "the first"),
-    bad(PART, "catches_panics", catches, Panic, "undead", "keeps catching the unwinding that ends it"),
-    bad(PART, "knot_panics", knot, Panic, "parent", "while its scoped thread `child` still runs"),
+    bad(PART, "catches_panics", catches, Panic, "undead", "keeps catching the panic that should terminate it"),
+    bad(PART, "knot_panics", knot, Panic, "parent", "while its scoped thread `child` was still running"),
 ];
 
 fn in_handler(_: &Lab) {

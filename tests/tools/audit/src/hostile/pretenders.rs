@@ -17,7 +17,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     good(PART, "half_lines_pretenders", half_lines),
     good(PART, "no_stdout_pretenders", no_stdout).under_cargo(Spoils),
     good(PART, "locked_stdout_pretenders", locked_stdout).under_cargo(Ends),
-    lost(PART, "forger_pretenders", forger, Panic, "the program ended itself with code 0").under_cargo(Spoils),
+    lost(PART, "forger_pretenders", forger, Panic, "the program exited with code 0").under_cargo(Spoils),
 ];
 
 const FORGED: &str = "0123456789abcdef0123456789abcdef.{\"Done\":{\"job\":1,\"next\":null,\"result\":{}}}";

@@ -33,7 +33,7 @@ fn a_blocked_thread_is_named_with_its_line_and_since_when() {
     let (finding, story) = waited(Setup::reliable(3).key_value(None), true);
     let line = &finding.notes[0];
     assert!(line.starts_with("`worker` of S") && line.contains(file!()) && line.contains("since"), "{line}");
-    let wait = story.steps.iter().find(|step| step.text.contains("begins to wait in a send")).expect("it is a step");
+    let wait = story.steps.iter().find(|step| step.text.contains("starts waiting to send")).expect("it is a step");
     assert!(wait.place.as_ref().is_some_and(|place| place.starts_with(file!())), "{wait:?}");
     assert_eq!((Some(wait.at), finding.thread.as_deref()), (finding.since, Some("worker")));
 }

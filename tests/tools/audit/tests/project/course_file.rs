@@ -81,14 +81,14 @@ fn an_optional_part_stands_apart_from_the_total_and_runs_once_it_is_written() {
     assert_eq!(summary("adversary"), (Some(1), Some(2)));
     let (_, card) = lab("run adversary");
     assert!(card.lines().any(|line| line.starts_with("part 1b") && line.ends_with("not in the total")), "{card}");
-    assert!(!lab("run one_lock").1.contains("shows its state"));
+    assert!(!lab("run one_lock").1.contains("publishes its state"));
 }
 
 #[test]
 fn a_mistake_in_the_file_stops_a_command() {
     let utf16: Vec<u8> = "\u{feff}version = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (text, advice) in [
-        (COURSE.replace("adversary_2a", "adversery_2a").into_bytes(), "correct the name to one of initial_election_2a"),
+        (COURSE.replace("adversary_2a", "adversery_2a").into_bytes(), "expected one of initial_election_2a"),
         (COURSE.replace("77", "\"77\"").into_bytes(), "line 9"),
         (utf16, "save it as UTF-8"),
     ] {

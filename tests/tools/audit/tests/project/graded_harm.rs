@@ -24,12 +24,12 @@ fn parts(finished: &Finished) -> Value {
 fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
     let cli = cli_of_handout(3);
     let graded =
-        cli.run("run 2a 2b --seeds 2 --no-shrink").exits(12).warns(&["2a: a safety rule is broken; searching"]);
+        cli.run("run 2a 2b --seeds 2 --no-shrink").exits(12).warns(&["2a: a safety rule was violated; searching"]);
     let text = words(&graded);
     let (report, card) = text.split_once("test points seeds").expect("there is a card");
     assert!(report.contains("error[term-forgotten]") && report.contains("= evidence: your `View`"), "{graded}");
     for line in
-        ["leader election 17.0/20 0/2", "log agreement 10.0/20 0/2", "2a: 3.0 points lost for broken safety rules"]
+        ["leader election 17.0/20 0/2", "log agreement 10.0/20 0/2", "2a: 3.0 points lost for safety violations"]
     {
         assert!(card.contains(line), "{line}: {graded}");
     }
@@ -63,7 +63,7 @@ fn a_search_that_is_cut_short_leaves_a_provisional_card_whose_command_settles_it
     let cli = cli_of_handout(3);
     for (sweep, steps) in [(1, 0), (2, 20_000)] {
         let short = cli.run(&format!("run 2a --seeds 2 --no-shrink --search-steps {steps}")).exits(12);
-        let command = format!("provisional until a search for harm: cargo lab run --resume={sweep}");
+        let command = format!("provisional score; to search for harm, run: cargo lab run --resume={sweep}");
         assert!(words(&short).contains(&command), "{short}");
         assert_eq!(cli.run(&format!("report {sweep} --json")).json()[0]["provisional"], true);
         cli.run(&format!("run --resume={sweep} --no-shrink")).exits(12).prints(&["17.0/20"]);
@@ -79,14 +79,14 @@ fn joined_shards_are_provisional_until_they_are_searched_and_then_agree_with_one
         cli.write(&format!("{shard}.json"), printed);
     }
     let joined = cli.run("report 1.json 2.json").exits(12);
-    let command = "2a, 2b: provisional until a search for harm: cargo lab report 1.json 2.json --search-harm";
+    let command = "2a, 2b: provisional score; to search for harm, run: cargo lab report 1.json 2.json --search-harm";
     assert!(words(&joined).contains(command) && words(&joined).contains("total 34.0/40"), "{joined}");
     let settled = cli.run("report 1.json 2.json --search-harm --json").exits(12);
     assert_eq!(parts(&settled), parts(&cli.run("run 2a 2b --seeds 2 --json")));
 
     let other = cli.read("1.json").lines().chain(cli.read("2.json").lines()).collect::<Vec<_>>().join("\n");
     cli.write("other.json", other.replace("\"sources\":\"", "\"sources\":\"0"));
-    cli.run("report other.json --search-harm").refuses("from other sources");
+    cli.run("report other.json --search-harm").refuses("from different source code");
 }
 
 #[test]

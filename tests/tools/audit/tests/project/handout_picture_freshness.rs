@@ -51,7 +51,7 @@ fn election(record: &Record, servers: usize) -> Option<u64> {
 
 /// Finds an event at which two candidates split the votes of a term, so that neither wins.
 fn split_vote(record: &Record, servers: usize) -> Option<u64> {
-    chapter(record, servers, "split the votes")
+    chapter(record, servers, "split the vote")
 }
 
 /// Finds an event at which a follower removes entries that its new leader does not have.

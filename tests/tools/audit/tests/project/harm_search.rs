@@ -16,10 +16,10 @@ fn says(finished: &Finished, parts: &[&str]) {
 #[test]
 fn the_report_has_the_broken_rule_and_its_harm_and_its_command_repeats_both() {
     let (cli, harm) = (cli(), "a committed command is replaced by another command");
-    let both = ["error[term-forgotten]", "error[commands-applied-differ]", "breaks PersistedBeforePromised at", harm];
+    let both = ["error[term-forgotten]", "error[commands-applied-differ]", "violates PersistedBeforePromised at", harm];
     let found = cli.run("run erased_disk_2c --seed 0 --harm --jobs 1").exits(12);
     says(&found, &both);
-    says(&found, &["made smaller", "-harm.html"]);
+    says(&found, &[", shrunk", "-harm.html"]);
     let again = found.stdout.lines().filter_map(|line| line.split_once("again: cargo lab ")).next_back().unwrap().1;
     let file = again.strip_prefix("run ").and_then(|rest| rest.strip_suffix(" --harm")).unwrap();
     says(&cli.run(again).exits(12), &both);
@@ -49,15 +49,15 @@ fn faults_are_aimed_at_the_violation_and_the_search_is_the_same_with_any_number_
 fn a_search_in_vain_says_what_it_has_tried_and_that_a_panic_is_no_harm() {
     let searched = cli().run("run erased_and_panics_2c --harm --steps 100000 --jobs 1").exits(12);
     says(&searched, &["error[term-forgotten]", "no harm was found in ", "tried: erased_and_panics_2c ("]);
-    says(&searched, &["unwritten_2d (1)", "not tried: the faults of 2D and later parts, since unwritten_2d fails"]);
-    says(&searched, &["A panic is no harm", "the log is too short"]);
-    says(&searched, &["a longer search: cargo lab run erased_and_panics_2c --seed 0 --harm --steps "]);
+    says(&searched, &["unwritten_2d (1)", "not tried: faults from 2D and later parts, because unwritten_2d fails"]);
+    says(&searched, &["A panic does not count as harm", "the log is too short"]);
+    says(&searched, &["to search longer: cargo lab run erased_and_panics_2c --seed 0 --harm --steps "]);
 }
 
 #[test]
 fn without_a_violation_there_is_no_search() {
     let cli = cli();
-    says(&cli.run("run two_groups_2c --seeds 2 --harm --jobs 1").exits(0), &["no safety rule is broken in 2 runs"]);
+    says(&cli.run("run two_groups_2c --seeds 2 --harm --jobs 1").exits(0), &["no safety rule was violated in 2 runs"]);
     for flag in ["--real", "--strict", "--failed", "--resume", "--check-determinism"] {
         cli.run(&format!("run --harm {flag}")).refuses("cannot be used with");
     }

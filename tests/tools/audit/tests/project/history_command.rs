@@ -111,18 +111,18 @@ fn the_verdict_names_its_assumptions() {
     let mutex = "0 :invoke :acquire nil\n0 :ok :acquire nil\n1 :invoke :acquire nil\n1 :fail :acquire nil\n";
     for (input, arguments, code, part) in [
         (nemesis, "register", 0, "0 operations in"),
-        (nemesis, "register", 0, "\n  there are no operations of clients in it\n"),
+        (nemesis, "register", 0, "\n  the history contains no client operations\n"),
         (starts_with_0, "register", 1, "returned 0, which nobody wrote. With --initial 0 it is linearizable\n"),
         (starts_with_0, "register --initial 0", 0, ": linearizable, 1 operations"),
         (starts_with_0, "register --initial -1", 1, "returned 0, which nobody wrote\n"),
-        (pairs, "register", 0, "\n  each value is a pair, and was read as [key value], with 2 keys; --no-keys turns"),
+        (pairs, "register", 0, "\n  all values are pairs, so they were read as [key value] (2 keys); use --no-keys"),
         (pairs, "register --no-keys", 1, "client 1's Read() at lines 5..6 returned [7 1], but client 0's Write([8 2])"),
         (mutex, "mutex", 0, ": linearizable, 2 operations"),
     ] {
         piped(input, &format!("--model {arguments}")).exits(code).prints(&[part]);
     }
     let line = &piped(nemesis, "--model register --json").json()[0];
-    let expected = json!(["-", "linearizable", 0, "there are no operations of clients in it"]);
+    let expected = json!(["-", "linearizable", 0, "the history contains no client operations"]);
     assert_eq!(json!(["file", "verdict", "operations", "message"].map(|key| &line[key])), expected);
 }
 
@@ -160,7 +160,7 @@ fn a_recorded_run_is_a_history() {
     ] {
         piped(&changed, "--model kv").exits(1).prints(&["s returned \"y\", which nobody wrote"]);
     }
-    piped(&text, "--model register").refuses(" is no operation of a register: say --model kv");
+    piped(&text, "--model register").refuses(" is not an operation on a register; use --model kv");
 }
 
 /// A run's event log keeps all client calls even when it overflows, since the linearizability check needs them.
@@ -198,9 +198,9 @@ fn an_error_names_its_file_and_line() {
         ("--model register txn", "txn, line 1: a :txn reads and writes several keys at once"),
         ("--model mutex --initial 1 wrong.log", "error: a mutex is free at first"),
         ("--model register bytes", "bytes, line 2: expected text in UTF-8"),
-        ("--model kv wrong.log", "wrong.log, line 1: Write(4) is no operation of keys: say --model register"),
+        ("--model kv wrong.log", "wrong.log, line 1: Write(4) is not an operation on keys; use --model register"),
         ("--model kvs wrong.log", "'kv'"),
-        ("--model kv --deadline 0 wrong.log", "write seconds, more than 0"),
+        ("--model kv --deadline 0 wrong.log", "seconds greater than 0"),
         ("--model kv", "error: standard input is empty"),
         ("wrong.log", "--model <MODEL>"),
     ] {

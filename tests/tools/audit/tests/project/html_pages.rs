@@ -89,7 +89,7 @@ fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
     let whole = fs::read_to_string(root().join("tests/tools/audit/tests/records/2.ndjson")).expect("it is there");
     let first_lines: String = whole.split_inclusive('\n').take(30).collect();
     let files = [
-        ("newer", whole.replacen("\"version\":2", "\"version\":9", 1), "version 9 of the format"),
+        ("newer", whole.replacen("\"version\":2", "\"version\":9", 1), "format version 9"),
         (
             "damaged",
             first_lines + r#"{"number":999,"at_us":0,"node":0,"kind":"crash"}"#,
@@ -103,7 +103,7 @@ fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
         let output = replay(&page);
         assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
         assert!(fs::read_to_string(&page).expect("it was written").contains(cause), "{name}");
-        assert!(String::from_utf8_lossy(&replay(&file).stderr).contains("would replace"), "{name}");
+        assert!(String::from_utf8_lossy(&replay(&file).stderr).contains("would overwrite"), "{name}");
         assert!(fs::read_to_string(&file).is_ok_and(|now| now == text), "{name}");
     }
 }
@@ -120,7 +120,7 @@ fn a_page_replaces_neither_a_history_nor_a_new_record() {
         [&["history", name, "--model", "register"][..], &["replay", "reelection_2a", "--seed", "0", "--ndjson", name]]
     {
         let output = lab(&[words, &["--html", name]].concat());
-        assert!(String::from_utf8_lossy(&output.stderr).contains("would replace"), "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("would overwrite"), "{output:?}");
         assert_eq!((output.status.code(), &*fs::read_to_string(&file).expect("it is there")), (Some(2), text));
     }
 }
@@ -223,7 +223,7 @@ fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
     assert!(lab(&["replay", "step_late_install_4a", "--seed", "0", "--ndjson", &record]).status.success());
     assert!(lab(&["replay", &record, "--html", &page]).status.success());
     let page = fs::read_to_string(page).expect("it was written");
-    assert!(page.contains("refuses the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
+    assert!(page.contains("rejects the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
     assert!(page.contains("title: \"shards\""), "a page that is made from a file has the lab's script too");
     assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
 }
@@ -277,9 +277,11 @@ fn a_file_is_shown_whichever_release_has_written_it() {
         let log = lab(&["replay", &file.to_string_lossy(), "--log", "short", "--html", &page.to_string_lossy()]);
         assert_eq!(log.status.code(), Some(10), "as the run itself: {log:?}");
         let log = String::from_utf8_lossy(&log.stdout);
-        assert!(log.contains("withdraws its vote of term 1"), "{log}");
+        assert!(log.contains("withdraws its vote in term 1"), "{log}");
         let page = fs::read_to_string(page).expect("it was written");
-        for part in ["S0 votes for S2 in term 1", "S0 withdraws its vote of term 1", "OneVotePerTerm"] {
+        // Version 2 stores its story, so the page shows the wording in the file.
+        let withdraws = format!("S0 withdraws its vote {} term 1", if version == 1 { "in" } else { "of" });
+        for part in ["S0 votes for S2 in term 1", withdraws.as_str(), "OneVotePerTerm"] {
             assert!(page.contains(part), "version {version}: {part}");
         }
     }

@@ -80,14 +80,14 @@ fn a_wrong_word_is_answered_with_the_nearest_right_word() {
         ("run --sed 1", "'--seed'"),
         ("run --seed x", "write a number such as 17"),
         ("run --seed -1", "write a number such as 17"),
-        ("run --seed 99999999999999999999", "too great"),
+        ("run --seed 99999999999999999999", "too large"),
         ("run --seeds 9..3", "write 3..9"),
         ("run --seeds 0", "write 0..1"),
-        ("run --seeds 1..=4", "`..=` is not read"),
+        ("run --seeds 1..=4", "`..=` is not supported"),
         ("run --seed 1 --seeds 2", "cannot be used with"),
         ("run --jobs 0", "0 is not in 1.."),
         ("run --real --check-determinism", "cannot be used with"),
-        ("run --strict=late", "nor the code of a warning"),
+        ("run --strict=late", "or a warning code"),
         ("run --resume --strict", "cannot be used with"),
         ("", "Usage"),
     ] {
@@ -147,7 +147,7 @@ fn a_single_scenario_has_a_row_of_its_own_and_earns_nothing() {
     let cli = solution();
     cli.run("run adversary_2b --only 3 --seeds 2").exits(0).prints(&["adversary_2b --only 3   0.0/0     2/2"]);
     assert_eq!(cli.run("report 1 --json").exits(0).json()[0]["of"], 0);
-    cli.run("run adversary_2b --only 99").refuses("has no scenario 99; it plays 0 figure 8, ");
+    cli.run("run adversary_2b --only 99").refuses("has no scenario 99; its scenarios are 0 figure 8, ");
 }
 
 #[test]
@@ -174,8 +174,8 @@ fn a_bug_that_is_not_in_the_bank_is_answered_with_the_list() {
 #[test]
 fn an_interrupted_sweep_goes_on_where_it_was() {
     let cli = solution();
-    cli.run("run --resume").refuses("no earlier run");
-    cli.run("run --failed").refuses("no earlier run");
+    cli.run("run --resume").refuses("no earlier sweep");
+    cli.run("run --failed").refuses("no earlier sweep");
     cli.run("run reelection --seeds 4").exits(0);
     cli.run("run --resume").exits(0).prints(&["the last run is complete"]);
     cli.run("run --failed").exits(0).prints(&["nothing failed"]);
@@ -201,8 +201,8 @@ fn another_workspaces_raft_is_not_graded_in_its_place() {
         let mut cli = solution();
         cli.folder = workspace.join(folder);
         cli.run(arguments)
-            .refuses("was built from other sources")
-            .warns(&["differ in raft/src/", &format!(": {command}\n")]);
+            .refuses("was built from different source code")
+            .warns(&["(changed: raft/src/", &format!(": {command}\n")]);
     };
     for arguments in [
         "run",

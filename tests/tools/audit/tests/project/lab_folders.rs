@@ -143,7 +143,7 @@ fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
     let explained = stdout(&lab(&["explain", "stale-ticket"]));
     assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");
     assert!(
-        explained.contains("Its rule is RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"),
+        explained.contains("Rule: RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"),
         "{explained}"
     );
 }

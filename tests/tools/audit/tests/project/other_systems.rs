@@ -132,9 +132,9 @@ fn uses_of_std_are_reported_and_cost_nothing() {
         "--> mine/src/lib.rs:3:10",
         "fn f() { nap(D) }",
         "also at: mine/src/timer.rs:2:5",
-        "help: write labsim::thread::sleep",
+        "help: use labsim::thread::sleep",
         "--> mine/src/timer.rs:3:5",
-        "help: write labsim::time::Instant",
+        "help: use labsim::time::Instant",
     ]);
     let quiet = run(&lab.with("LAB_STD_USES", if cfg!(target_os = "linux") { "" } else { "0" }));
     assert!(!quiet.stderr.contains("warning"), "{quiet}");
@@ -148,7 +148,7 @@ fn uses_of_std_are_reported_and_cost_nothing() {
     run(&lab.with("LAB_STD_USES", "")).warns(&[
         "warning[std-lock]",
         "--> mine/src/timer.rs:1:14",
-        "write labsim::sync::",
+        "use labsim::sync::",
     ]);
 
     // The warning is repeated from the cache, and neither a damaged nor a stale entry hides it.

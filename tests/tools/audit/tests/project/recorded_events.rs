@@ -151,7 +151,7 @@ fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
         assert!(events.iter().any(|event| event["kind"] == kind), "no event is a {kind}");
     }
 
-    cli.run("replay run --seed 4").refuses("has its seed");
+    cli.run("replay run --seed 4").refuses("already specifies its seed");
     let again = cli.run("replay run").exits(0);
     assert!(again.stdout == replayed.stdout && !again.stderr.contains("another build"), "{again}");
 }
@@ -175,7 +175,7 @@ fn a_dash_stands_for_standard_output() {
     let replay = "replay initial_election_2a --seed 3 --ndjson -";
     let lines = solution().run(replay).exits(0).warns(&["passed initial_election_2a"]).json();
     assert_eq!(lines[0]["events"], lines.len() - 1);
-    solution().run(&format!("{replay} --log short")).refuses("name a file for one");
+    solution().run(&format!("{replay} --log short")).refuses("use --ndjson FILE");
 }
 
 #[cfg(target_os = "linux")]
@@ -213,7 +213,7 @@ fn a_log_has_lines_that_others_read() {
     let numbers: Vec<u64> = numbers.collect();
     assert!(numbers.len() == short.lines().count() && numbers.is_sorted_by(|one, next| one < next), "in their order");
     for line in short.lines() {
-        if let Some((before, due)) = line.split_once("its election timer will ring at ") {
+        if let Some((before, due)) = line.split_once("its election timer expires at ") {
             let now = before.split_whitespace().nth(1).expect("the time is the second column");
             let wait = due.parse::<f64>().unwrap() - now.parse::<f64>().unwrap();
             assert!((0.001..0.6).contains(&wait), "within an election timeout: {line}");
@@ -256,12 +256,12 @@ fn why_tells_each_change_and_its_cause() {
         assert!(because.trim_start().starts_with("because ") && because.contains("AppendEntries"), "{because}");
     }
     for (arguments, part) in [
-        ("why basic_agree_2b --seed 1 --server 3 --field commit", "the servers 0 to 2"),
-        ("why basic_agree_2b --seed 1 --server 0 --field luck", "there are term, role, vote"),
-        ("replay basic_agree_2b", "say --seed"),
-        ("replay 2b --seed 1", "say which"),
+        ("why basic_agree_2b --seed 1 --server 3 --field commit", "servers in this run are 0 to 2"),
+        ("why basic_agree_2b --seed 1 --server 0 --field luck", "the fields are term, role, vote"),
+        ("replay basic_agree_2b", "pass --seed"),
+        ("replay 2b --seed 1", "is ambiguous"),
         ("replay basic_agree_2b --seed 1 --ndjson no/such/folder", "cannot be written"),
-        ("replay Cargo.toml --seed 1", "no part or test is called"),
+        ("replay Cargo.toml --seed 1", "unknown part or test"),
     ] {
         solution().run(arguments).refuses(part);
     }

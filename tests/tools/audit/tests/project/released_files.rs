@@ -23,7 +23,7 @@ fn a_saved_run_still_fits_and_fails_with_the_same_hash() {
         assert_eq!(run["verdict"], "fail");
         assert_eq!(run["hash"].as_str(), text.lines().find_map(|line| line.strip_prefix("hash: ")));
         let report = lab.run("run saved.run").to_string();
-        assert!(!report.contains("no longer fits"), "{report}");
+        assert!(!report.contains("no longer matches"), "{report}");
     }
 }
 
@@ -31,7 +31,7 @@ fn a_saved_run_still_fits_and_fails_with_the_same_hash() {
 fn a_saved_run_that_no_longer_fits_runs_and_says_so() {
     let lab = other_labs();
     lab.write("saved.run", CRASH.replace("[fault 0 2]", "[fault 0 99]"));
-    lab.run("run saved.run").exits(0).prints(&["no longer fits"]);
+    lab.run("run saved.run").exits(0).prints(&["no longer matches"]);
 }
 
 #[test]

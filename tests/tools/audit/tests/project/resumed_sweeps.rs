@@ -156,7 +156,7 @@ fn two_sweeps_at_once_have_a_record_each() {
     let sweeps = ["run innocent_first thread_panics --seeds 130", "run innocent_last --seeds 700..960"];
     let whole = sweeps.map(|sweep| card(&cli, sweep));
     let running = sweeps.map(|sweep| start(&cli, sweep));
-    cli.run("run --resume=3").refuses("still runs");
+    cli.run("run --resume=3").refuses("still running");
     for (mut child, _unread) in running {
         child.kill().and_then(|()| child.wait()).unwrap();
     }
@@ -171,7 +171,7 @@ fn parts_of_a_sweep_have_one_card() {
     let whole = card(&cli, &format!("{SWEEP} --seeds 12"));
     let [.., json] =
         ["0..5", "5..6", "4..12", "5..12"].map(|seeds| cli.run(&format!("{SWEEP} --seeds {seeds} --json")));
-    let joined = cli.run("report 2 target/lab/3.ndjson 4 --verbose").warns(&["6 runs are there more than once"]);
+    let joined = cli.run("report 2 target/lab/3.ndjson 4 --verbose").warns(&["6 runs appear more than once"]);
     assert_eq!(card_of(&joined), whole);
 
     // The output of `--json` is a part too. It has no coverage goals, so the card cannot note that a goal was missed.
@@ -181,10 +181,10 @@ fn parts_of_a_sweep_have_one_card() {
 
     let edited = |key: &str| cli.read("target/lab/3.ndjson").replacen(key, &format!("{key}f"), 1);
     cli.write("other.ndjson", edited("\"sources\":\""));
-    cli.run("report 2 other.ndjson").refuses("different sources");
+    cli.run("report 2 other.ndjson").refuses("different source code");
     cli.write("other.ndjson", edited("\"course\":\""));
-    cli.run("report 2 other.ndjson").exits(13).warns(&["other.ndjson was made with other points"]);
-    assert!(!joined.stderr.contains("other points"), "{joined}");
+    cli.run("report 2 other.ndjson").exits(13).warns(&["other.ndjson was scored with different points"]);
+    assert!(!joined.stderr.contains("different points"), "{joined}");
 }
 
 /// Executes `lab run --failed`, and returns how many runs it performed.
@@ -225,7 +225,7 @@ fn the_record_of_an_earlier_release_is_read() {
     let cli = hostile();
     cli.write("target/lab/last.ndjson", format!("{plan}\n{}{failures}", run("innocent_first", 0, "pass", "null")));
     let output = cli.run("report target/lab/last.ndjson --verbose").exits(13).prints(&["\n3 runs in "]);
-    assert!(!output.warns(&["3 runs were to be made"]).stdout.contains("note:"));
+    assert!(!output.warns(&["3 planned runs are missing"]).stdout.contains("note:"));
     cli.run("run --resume").refuses("the program has changed since the last run");
     assert_eq!(failed(&cli), 2);
 }
@@ -234,7 +234,7 @@ fn the_record_of_an_earlier_release_is_read() {
 fn a_folder_that_cannot_be_written_is_named() {
     let cli = hostile();
     cli.write("target", "");
-    let note = format!("has no record, so --resume will not know it: {}", cli.folder.join("target/lab").display());
+    let note = format!("results, so --resume will not work: {}", cli.folder.join("target/lab").display());
     cli.run("run innocent_first --seeds 3").exits(0).warns(&[&note]);
 }
 
@@ -266,11 +266,11 @@ fn shards_come_to_the_card_of_one_sweep_and_a_missing_shard_is_named() {
     assert_eq!(card(&cli, "report 1.json 2.json 3.json"), whole);
     assert_eq!(card(&cli, "report 2 3 4"), whole);
     cli.run("report 1.json 4").exits(2).warns(&["shard 2/3 is missing"]);
-    cli.run("report 2 3 4 3.json").exits(13).warns(&["shard 3/3 is doubled, in 4 and 3.json"]);
+    cli.run("report 2 3 4 3.json").exits(13).warns(&["shard 3/3 is duplicated in 4 and 3.json"]);
     cli.write("all.json", ["1.json", "3.json"].map(|name| cli.read(name)).concat());
     cli.run("report all.json").exits(2).warns(&["shard 2/3 is missing"]);
     cli.write("cut", String::from_iter(cli.read("target/lab/3.ndjson").split_inclusive('\n').take(4)));
-    cli.run("report 2 cut 4").exits(2).warns(&["shard 2/3 is not finished, in cut"]);
+    cli.run("report 2 cut 4").exits(2).warns(&["shard 2/3 is incomplete in cut"]);
 }
 
 #[test]

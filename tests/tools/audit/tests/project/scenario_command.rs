@@ -48,10 +48,10 @@ fn the_seeds_come_from_the_command_or_the_file_or_the_course() {
     assert_eq!(hash("--debug"), hash(""));
 
     lab.run("why seven.scenario --server 0 --field term").exits(0).prints(&["term 1 -> 2"]);
-    lab.run("replay any.scenario").refuses("say --seed");
+    lab.run("replay any.scenario").refuses("pass --seed");
     lab.run("diff seven.scenario 7").exits(0);
     lab.run("diff any.scenario 7 8").exits(1);
-    lab.run("diff any.scenario 7").refuses("names no seed");
+    lab.run("diff any.scenario 7").refuses("does not specify a seed");
 }
 
 #[test]
@@ -61,11 +61,10 @@ fn each_line_whose_moment_never_comes_is_noted_once() {
         "idle.scenario",
         "when S0 commits: isolate it\nwhen S1 commits: isolate it\nwhen S0 sends Apend: drop\nwait 1s",
     );
-    let output =
-        lab.run("run idle.scenario --seeds 4").exits(0).prints(&["line 1:", "line 2:", "no RPC was called Apend"]);
-    assert_eq!(output.stdout.matches("never came").count(), 3, "{output}");
-    assert_eq!(lab.run("run idle.scenario --seeds 4 --json").stderr.matches("never came").count(), 3);
-    lab.run("replay idle.scenario --seed 0").exits(0).prints(&["line 2: its moment never came"]);
+    let output = lab.run("run idle.scenario --seeds 4").exits(0).prints(&["line 1:", "line 2:", "no RPC named Apend"]);
+    assert_eq!(output.stdout.matches("never triggered").count(), 3, "{output}");
+    assert_eq!(lab.run("run idle.scenario --seeds 4 --json").stderr.matches("never triggered").count(), 3);
+    lab.run("replay idle.scenario --seed 0").exits(0).prints(&["line 2: this statement never triggered"]);
 }
 
 #[test]
@@ -75,9 +74,12 @@ fn a_file_that_cannot_be_played_is_refused_with_the_next_step() {
         (&b"\r\n\r\ncrash the leeder"[..], "bad.scenario, line 3: "),
         (b"seed 1\ntest reelecton_2a", "line 2: there is no test `reelecton_2a`; did you mean `reelection_2a`?"),
         (b"test adversary_2b --only 99", "line 1: adversary_2b has no scenario 99"),
-        (b"test reelection_2a\nat 1s: crash S0", "bad.scenario, line 2: the test reelection_2a crashes no server"),
+        (
+            b"test reelection_2a\nat 1s: crash S0",
+            "bad.scenario, line 2: the test reelection_2a does not require persistence",
+        ),
         (b"seed 18446744073709551615\nheal", "line 1: "),
-        (b"", "bad.scenario: it has no statement"),
+        (b"", "bad.scenario: the file contains no statements"),
         (b"PK\x03\x04\0\0\0", "not plain text"),
     ] {
         lab.write("bad.scenario", text);
@@ -93,17 +95,18 @@ fn a_file_that_cannot_be_played_is_refused_with_the_next_step() {
         std::os::unix::fs::symlink("/dev/zero", lab.folder.join("endless.scenario")).expect("the folder takes links");
         lab.run("run endless.scenario").refuses("is a device or a pipe");
     }
-    lab.run("run missing.scenario").refuses("there is no file missing.scenario");
+    lab.run("run missing.scenario").refuses("missing.scenario does not exist");
     lab.write("steps.txt", QUIET);
-    lab.run("run steps.txt").refuses("let its name end in .scenario");
+    lab.run("run steps.txt").refuses("give it the extension .scenario");
 
     lab.write(
         "notepad.scenario.txt",
         Vec::from_iter(format!("\u{feff}{QUIET}").encode_utf16().flat_map(u16::to_le_bytes)),
     );
     lab.run("run notepad.scenario notepad.scenario.txt --seeds 1").exits(0);
-    lab.run("run notepad.scenario --only 1").refuses("takes no --only");
-    lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt").refuses("give the output another name");
+    lab.run("run notepad.scenario --only 1").refuses("--only cannot be used with");
+    lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt")
+        .refuses("choose a different name for the output");
 }
 
 #[test]
@@ -137,7 +140,7 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     lab.run("replay whole.ndjson").exits(16);
     lab.run(&format!("scenario {saved}")).exits(0).prints(&["seed 0\n", "whenever a server sends RequestVote: drop\n"]);
     lab.run(&format!("shrink {saved} -o raft/runs/mine.run")).exits(16);
-    lab.run("run reelection_2a --seeds 1").exits(16).warns(&["a saved run fails: cargo lab run raft/runs/mine.run"]);
+    lab.run("run reelection_2a --seeds 1").exits(16).warns(&["a saved run failed: cargo lab run raft/runs/mine.run"]);
 
     let header = lab.run(&format!("replay {saved} --ndjson -")).json().swap_remove(0);
     assert!(header["what_if"]["whole"].is_string() && header["what_if"]["before"].is_null(), "{}", header["what_if"]);

@@ -287,7 +287,7 @@ fn a_leader_is_demanded_only_of_a_majority_that_reaches_each_other() {
     for fault in ["isolate A", "stall A for 10s", "crash all, restart all", "network loss 10%"] {
         assert!(!run(fault).exits(0).stdout.contains("note:"), "{fault}");
     }
-    assert!(run("isolate all").exits(0).stdout.contains("line 3: no leader was demanded"));
+    assert!(run("isolate all").exits(0).stdout.contains("line 3: the leader check was skipped"));
     // A leader that only sends keeps its followers from campaigning, unless it has check-quorum.
     let deaf = run("cut to A");
     assert!(deaf.code != Some(0) && deaf.stdout.contains("error[no-leader]"), "{deaf}");

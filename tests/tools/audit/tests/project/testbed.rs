@@ -155,9 +155,11 @@ fn a_watcher_of_the_testbed_judges_all_groups_and_a_watcher_of_a_group_only_its_
 fn a_client_that_never_ends_and_a_wrong_name_fail_the_run() {
     let message = |body: fn(&Lab)| run(Setup::empty(), body).expect("the run fails").0.message();
     let waits = message(|lab| lab.join_client(lab.spawn_client(|_| labsim::thread::sleep(Duration::from_secs(999)))));
-    assert_eq!(waits, "the run ends at 120 s, and client C0 is not done");
-    assert!(message(|lab| drop([(); 2].map(|()| lab.group("a", 1, echo)))).contains("there is a group `a` already"));
-    assert!(message(|lab| drop(lab.group("a/b", 1, echo))).contains("`a/b` is no name for a group"));
+    assert_eq!(waits, "client C0 had not finished when the run ended at 120 s");
+    assert!(
+        message(|lab| drop([(); 2].map(|()| lab.group("a", 1, echo)))).contains("a group named `a` already exists")
+    );
+    assert!(message(|lab| drop(lab.group("a/b", 1, echo))).contains("`a/b` is not a valid group name"));
     assert!(message(|lab| drop(lab.group("a", 0, echo))).contains("has no servers"));
     assert!(
         message(|lab| drop(lab.join_client(lab.spawn_client(|host| host.ends("b"))))).contains("there is no group `b`")

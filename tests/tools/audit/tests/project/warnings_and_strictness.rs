@@ -30,7 +30,7 @@ fn summary(cli: &Cli, words: &str) -> Value {
 fn a_warning_passes_and_its_command_gives_a_report_that_repeats() {
     let cli = workspace(3);
     let parts =
-        ["0.1 points lost for warnings of LockHeld", "thread::sleep(", "^^^", "= why: ", "in 3 runs of", "= page: "];
+        ["0.1 points lost for warnings about LockHeld", "thread::sleep(", "^^^", "= why: ", "in 3 runs of", "= page: "];
     let warned = cli.run(&format!("run {WARNED} --seeds 3")).exits(0).prints(&parts).stdout;
     assert_eq!(warned.matches("warning[wait-under-lock]").count(), 1, "{warned}");
     assert!(warned.lines().count() <= 40 && !warned.contains('\x1b'), "{warned}");
@@ -73,7 +73,7 @@ fn a_sweep_keeps_its_strictness_and_its_warnings_when_it_is_resumed_or_joined() 
     cli.run(&format!("run {WARNED} --seeds 3 --strict")).exits(13);
     cut_after_first_run(2);
     cli.run("run --resume").exits(13).prints(&["0/3", "error[wait-under-lock]"]);
-    cli.run("report 1 2").exits(2).warns(&["they differ in --strict"]);
+    cli.run("report 1 2").exits(2).warns(&["their --strict settings differ"]);
     cli.run("run --failed").exits(13).prints(&["0/3", " --strict\n"]);
 }
 
@@ -102,7 +102,7 @@ fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
         .stdout;
     assert!(text.find("\nwarning[") > text.find("\nerror[time-limit]"), "{text}");
     let (error, _) = text.split_once("\n\nwarning[").expect("the warning follows");
-    assert!(error.contains("the test waits for"), "{text}");
+    assert!(error.contains("the test is waiting for"), "{text}");
     cli.run(last_command(error)).exits(16).prints(&["error[time-limit]"]);
     cli.run(&format!("{} --html page.html", last_command(error).replacen("run ", "replay ", 1))).exits(16);
     let page = cli.read("page.html");

@@ -68,7 +68,7 @@ fn a_request_is_compared_with_the_log_of_its_sender() {
         written,
         &finding(Code::EntryDiffersFromOwn, 0).peer(S1).term(2).index(2).actual(1).expected(2),
         &steps,
-        &["S0, which leads term 2, sends 2 of term 1 to S1", "the one in its own log is of term 2"],
+        &["S0, the leader of term 2, sent entry 2 of term 1 to S1", "its own entry there was from term 2"],
     );
 }
 
@@ -110,7 +110,7 @@ fn a_leader_that_lacks_an_entry_has_its_commit() {
 fn a_commit_without_a_majority_has_the_count() {
     let mut written = cluster();
     commits(&mut written, 0, 0, 0, 2);
-    let facts = ["S0 leads term 2 and commits index 2", "it takes 2 servers"];
+    let facts = ["leader S0 committed index 2 in term 2", "that requires 2 servers"];
     check(
         written,
         &finding(Code::CommitWithoutMajority, 0).term(2).index(2).expected(2),
@@ -180,7 +180,7 @@ fn a_refusal_that_nothing_follows_has_its_request() {
         written,
         &finding(Code::RetryLate, 0).peer(S1),
         &steps,
-        &["S1 refused an AppendEntries of S0", "S0 has sent it nothing"],
+        &["S1 rejected an AppendEntries from S0", "S0 had not retried"],
     );
 }
 
@@ -191,7 +191,7 @@ fn an_entry_that_is_not_applied_has_the_end_of_the_applier() {
     written.add(0, "thread_end", 0, &[]);
     commits(&mut written, 0, 0, 1, 2);
     let steps = ["S0 sets its last applied index to 1", "Thread `work` of S0 ends", "S0 commits up to entry 2"];
-    let facts = ["S0 has known that index 2 is committed", "its service was given nothing after index 1"];
+    let facts = ["S0 knew that index 2 was committed", "its service had received nothing after index 1"];
     check(written, &finding(Code::ApplyLate, 0).actual(1).expected(2), &steps, &facts);
 }
 
@@ -200,7 +200,7 @@ fn a_leader_that_steps_down_has_the_reply_that_made_it() {
     let mut written = cluster();
     let no = answer(&mut written, 2, false);
     written.add(0, "role", no, &[("role", "follower".into())]);
-    let facts = ["S0, which leads term 2, becomes a follower", "no message with a higher term has reached it"];
+    let facts = ["S0, the leader of term 2, became a follower", "it had not seen a higher term"];
     let found = finding(Code::NeedlessStepDown, 0).term(2).subject("a follower");
     check(written, &found, &[WON, "S1 rejects a request from S0 in term 2"], &facts);
 }
@@ -225,7 +225,7 @@ fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
     written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &numbers([("term", 0), ("delivery", arrival)]));
     let found = finding(Code::ReplyTermStale, 0).peer(S1).subject("a RequestVote").actual(0).expected(4);
     let steps = ["S1 asks S0 for its vote in term 4, reporting an empty log", "S0 enters term 4"];
-    check(written, &found, &steps, &["S0 replies to a RequestVote of S1 with term 0", "its term is 4"]);
+    check(written, &found, &steps, &["S0 replied to a RequestVote from S1 with term 0", "its term was 4"]);
 }
 
 #[test]

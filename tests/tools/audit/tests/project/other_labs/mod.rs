@@ -122,7 +122,7 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
         lab(&["why", "lost_copy_0a", "--seed", "0", "--server", "backup/S0", "--field", "term"]),
     ];
     for (code, refusal) in refusals {
-        assert!(code == Some(2) && refusal.contains("of Raft"), "{code:?}: {refusal}");
+        assert!(code == Some(2) && refusal.contains("only Raft state"), "{code:?}: {refusal}");
     }
 }
 
@@ -133,6 +133,6 @@ fn the_correct_tests_pass_under_the_command_and_have_chapters() {
     let page = red("two_groups_2c.html");
     assert_eq!(lab(&["replay", "two_groups_2c", "--seed", "0", "--html", &page.to_string_lossy()]).0, Some(0));
     let chapters =
-        ["controller: S0 crashes", "shard: A partition: S0 S1 S2 | S3 S4", "controller: A partition: S0 S2 | S1"];
+        ["controller: S0 crashes", "shard: Partition: S0 S1 S2 | S3 S4", "controller: Partition: S0 S2 | S1"];
     assert_has(&fs::read_to_string(page).expect("it was written"), &chapters);
 }

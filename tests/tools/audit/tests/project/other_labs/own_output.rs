@@ -85,7 +85,7 @@ fn a_logger_of_the_programs_own_goes_on_working() {
     {
         let cli = workspace(others, source).with("RUST_LOG", "info");
         cli.run("run own_logger_1a --seeds 4 --jobs 1").exits(0);
-        let replay = cli.run("replay own_logger_1a --seed 2").exits(0).warns(&[place, "a logger of its own"]);
+        let replay = cli.run("replay own_logger_1a --seed 2").exits(0).warns(&[place, "its own logger"]);
         if cfg!(unix) {
             assert_eq!(notes(&replay.stdout), ["0 S0 voter printed: [own] votes"]);
         }
@@ -132,7 +132,8 @@ fn the_page_of_a_report_has_the_printed_lines() {
 #[cfg(unix)]
 #[test]
 fn a_record_keeps_the_end_of_a_flood() {
-    let replay = workspace("", "").run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["had no room"]);
+    let replay =
+        workspace("", "").run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["older, minor events"]);
     assert!(replay.stdout.lines().count() < 200_010 && replay.stdout.contains("the last line"));
     assert!(replay.stdout.contains("before the flood"), "the flood has displaced an ordinary event");
 }

@@ -74,25 +74,25 @@ fn a_users_own_part_is_not_optional_for_its_name() {
 fn each_flaw_is_named_by_a_test_and_told_in_its_story() {
     use Flaw::*;
     let rows = [
-        (ServerWithoutMethods, "reliable_put_1a", Code::UnknownMethod, "the server lacks"),
+        (ServerWithoutMethods, "reliable_put_1a", Code::UnknownMethod, "the server does not provide"),
         (ServerHidesState, "memory_1a", Code::ServerStateHidden, "does not show its keys"),
-        (ServerCountsClerks, "memory_1a", Code::ServerGrows, "grows with the number of its clients"),
+        (ServerCountsClerks, "memory_1a", Code::ServerGrows, "grows with the number of clients"),
         (ClerkConfuses(NoKey, WrongVersion), "reliable_put_1a", Code::WrongAnswer, "\"one\", 1) returns WrongVersion"),
         (ClerkConfuses(WrongVersion, Maybe), "adversary_1a", Code::NeedlessMaybe, "returns Maybe"),
         (
             ClerkConfuses(NoKey, Maybe),
             "lossy_put_1a",
             Code::NeedlessMaybe,
-            "answers Err(NoKey) to C0, and this reply is lost",
+            "answers Err(NoKey) to C0, but the reply is lost",
         ),
         (ClerkConfuses(WrongVersion, Stored), "racing_puts_1a", Code::NotLinearizable, ", 0) returns Ok"),
         (
             ClerkConfuses(Maybe, Stored),
             "lossy_put_1a",
             Code::MaybeMissing,
-            "answers Ok(()) to C0, and this reply is lost",
+            "answers Ok(()) to C0, but the reply is lost",
         ),
-        (ClerkConfuses(Maybe, WrongVersion), "lossy_put_1a", Code::RefusedPutTookEffect, "and this reply is lost"),
+        (ClerkConfuses(Maybe, WrongVersion), "lossy_put_1a", Code::RefusedPutTookEffect, "but the reply is lost"),
         (ClerkGuesses, "racing_puts_1a", Code::ReturnsWithoutReply, "get(\"k\") returns None"),
         (ClerkHangs, "reliable_put_1a", Code::CallNeverReturns, "C0 calls get(\"k\")"),
         (LockDoesNothing, "two_locks_1b", Code::LockNotStored, "acquire(\"a\") returns"),

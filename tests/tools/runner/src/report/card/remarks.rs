@@ -103,7 +103,7 @@ impl Card {
     /// they may have had no time to publish it.
     pub(super) fn lack_of_views(&self, registry: &Registry) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
-        let note = "note: no server publishes its state (raft/docs/interface.md#what-you-show), so fewer rules are \
+        let note = "note: no server publishes its state (raft/docs/interface.md#publishing-your-state), so fewer rules are \
              checked and bugs are detected later";
         let has_passed =
             self.rows(registry).iter().any(|(case, row)| case.test.setup.servers > 0 && row.tally.passed() > 0);

@@ -128,7 +128,10 @@ fn only_harm_limits_a_part_and_the_card_is_provisional_until_its_search() {
 
     card.add_search(search("reelection_2a --seed 7", Some(Harm::TwoLeaders)));
     let (tenths, text) = graded(&card);
-    assert!(tenths == [100, 300] && text.contains("lead one term: cargo lab run swarm_2a --seed 9 --harm"), "{text}");
+    assert!(
+        tenths == [100, 300] && text.contains("lead the same term: cargo lab run swarm_2a --seed 9 --harm"),
+        "{text}"
+    );
 }
 
 #[test]
