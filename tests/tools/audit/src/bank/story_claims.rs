@@ -9,7 +9,7 @@ use story::Step;
 use story::events::node_of;
 
 /// The words between a server's name and a term, and the role that they claim.
-const ROLE_CLAIMS: [(&str, &str); 12] = [
+const ROLE_CLAIMS: [(&str, &str); 15] = [
     (" becomes a candidate in term ", "candidate"),
     (" become candidates in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
@@ -17,6 +17,9 @@ const ROLE_CLAIMS: [(&str, &str); 12] = [
     (" stays a leader in term ", "leader"),
     (" is a leader in term ", "leader"),
     (" leads term ", "leader"),
+    (" became the leader of term ", "leader"),
+    (" was the leader of term ", "leader"),
+    (" became a candidate in term ", "candidate"),
     (" is a follower in term ", "follower"),
     (" is in term ", ""),
     (" starts in term ", ""),
