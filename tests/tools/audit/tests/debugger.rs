@@ -54,10 +54,15 @@ fn words_after<'a>(text: &'a str, prefix: &str) -> Vec<&'a str> {
     text.split(prefix).skip(1).filter_map(|rest| rest.split_whitespace().next()).collect()
 }
 
+/// Returns 3 for a line that begins with `[3/4]`.
+fn stop_number(line: &str) -> Option<u32> {
+    line.strip_prefix('[')?.split_once('/')?.0.parse().ok()
+}
+
 fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str, report: &str) {
     let print = match debugger {
         "gdb" => format!("print {field}"),
-        _ => format!("frame variable {}", field.replacen('.', "->", 1)),
+        _ => format!("frame variable {}", field.replace("state.", "state->")),
     };
     let commands = ["bt 8", &print, "lab back", "lab next", &print, "lab threads", "continue"];
     let session = workspace.debug(debugger, &[file], &commands);
@@ -68,9 +73,12 @@ fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str,
     let frames = Vec::from_iter(first_stop.lines().filter(|frame| frame.contains('#'))).join("\n");
     assert!((line..=line + LINES_BELOW_MAX).any(|line| frames.contains(&format!("{}:{line}", place[0]))));
 
+    // Two stops may have the same time and thread, but not the same number.
+    let numbers = Vec::from_iter(session.lines().filter_map(stop_number));
+    assert_eq!(numbers, [numbers[0], numbers[0] - 1, numbers[0]]);
     let positions = Vec::from_iter(session.lines().filter_map(|line| line.strip_prefix("at ")));
-    let [first, back, again, listed] = positions[..] else { panic!("four stops were expected: {positions:?}") };
-    assert!(first != back && first == again && first == listed, "{positions:?}");
+    let [first, _, again, listed] = positions[..] else { panic!("four stops were expected: {positions:?}") };
+    assert!(first == again && first == listed, "{positions:?}");
     let time = &first[..first.find('.').unwrap() + 4];
     let node = first.rsplit(' ').next().unwrap();
     assert!(report.lines().any(|line| line.contains(time) && line.contains(node)), "the report lacks {first}");

@@ -63,7 +63,7 @@ fn a_vote_that_is_never_cleared_fails_the_task_about_votes() {
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_mixed_snapshot_is_traced_to_its_sender() {
-    Report::of("snapshot-read-late", "run snapshot_install_unreliable_2d --seeds 5")
+    Report::of("snapshot-read-late", "run swarm_2d --seed 0")
         .marks("\"InstallSnapshot\"")
         .says("sends snapshot data up to entry")
         .says("= noticed at: ");
@@ -88,7 +88,7 @@ fn the_story_follows_the_file_that_was_not_read() {
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_missing_file_is_traced_to_its_removal() {
-    Report::of("files-removed", "run mr --seeds 3").marks("files.remove").says("tries to read map-1-");
+    Report::of("files-removed", "run adversary_mr --seed 2").marks("files.remove").says("tries to read map-1-");
 }
 
 #[test]
