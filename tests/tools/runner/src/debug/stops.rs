@@ -130,7 +130,15 @@ impl Timeline<'_> {
     fn at_event(&self, event: &Event, title: String) -> Option<Stop> {
         // Only the place of a change of state is that of a critical section.
         let place = event.text_of("place").filter(|_| event.field("server").is_some());
-        self.stop(event, place, node_of(event), title)
+        self.stop(event, place.or_else(|| self.sending_section(event)), node_of(event), title)
+    }
+
+    /// Returns the critical section behind a message that a check has narrated. A handler returns before its reply is
+    /// sent, so the narration itself has no frame to inspect.
+    fn sending_section(&self, narration: &Event) -> Option<&str> {
+        narration.field("narration")?;
+        let simultaneous = self.record.events.iter().filter(|event| event.at == narration.at);
+        simultaneous.filter(|event| event.thread == narration.thread).find_map(|event| event.text_of("section"))
     }
 
     /// Returns the stop at the last critical section that began at `place` before `event`, or else at that event.
