@@ -112,8 +112,8 @@ impl ServerGate {
         let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
         if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
             let _ = self.verdict.set(format!(
-                "S{peer} knows an S{id} with another folder, whose votes and entries this one lacks. If that folder is \
-                 lost: {REPLACE}"
+                "S{peer} remembers S{id} with a different data folder, so this folder is missing votes and log \
+                 entries. If the original folder is lost: {REPLACE}"
             ));
         }
     }
@@ -124,16 +124,18 @@ impl ServerGate {
         self.hear_of(peer, other);
         let id = self.id;
         if self.verdict.get().is_some() {
-            return Err(format!("S{id} has an emptied folder, and ends"));
+            return Err(format!("S{id} is shutting down because its data folder was wiped"));
         }
         self.stored.learn(other).map_err(|error| match error {
-            LearnError::DiskIsBusy => format!("S{id} cannot save what S{peer} knows: its disk is full or slow"),
+            LearnError::DiskIsBusy => {
+                format!("S{id} cannot save the identity tokens from S{peer}: its disk is full or slow")
+            }
             LearnError::Differs(own) if own.first == other.first && own.disputed(other).contains(&peer) => format!(
-                "S{peer} runs with another folder than S{id} has known. If S{peer} has lost its data, replace it; if the \
-                 cluster was begun anew, give S{id} a new folder too"
+                "S{peer} is not using the data folder that S{id} remembers. If S{peer} lost its data, replace it; if \
+                 you recreated the cluster, give S{id} a new folder too"
             ),
             LearnError::Differs(own) => {
-                format!("S{id} and S{peer} are of different clusters: {}", own.difference(other).unwrap_or_default())
+                format!("S{id} and S{peer} belong to different clusters: {}", own.difference(other).unwrap_or_default())
             }
         })
     }
@@ -166,17 +168,17 @@ impl ServerGate {
                 return Ok(());
             }
             let why = pinned.difference(&stored.get().cluster());
-            why.map_or(Ok(()), |why| Err(format!("the client and the server are of different clusters: {why}")))
+            why.map_or(Ok(()), |why| Err(format!("the client and the server belong to different clusters: {why}")))
         };
         compare()?;
         Ok(Pass::client(move |method| {
             if raft_methods.contains(&method) {
                 let hint =
-                    if may_change { "; if the caller is a server of an earlier release, upgrade it" } else { "" };
-                return Err(format!("only the servers of this cluster may send Raft's calls{hint}"));
+                    if may_change { "; if the caller is a server running an earlier release, upgrade it" } else { "" };
+                return Err(format!("only servers in this cluster may send Raft RPCs{hint}"));
             }
             if !may_change && [CHANGE, RESERVE].contains(&method) {
-                return Err("a client's certificate cannot change the members".to_owned());
+                return Err("a client certificate does not allow membership changes".to_owned());
             }
             compare()
         }))
@@ -197,7 +199,7 @@ impl Gate for ServerGate {
         let is_trusted = visitor.certificate.is_none_or(|role| role == Role::Server);
         match Introduction::read(visitor.introduction)? {
             Introduction { server: Some(_), .. } if !is_trusted => {
-                Err("the caller says that it is a server, and has a client's certificate".to_owned())
+                Err("the caller claims to be a server but presented a client certificate".to_owned())
             }
             Introduction { server: Some(peer), cluster: Some(other), leads } if other.tokens.contains_key(&peer) => {
                 self.meet(peer, &other).map(|()| self.peer_pass(peer, leads))
@@ -208,7 +210,9 @@ impl Gate for ServerGate {
 
     fn approve(&self, introduction: &[u8]) -> Result<(), String> {
         let Introduction { server: Some(peer), cluster: Some(other), .. } = Introduction::read(introduction)? else {
-            return Err("it does not say who it is; if it is a server of an earlier release, upgrade it".to_owned());
+            return Err(
+                "the peer did not identify itself; if it is a server running an earlier release, upgrade it".to_owned()
+            );
         };
         self.meet(peer, &other)
     }

@@ -32,27 +32,28 @@ impl Backup {
     /// leader for its commit index and copying are each retried for the time `patience`.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
-        ensure!(!self.file.exists(), "{shown} exists, and a backup overwrites nothing; name another file");
+        ensure!(!self.file.exists(), "{shown} already exists; choose a different name for the backup");
         let identity = Identity::read(&self.dir)?;
         client_connection::pin(&identity.cluster());
-        retry(patience, || reach(&identity)).context("no backup was made")?;
+        retry(patience, || reach(&identity)).context("no backup was created")?;
         let needed = retry(patience, || committed(&identity)).context(
-            "no backup was made, since the cluster cannot confirm one. If it is lost, `restore` takes a server's folder",
+            "no backup was created because the cluster could not confirm its latest writes. If a majority is \
+             permanently lost, run `restore` on a surviving server's folder",
         )?;
         let needed = needed.context(
-            "this Raft publishes no view, so nothing shows that a copy is complete. Stop the clients and then the \
-             leader, and copy the leader's folder: `restore` takes that",
+            "cannot verify that a backup is complete, because this Raft does not publish a `View`. Instead, stop the \
+             clients, stop the leader, and copy the leader's folder, which `restore` also accepts",
         )?;
-        let files = retry(patience, || self.copy(&identity, needed)).context("no backup was made")?;
+        let files = retry(patience, || self.copy(&identity, needed)).context("no backup was created")?;
         self.save(&files).with_context(|| format!("cannot write {shown}"))?;
-        say(format!("{shown} has the data of S{}, with all writes up to entry {}", identity.id, needed.1))
+        say(format!("backed up S{} to {shown}, including all writes up to entry {}", identity.id, needed.1))
     }
 
     fn copy(&self, identity: &Identity, needed: (u64, u64)) -> Result<Arc<Files>> {
         let files = Arc::new(identity.read_data(&self.dir)?);
         ensure!(
             offline_data_access::inspect(&files, &identity.first)?.last >= Some(needed),
-            "{} lacks writes that the cluster has acknowledged; try again, or use the folder of another server",
+            "{} is missing writes that the cluster has acknowledged; try again, or back up another server",
             self.dir.display()
         );
         Ok(files)
@@ -75,7 +76,7 @@ fn reach(identity: &Identity) -> Result<()> {
     match discovery::probe(&[identity.named_address()]).pop() {
         Some(Ok(_)) => Ok(()),
         Some(Err(Some(why))) => bail!("cannot call S{id} at {address}: {why}"),
-        _ => bail!("S{id} does not answer at {address}; start it, or give the folder of a server that runs"),
+        _ => bail!("S{id} is not responding at {address}; start it, or back up a running server"),
     }
 }
 
@@ -84,13 +85,17 @@ fn reach(identity: &Identity) -> Result<()> {
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
     // A new leader has no entry of its term until a client calls.
-    Clerk::new(Survey::all(&own)?.ends()).with_patience(ANSWER_TIME).get("").ok().context("it answers no client")?;
+    Clerk::new(Survey::all(&own)?.ends())
+        .with_patience(ANSWER_TIME)
+        .get("")
+        .ok()
+        .context("the cluster is not responding to client requests")?;
     let survey = Survey::all(&own)?;
     let leader = &survey.leader().context("there is no leader")?.figures;
     // If a majority knows no later term, no later leader has acknowledged anything.
     let is_current = survey.answers.iter().all(|status| status.figures.term <= leader.term)
         && survey.configuration().voters().all(|voters| survey.has_majority_of(voters));
-    ensure!(is_current, "no majority follows the leader");
+    ensure!(is_current, "the leader does not have the support of a majority");
     Ok(leader.log.map(|log| (leader.term, log.committed)))
 }
 
@@ -110,7 +115,7 @@ fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
 
 /// Returns the folder that contains `path`.
 pub(crate) fn parent(path: &Path) -> Result<PathBuf> {
-    Ok(std::path::absolute(path)?.parent().context("it is the root of the file system")?.to_owned())
+    Ok(std::path::absolute(path)?.parent().context("the path is the root of the file system")?.to_owned())
 }
 
 /// Syncs a directory, so that its file names survive a crash. Does nothing on systems other than Unix.

@@ -31,13 +31,16 @@ pub(crate) fn write(files: &Files, mut to: impl Write) -> io::Result<()> {
 }
 
 pub(crate) fn read(archive: &[u8]) -> Result<Files> {
-    const DAMAGED: &str = "it is damaged or incomplete; use another copy";
-    ensure!(archive.starts_with(MAGIC.as_bytes()), "it was not made by `backup`, or its beginning is damaged");
+    const DAMAGED: &str = "the backup is damaged or incomplete; use another copy";
+    ensure!(archive.starts_with(MAGIC.as_bytes()), "the file was not created by `backup`, or its header is damaged");
     let (checked, crc) = archive.split_last_chunk().context(DAMAGED)?;
     let mut parts = checked.splitn(3, |byte| *byte == b'\n');
     let version = parts.next().and_then(|line| serde_json::from_slice(line.strip_prefix(MAGIC.as_bytes())?).ok());
     let version: u32 = version.context(DAMAGED)?;
-    ensure!(version <= VERSION, "it has format {version}, and this release reads up to {VERSION}; use a later one");
+    ensure!(
+        version <= VERSION,
+        "the backup uses format {version}, but this release only supports formats up to {VERSION}; use a newer release"
+    );
     ensure!(crc32fast::hash(checked) == u32::from_le_bytes(*crc), DAMAGED);
     let list: Vec<(String, usize)> =
         parts.next().and_then(|line| serde_json::from_slice(line).ok()).context(DAMAGED)?;

@@ -16,10 +16,10 @@ use clap::{Args, value_parser};
 use labrpc::tcp::{Host, Role};
 
 #[derive(Args)]
-#[command(after_help = "The manual: kvraft/cluster/docs/security.md")]
+#[command(after_help = "For more information, see kvraft/cluster/docs/security.md")]
 pub(crate) struct Certs {
-    /// The folder of the certificate authority. If it has none yet, one is created there, with a server certificate and
-    /// a client certificate
+    /// The folder of the certificate authority (CA). If it does not contain a CA yet, one is created, along with a
+    /// server certificate and a client certificate
     dir: PathBuf,
     /// Issue an additional server certificate, and write it to this folder
     #[arg(long, value_name = "FOLDER")]
@@ -27,7 +27,7 @@ pub(crate) struct Certs {
     /// Issue an additional client certificate, and write it to this folder
     #[arg(long, value_name = "FOLDER")]
     client: Vec<PathBuf>,
-    /// For how many days the new certificates are valid
+    /// How many days the new certificates remain valid
     #[arg(long, value_name = "N", default_value_t = 1825, value_parser = value_parser!(u32).range(1..=36_500))]
     days: u32,
 }
@@ -86,7 +86,7 @@ mod folder {
         let own = [role, Role::Server].map(|role| dir.join(stem(role)).with_extension("pem"));
         let own = own.into_iter().find(|path| path.exists()).with_context(|| {
             let needs = if role == Role::Server { "`serve`, `up` and `member` need" } else { "a client needs" };
-            format!("{shown} has no {}.pem, which {needs}; `cluster certs` makes it", stem(role))
+            format!("{shown} has no {}.pem, which {needs}; create it with `cluster certs`", stem(role))
         })?;
         let unusable = || format!("cannot use {}", own.display());
         let tls = Tls::new(&text(&dir.join("ca.pem"))?, &text(&own)?, &text(&own.with_extension("key"))?);
@@ -103,11 +103,18 @@ mod folder {
         wanted.extend(client.iter().map(|folder| (folder, Role::Client)));
         let mut files = BTreeMap::new();
         let (authority, certificate) = if key_path.exists() {
-            ensure!(!wanted.is_empty(), "{shown} has an authority already; --server or --client adds a certificate");
+            ensure!(
+                !wanted.is_empty(),
+                "{shown} already contains a certificate authority; use --server or --client to issue another \
+                 certificate"
+            );
             let authority = Authority::from_key(&text(&key_path)?);
             (authority.with_context(|| format!("cannot use {}", key_path.display()))?, text(&dir.join("ca.pem"))?)
         } else {
-            ensure!(!dir.join("ca.pem").exists(), "{shown} has no ca.key; name the folder that has it");
+            ensure!(
+                !dir.join("ca.pem").exists(),
+                "{shown} has no ca.key; specify the folder that contains the CA's private key"
+            );
             wanted.extend([(dir, Role::Server), (dir, Role::Client)]);
             let authority = Authority::new()?;
             files.insert(key_path, authority.key());
@@ -121,8 +128,8 @@ mod folder {
             .ok()
             .with_context(|| {
                 format!(
-                    "`certs` has not made ca.pem and ca.key in {shown} together, so nothing was written; issue the \
-                 certificate with the tool that made them, or name a new folder"
+                    "ca.pem and ca.key in {shown} are not a pair created by `certs`, so nothing was written; issue \
+                     the certificate with the tool that created them, or choose a new folder"
                 )
             })?;
         for (folder, role) in wanted {
@@ -133,12 +140,12 @@ mod folder {
             }
         }
         for path in files.keys() {
-            ensure!(!path.exists(), "{} exists, so nothing was written; name a new folder", path.display());
+            ensure!(!path.exists(), "{} already exists, so nothing was written; choose a new folder", path.display());
         }
         for (path, text) in &files {
             create(path, text).with_context(|| format!("cannot write {}", path.display()))?;
         }
-        files.keys().try_for_each(|path| say(format!("made {}", path.display())))
+        files.keys().try_for_each(|path| say(format!("created {}", path.display())))
     }
 
     /// Creates a file, which must not exist yet. Only its owner can read a key file.

@@ -25,7 +25,7 @@ const FRESH: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// The addresses of the cluster's servers. A client needs only one, and finds the others [default: the local
+    /// The addresses of the cluster's servers. A client needs only one to discover the others [default: the local
     /// cluster that `up` starts]
     #[arg(long, global = true, value_name = "A,B,C", value_delimiter = ',', value_parser = discovery::address)]
     pub(crate) cluster: Vec<String>,
@@ -36,14 +36,14 @@ pub(crate) struct Options {
     /// linearizability
     #[arg(long, global = true, value_name = "FILE")]
     history: Option<PathBuf>,
-    /// Use mutual TLS, with the certificates that `certs` has made in this folder
+    /// Use mutual TLS with the certificates in this folder (create them with `certs`)
     #[arg(long, global = true, value_name = "FOLDER")]
     pub(crate) tls: Option<PathBuf>,
 }
 
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().ok().filter(|seconds| (0.001..=1e7).contains(seconds));
-    seconds.map(Duration::from_secs_f64).ok_or_else(|| "give a number of seconds from 0.001 to 10000000".to_owned())
+    seconds.map(Duration::from_secs_f64).ok_or_else(|| "expected a number of seconds from 0.001 to 10000000".to_owned())
 }
 
 #[derive(Subcommand)]
@@ -55,7 +55,7 @@ pub(crate) enum Request {
         #[command(flatten)]
         value: Value,
     },
-    /// Print a key's value; an empty line if it has none
+    /// Print the value of a key, or an empty line if the key does not exist
     #[command(allow_negative_numbers = true)]
     Get { key: String },
     /// Append text to the value of a key
@@ -74,7 +74,7 @@ pub(crate) enum Request {
     /// Add a server to the cluster, or remove one
     #[command(subcommand)]
     Member(Member),
-    /// Run many clients at once, and measure throughput and latency
+    /// Measure throughput and latency with many concurrent clients
     Load(Load),
 }
 
@@ -148,7 +148,8 @@ impl Client {
                 Ok(survey) if known.ends.is_empty() && !survey.is_formed() => {
                     ensure!(
                         begun.elapsed() < self.shared.timeout,
-                        "no majority of this cluster's servers has met yet. `status` shows the servers"
+                        "the cluster has not formed yet: a majority of its servers must connect to each other first. \
+                         Run `status` to check the servers"
                     );
                     std::thread::sleep(FRESH / 10);
                     continue;
@@ -173,7 +174,7 @@ impl Client {
         let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
         ensure!(
             bytes <= BYTES_MAX,
-            "key and value have {bytes} bytes, and the limit is 4 MiB; append the value in parts"
+            "the key and value total {bytes} bytes, which exceeds the limit of 4 MiB; append the value in parts"
         );
         match self.call_once(key, call)? {
             // The service has forgotten this idle client. The call was not executed, and a new clerk has a new session.
@@ -203,14 +204,16 @@ impl Client {
         };
         match result {
             Ok(value) => say(value.as_deref().unwrap_or("ok")),
-            Err(error) => bail!("{error}{}. `status` shows the servers", self.refusal().unwrap_or_default()),
+            Err(error) => bail!("{error}{}. Run `status` to check the servers", self.refusal().unwrap_or_default()),
         }
     }
 
     /// Returns the reason that a server has given for refusing this client.
     fn refusal(&self) -> Option<String> {
         self.shared.known.lock().ends.iter().find_map(|end| match end.trouble()? {
-            Trouble::Refused(why) => Some(format!("; {} refuses: {why}", labrpc::tcp::split(&end.address()).1)),
+            Trouble::Refused(why) => {
+                Some(format!("; {} rejected the call: {why}", labrpc::tcp::split(&end.address()).1))
+            }
             _ => None,
         })
     }

@@ -69,7 +69,7 @@ impl Pin {
         let mut cluster = self.cluster.lock();
         let own = cluster.get_or_insert_with(|| ClusterId { first: other.first.clone(), tokens: [].into() });
         if let Some(why) = own.difference(other) {
-            return Err(format!("the client and the server are of different clusters: {why}"));
+            return Err(format!("the client and the server belong to different clusters: {why}"));
         }
         // A server that has met no majority may have an emptied folder, so a client does not take its word.
         if other.is_formed() && own.learn(other) {
@@ -89,7 +89,7 @@ impl Gate for Pin {
     }
 
     fn admit(&self, _visitor: Visitor<'_>) -> Result<Pass, String> {
-        Err("a client serves nobody".to_owned())
+        Err("a client does not accept connections".to_owned())
     }
 
     fn approve(&self, introduction: &[u8]) -> Result<(), String> {

@@ -46,12 +46,12 @@ impl ClusterId {
     pub(crate) fn difference(&self, other: &Self) -> Option<String> {
         if self.first != other.first {
             let (own, other) = (self.first.join(","), other.first.join(","));
-            return Some(format!("they began with other lists in --cluster, {own} and {other}"));
+            return Some(format!("they were created with different --cluster lists, {own} and {other}"));
         }
         // A restored cluster may have no server of that number, so the address names it.
         let address = &self.first[*self.disputed(other).first()? as usize];
         Some(format!(
-            "they know different folders of the server at {address}, which was emptied, restored or begun anew"
+            "they remember different data folders for the server at {address}, which was wiped, restored or recreated"
         ))
     }
 
@@ -87,7 +87,7 @@ impl Introduction {
         if bytes.is_empty() {
             return Ok(Self::default());
         }
-        serde_json::from_slice(bytes).map_err(|_| "the other side is another program than `cluster`".to_owned())
+        serde_json::from_slice(bytes).map_err(|_| "the peer is not a `cluster` process".to_owned())
     }
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {

@@ -30,7 +30,7 @@ pub(crate) fn address(text: &str) -> Result<String, String> {
     let is_host = !host.is_empty() && host.chars().all(|char| char.is_ascii_alphanumeric() || ".-_:[]%".contains(char));
     match port.parse::<u16>() {
         Ok(port @ 1..) if is_host => Ok(format!("{host}:{port}")),
-        _ => Err("an address is HOST:PORT, such as 127.0.0.1:7400".to_owned()),
+        _ => Err("expected HOST:PORT, such as 127.0.0.1:7400".to_owned()),
     }
 }
 
@@ -40,7 +40,11 @@ pub(crate) struct NoReplyError(String);
 
 impl std::fmt::Display for NoReplyError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "no answer from {}: stopped, busy or cut off; try again, or name more servers in --cluster", self.0)
+        write!(
+            f,
+            "no answer from {} (stopped, busy or unreachable); try again, or list more servers in --cluster",
+            self.0
+        )
     }
 }
 
@@ -60,7 +64,9 @@ fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
     let replies = replies.clone();
     end.clone().call_then("status", "cluster.Status", (), move |(), text: Result<String, _>| {
         let reply = match (text, end.trouble()) {
-            (Ok(text), _) => serde_json::from_str(&text).map_err(|_| Some("its status cannot be read".to_owned())),
+            (Ok(text), _) => {
+                serde_json::from_str(&text).map_err(|_| Some("its status reply could not be parsed".to_owned()))
+            }
             (Err(_), Some(Trouble::Refused(why))) => Err(Some(why)),
             (Err(_), _) => Err(None),
         };
@@ -98,7 +104,9 @@ impl Survey {
             }
             let at = if addresses.is_empty() { format!("127.0.0.1:{PORT}") } else { addresses.join(",") };
             ensure!(is_complete, NoReplyError(at));
-            bail!("no server answers at {at}; start a cluster with `up`, or name yours with --cluster");
+            bail!(
+                "no server is responding at {at}; start a cluster with `up`, or specify an existing one with --cluster"
+            );
         }
         survey.answers.iter().for_each(|status| client_connection::pin(&status.identity.cluster()));
         Ok(survey)
@@ -123,12 +131,14 @@ impl Survey {
             if let Some(why) = chosen.difference(&cluster) {
                 if !is_pinned && named.contains(&address) && (cluster.is_formed() || cluster.first != chosen.first) {
                     bail!(
-                        "{} and {address} are of different clusters: {why}. Name the servers of one cluster in \
-                         --cluster; kvraft/cluster/docs/identity.md says how to end the other",
+                        "{} and {address} belong to different clusters: {why}. List only one cluster's servers in \
+                         --cluster; see kvraft/cluster/docs/identity.md for how to resolve the conflict",
                         survey.answers[0].identity.address
                     );
                 }
-                survey.refusals.insert(address, format!("it and the others are of different clusters: {why}"));
+                survey
+                    .refusals
+                    .insert(address, format!("this server and the others belong to different clusters: {why}"));
             // Each may be asked twice: by its port, and by its name.
             } else if survey.answers.iter().all(|known| known.identity.address != status.identity.address) {
                 chosen.learn(&cluster);
@@ -175,7 +185,10 @@ impl Survey {
     pub(crate) fn next_id(&self) -> Result<u32> {
         let configuration = self.configuration();
         let has_majority = configuration.voters().all(|voters| self.has_majority_of(voters));
-        ensure!(has_majority, "no majority of the members answers and can write; start more of them first");
+        ensure!(
+            has_majority,
+            "too few members are reachable and writable to form a majority; start more of them first"
+        );
         let met = self.answers.iter().flat_map(|status| status.identity.tokens.keys().copied());
         let used = met.chain(configuration.members().map(|(id, _)| id));
         Ok(used.map(|id| id + 1).fold(self.answers[0].identity.first.len() as u32, u32::max))

@@ -38,7 +38,7 @@ impl History {
         }
         ensure!(
             first.is_empty() || first == BEGINNING.as_bytes(),
-            "{shown} is no history of this program; name another file"
+            "{shown} is not a history file written by this program; choose another file"
         );
         Ok(Self(Some(file)))
     }

@@ -26,8 +26,8 @@ const VERSION: u64 = 1;
 const WRITER_TIME: Duration = Duration::from_secs(1);
 
 /// The advice that is printed for a server whose data is lost.
-pub(crate) const REPLACE: &str = "Replace this server: `member remove` it, start a new one in another folder with `serve \
-    --join`, and `member add` that (kvraft/cluster/README.md)";
+pub(crate) const REPLACE: &str = "Replace this server: run `member remove`, start a new server in another folder \
+    with `serve --join`, then run `member add` (see kvraft/cluster/README.md)";
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Identity {
@@ -54,7 +54,7 @@ impl Identity {
 
     /// Reads the identity in a server's folder, also while that server runs.
     pub(crate) fn read(folder: &Path) -> Result<Self> {
-        ensure!(folder.join(FOLDER).exists(), "{} is no folder of a server", folder.display());
+        ensure!(folder.join(FOLDER).exists(), "{} is not a server's data folder", folder.display());
         Self::parse(&labsim::disk::read_folder(folder.join(FOLDER))?.remove(FILE).unwrap_or_default(), folder)
     }
 
@@ -63,7 +63,7 @@ impl Identity {
     pub(crate) fn read_data(&self, folder: &Path) -> Result<Files> {
         ensure!(
             self.tokens.get(&self.id) == Some(&labsim::disk::read_folder_id(folder)?),
-            "{} has the journal of another server; use the folder of a server that is intact",
+            "{} contains the journal of another server; use an intact data folder",
             folder.display()
         );
         Ok(labsim::disk::read_folder(folder)?)
@@ -71,11 +71,11 @@ impl Identity {
 
     fn parse(file: &[u8], folder: &Path) -> Result<Self> {
         let shown = folder.display();
-        let unreadable = || format!("{shown} is no folder of a server");
+        let unreadable = || format!("{shown} is not a server's data folder");
         let (version, identity): (u64, serde_json::Value) = serde_json::from_slice(file).with_context(unreadable)?;
         ensure!(
             version <= VERSION,
-            "{shown} has format {version}, and this release reads up to {VERSION}; use a later one"
+            "{shown} uses format {version}, but this release only supports formats up to {VERSION}; use a newer release"
         );
         serde_json::from_value(identity).with_context(unreadable)
     }

@@ -8,15 +8,15 @@ pub(crate) fn warning(bound: SocketAddr, has_tls: bool, members: &[&str]) -> Opt
     if !is_loopback(bound.ip()) {
         return (!has_tls).then(|| {
             format!(
-                "{bound} can be reached from other machines, and there is no --tls: whoever reaches it can read, write \
-                 and act as a server (kvraft/cluster/docs/security.md)"
+                "{bound} is reachable from other machines and --tls is not set: anyone who can connect can read \
+                 data, write data and impersonate a server (see kvraft/cluster/docs/security.md)"
             )
         });
     }
     let remote = members.iter().find(|address| !is_local(address))?;
     Some(format!(
-        "{bound} is a loopback address, so {remote} cannot call this server unless it runs on this machine or a proxy \
-         forwards. If this host's name resolves to loopback here, give --listen"
+        "{bound} is a loopback address, so {remote} cannot call this server except from this machine or through a \
+         proxy. If this machine's hostname resolves to a loopback address, use --listen"
     ))
 }
 
@@ -35,7 +35,7 @@ mod tests {
     fn a_server_warns_of_an_open_port_and_of_loopback_among_remote_members() {
         let warning = |bound: &str, has_tls, members: &[&str]| super::warning(bound.parse().unwrap(), has_tls, members);
         for open in ["0.0.0.0:7400", "[::]:7400", "192.0.2.1:7400"] {
-            assert!(warning(open, false, &[]).unwrap().contains("there is no --tls"));
+            assert!(warning(open, false, &[]).unwrap().contains("--tls is not set"));
             assert_eq!(warning(open, true, &["b:7400"]), None);
         }
         for local in ["127.0.1.1:7400", "[::1]:7400", "[::ffff:127.0.0.1]:7400"] {

@@ -18,7 +18,7 @@ const SCATTER: u32 = 0x9E37_79B1;
 
 #[derive(Args)]
 pub(crate) struct Load {
-    /// How many clients call at once
+    /// The number of concurrent clients
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = value_parser!(u16).range(1..=2000))]
     clients: u16,
     /// How many seconds the benchmark runs
@@ -75,7 +75,7 @@ impl Tally {
 
 impl Load {
     pub(crate) fn run(&self, client: &Client) -> Result<()> {
-        ensure!(self.gets + self.appends <= 100, "--gets and --appends are more than 100 percent together");
+        ensure!(self.gets + self.appends <= 100, "--gets and --appends add up to more than 100 percent");
         client.ends()?;
         // A history is judged as if its keys were empty at first.
         let own =
@@ -112,10 +112,10 @@ impl Load {
             }))?;
         } else {
             say(format!(
-                "{calls} calls in {seconds:.1} s: {rate} a second; median {median} ms, 99% within {p99} ms, longest {max} ms"
+                "{calls} calls in {seconds:.1} s: {rate} per second; median {median} ms, p99 {p99} ms, max {max} ms"
             ))?;
         }
-        ensure!(failed == 0, "{failed} more calls had no answer in time. `status` shows the servers");
+        ensure!(failed == 0, "{failed} additional calls timed out. Run `status` to check the servers");
         Ok(())
     }
 

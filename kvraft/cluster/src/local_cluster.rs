@@ -30,10 +30,10 @@ const PLAN: &str = "up.json";
 
 #[derive(Args)]
 pub(crate) struct Up {
-    /// The folder for the data; a cluster that is already there is restarted
+    /// The data folder; if it already contains a cluster, that cluster is restarted
     #[arg(long, value_name = "FOLDER", default_value = "cluster-data")]
     dir: PathBuf,
-    /// How many servers a new cluster has [default: 3]
+    /// The number of servers in a new cluster [default: 3]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..i64::from(PORTS)))]
     servers: Option<u16>,
     /// The first of a new cluster's 20 ports: ten for servers, then ten for their metrics [default: 7400]
@@ -79,7 +79,10 @@ fn is_free(port: u16) -> bool {
 
 impl Up {
     pub(crate) fn run(self, options: Options) -> Result<()> {
-        ensure!(options.cluster.is_empty(), "`up` makes a cluster of its own: give --port, and not --cluster");
+        ensure!(
+            options.cluster.is_empty(),
+            "`up` starts its own cluster, so it does not accept --cluster; use --port instead"
+        );
         self.tuning.check()?;
         let tls = options.tls.as_ref().map(std::path::absolute).transpose()?;
         let mut client = Client::new(options)?;
@@ -110,24 +113,36 @@ impl Up {
         if !path.exists() {
             let plan = Plan { version: 1, port: self.port.unwrap_or(PORT), servers: self.servers.unwrap_or(3) };
             let is_taken = !(plan.port..plan.port + plan.servers).all(is_free);
-            ensure!(!is_taken, "a port from {} on is taken; does a cluster run already? Else give --port", plan.port);
+            ensure!(
+                !is_taken,
+                "a port in the range starting at {} is in use; check whether a cluster is already running, or choose \
+                 another --port",
+                plan.port
+            );
             create_private_folder(&self.dir)?;
-            ensure!(fs::read_dir(&self.dir)?.next().is_none(), "it has other files; give a new folder with --dir");
+            ensure!(
+                fs::read_dir(&self.dir)?.next().is_none(),
+                "the folder contains unrelated files; choose a new folder with --dir"
+            );
             let text = serde_json::to_vec(&plan)?;
             open_private_file(&path)?.write_all(&text).inspect_err(|_| _ = fs::remove_file(&path))?;
         }
         let file = File::options().read(true).write(true).open(&path)?;
-        file.try_lock().ok().context("another `up` runs there; use its shell, or give another --dir and --port")?;
+        file.try_lock()
+            .ok()
+            .context("another `up` is using this folder; use its shell, or choose a different --dir and --port")?;
         file.sync_all()?;
         let plan = serde_json::from_reader(&file)
             .ok()
             .filter(|plan: &Plan| plan.version == 1 && plan.port <= 65_500 && plan.servers < PORTS);
-        let plan @ Plan { port, servers, .. } =
-            plan.context("this release cannot read its up.json; `serve --dir` starts each server by itself")?;
+        let plan @ Plan { port, servers, .. } = plan.context(
+            "this release cannot read the folder's up.json; start each server separately with `serve --dir`",
+        )?;
         let is_same = self.port.is_none_or(|own| own == port) && self.servers.is_none_or(|own| own == servers);
         ensure!(
             is_same,
-            "its cluster began with --port {port} --servers {servers}; leave these out, or give another --dir"
+            "the cluster in this folder was created with --port {port} --servers {servers}; omit these flags, or \
+             choose another --dir"
         );
         Ok((plan, file))
     }
@@ -169,7 +184,7 @@ impl LocalCluster {
             group.iter().try_for_each(|(id, port)| self.spawn(*id, *port))?;
             group.iter().for_each(|(id, _)| _ = self.wait_for(*id).inspect_err(complain));
         }
-        ensure!(self.servers.values().any(|server| server.process.is_some()), "no server has started");
+        ensure!(self.servers.values().any(|server| server.process.is_some()), "none of the servers started");
         self.wait_for_leader();
         say(format!("data and logs are in {}", self.up.dir.display()))
     }
@@ -204,7 +219,7 @@ impl LocalCluster {
         serve.args(self.up.tuning.flags()).arg("--dir").arg(std::path::absolute(self.path(id, ""))?);
         let process = serve.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log).spawn();
         let process =
-            process.context("cannot start a server; if this program was built anew, quit and start it again")?;
+            process.context("cannot start a server; if you have rebuilt this program, quit and run it again")?;
         self.servers.insert(id, Server { port, process: Some(process) });
         Ok(())
     }
@@ -219,7 +234,7 @@ impl LocalCluster {
             // Another cluster may have that port.
             if let Some(process) = process.filter(|own| answer.is_some_and(|status| status.figures.process == *own)) {
                 return say(format!(
-                    "S{id} runs on {} as process {process}; http://{}/metrics",
+                    "S{id} is running on {} as process {process}; http://{}/metrics",
                     address(port),
                     address(port + PORTS)
                 ));
@@ -235,7 +250,7 @@ impl LocalCluster {
         let server = self
             .servers
             .get_mut(&id)
-            .with_context(|| format!("S{id} is no server of this folder; `status` shows them"))?;
+            .with_context(|| format!("there is no server S{id} in this folder; run `status` to list the servers"))?;
         let Some(process) = &mut server.process else { return Ok(None) };
         let Some(status) = process.try_wait()? else { return Ok(Some(process.id())) };
         server.process = None;
@@ -250,7 +265,7 @@ impl LocalCluster {
             .filter(|_| status.code().is_some());
         let reason = reason.into_iter().flat_map(|at| text[at..].lines().take(2));
         bail!(
-            "S{id} has ended ({status}); its log is {}{}",
+            "S{id} exited ({status}); see its log in {}{}",
             log.display(),
             reason.map(|line| format!("\n  {line}")).collect::<String>()
         )
@@ -268,23 +283,23 @@ impl LocalCluster {
     }
 
     pub(crate) fn start(&mut self, id: u32) -> Result<()> {
-        ensure!(self.check(id)?.is_none(), "S{id} runs already");
+        ensure!(self.check(id)?.is_none(), "S{id} is already running");
         self.spawn(id, self.servers[&id].port)?;
         self.wait_for(id)
     }
 
     pub(crate) fn stop(&mut self, id: u32) -> Result<()> {
-        ensure!(self.check(id)?.is_some(), "S{id} does not run; `start S{id}` starts it");
+        ensure!(self.check(id)?.is_some(), "S{id} is not running; start it with `start S{id}`");
         let server = self.servers.get_mut(&id).expect("it runs");
         server.process.iter_mut().try_for_each(shutdown::request)?;
         server.wait_for_end();
-        say(format!("S{id} is stopped"))
+        say(format!("S{id} was stopped"))
     }
 
     pub(crate) fn kill(&mut self, id: u32) -> Result<()> {
-        ensure!(self.check(id)?.is_some(), "S{id} does not run; `start S{id}` starts it");
+        ensure!(self.check(id)?.is_some(), "S{id} is not running; start it with `start S{id}`");
         self.servers.entry(id).and_modify(Server::kill);
-        say(format!("S{id} is killed"))
+        say(format!("S{id} was killed"))
     }
 
     /// Starts a new server, and returns its address.
@@ -293,7 +308,7 @@ impl LocalCluster {
         // Its number gives its port, if that is free.
         let ports = (self.plan.port..self.plan.port + PORTS).cycle().skip(id as usize).take(PORTS.into());
         let mut unused = ports.filter(|port| self.servers.values().all(|server| server.port != *port));
-        let port = unused.find(|port| is_free(*port)).context("all ten ports are taken; remove a server first")?;
+        let port = unused.find(|port| is_free(*port)).context("all ten ports are in use; remove a server first")?;
         self.spawn(id, port)?;
         self.wait_for(id).map(|()| address(port))
     }

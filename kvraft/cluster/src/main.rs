@@ -57,7 +57,7 @@ const PANIC: i32 = 13;
 /// Runs this workspace's Raft and key-value service as real processes. To start a cluster on this machine, use the `up`
 /// subcommand.
 #[derive(Parser)]
-#[command(version, after_help = "The manual: kvraft/cluster/README.md")]
+#[command(version, after_help = "For more information, see kvraft/cluster/README.md")]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -67,7 +67,7 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Start a cluster on this machine, and a shell to use it
+    /// Start a cluster on this machine and open an interactive shell
     Up(local_cluster::Up),
     /// Run one server of a cluster in this process
     Serve(serve::Serve),

@@ -21,13 +21,13 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
 pub(crate) enum Member {
-    /// Add a server that was started with `serve --join`; in the shell of `up`, give no address to start a new server
-    /// and add it
+    /// Add a server that was started with `serve --join`. In the `up` shell, omit the address to start and add a new
+    /// server
     Add {
         #[arg(value_parser = discovery::address)]
         address: Option<String>,
     },
-    /// Remove a server, whether it runs or not
+    /// Remove a server, whether or not it is running
     Remove {
         /// The server's name, such as S1
         #[arg(value_parser = server)]
@@ -40,7 +40,7 @@ pub(crate) fn server(text: &str) -> Result<u32, String> {
     text.strip_prefix(['S', 's'])
         .unwrap_or(text)
         .parse()
-        .map_err(|_| "name a server as `status` does, such as S1".to_owned())
+        .map_err(|_| "expected a server name as shown by `status`, such as S1".to_owned())
 }
 
 /// A request to add or remove one server. The fields are the server's id, and its address to add it or `None` to remove
@@ -53,14 +53,14 @@ impl Member {
         let survey = Survey::all(cluster)?;
         let change = match self {
             Self::Add { address } => {
-                let added = find(&address.context("name the new server: member add HOST:PORT")?, &survey)?;
+                let added = find(&address.context("specify the new server's address: member add HOST:PORT")?, &survey)?;
                 Change(added.id, Some(added.named_address()))
             }
             Self::Remove { server } => {
                 let (configuration, is_known) =
                     (survey.configuration(), |status: &Status| status.identity.tokens.contains_key(&server));
                 let exists = configuration.address(server).is_some() || survey.answers.iter().any(is_known);
-                ensure!(exists, "there is no S{server}; `status` shows the servers");
+                ensure!(exists, "there is no S{server}; run `status` to list the servers");
                 ensure!(
                     configuration.old_and_new().0.keys().ne([&server]),
                     "S{server} is the last member; add another one first"
@@ -73,9 +73,9 @@ impl Member {
         let members = change.make(&Vec::from_iter(change.1.iter().cloned().chain(members)))?;
         let names: Vec<String> = members.keys().map(|id| format!("S{id}")).collect();
         let done = match change {
-            Change(_, Some(_)) => "is added",
-            Change(id, None) if survey.configuration().is_member(id) => "is removed",
-            Change(_, None) => "was no member",
+            Change(_, Some(_)) => "was added",
+            Change(id, None) if survey.configuration().is_member(id) => "was removed",
+            Change(_, None) => "was not a member",
         };
         say(format!("S{} {done}; the members are {}", change.0, names.join(", ")))
     }
@@ -83,17 +83,21 @@ impl Member {
 
 /// Returns the identity of the server at `address`. Fails if that server cannot be added to `cluster`.
 fn find(address: &str, cluster: &Survey) -> Result<Identity> {
-    let start = format!("start one with `serve --join {address}` in a new folder");
+    let start = format!("start a server in a new folder with `serve --join {address}`");
     let added = match discovery::probe(&[address.to_owned()]).pop() {
         Some(Ok(status)) => status.identity,
         Some(Err(Some(why))) => bail!("cannot call {address}: {why}"),
-        _ => bail!("no server answers at {address}; {start}"),
+        _ => bail!("no server is responding at {address}; {start}"),
     };
     for Status { identity, .. } in &cluster.answers {
         let is_ours = identity.cluster().difference(&added.cluster()).is_none();
-        ensure!(is_ours, "{address} is a server of another cluster; {start}");
+        ensure!(is_ours, "{address} belongs to another cluster; {start}");
         let is_same = identity.tokens.get(&added.id).is_none_or(|token| *token == added.tokens[&added.id]);
-        ensure!(is_same, "{address} calls itself S{}, as another server did; {start}", added.id);
+        ensure!(
+            is_same,
+            "{address} identifies itself as S{}, but another server has already used that name; {start}",
+            added.id
+        );
     }
     Ok(added)
 }
@@ -107,12 +111,12 @@ impl Change {
                 Ok(Some(members)) => return Ok(members),
                 Ok(None) => moved = Instant::now(),
                 Err(error) if moved.elapsed() > PATIENCE => {
-                    return Err(error.context("the change is not made; you can ask again"));
+                    return Err(error.context("the membership change did not complete (it is safe to retry)"));
                 }
                 Err(_) => {}
             }
             if begun.elapsed() > PATIENCE / 2 && !std::mem::replace(&mut has_told, true) {
-                eprintln!("waiting; `status` shows how far the servers are");
+                eprintln!("still waiting; run `status` to check the servers' progress");
             }
             std::thread::sleep(POLL);
         }
@@ -127,19 +131,26 @@ impl Change {
         let mut new = old.clone();
         new.remove(id);
         new.extend(address.clone().map(|address| (*id, address)));
-        ensure!(survey.has_majority_of(old), "no majority of the members answers and can write");
-        ensure!(survey.has_majority_of(&new), "no majority of the remaining members answers and can write");
+        ensure!(survey.has_majority_of(old), "too few members are reachable and writable to form a majority");
+        ensure!(
+            survey.has_majority_of(&new),
+            "too few of the remaining members are reachable and writable to form a majority"
+        );
         ensure!(
             address.is_none() || survey.of(*id).is_some(),
-            "S{id} does not answer; `member remove S{id}` takes it back"
+            "S{id} is not responding; run `member remove S{id}` to cancel adding it"
         );
         if *asked != new {
             let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
-            ensure!(other.is_none(), "{configuration} is under way; wait for it, or remove the server that it adds");
+            ensure!(
+                other.is_none(),
+                "another membership change is in progress ({configuration}); wait for it to finish, or remove the \
+                 server being added"
+            );
             let change = Configuration::CatchingUp { old: old.clone(), new };
             let is_taken =
                 client_connection::end(leader.identity.named_address()).call(access_control::CHANGE, &change);
-            ensure!(is_taken == Ok(true), "S{} does not take it", leader.identity.id);
+            ensure!(is_taken == Ok(true), "S{} did not accept the change", leader.identity.id);
             return Ok(None);
         }
         if leader.figures.log.is_none_or(|log| log.committed < *index) {
@@ -148,7 +159,7 @@ impl Change {
                 .with_patience(ANSWER_TIME)
                 .get("")
                 .ok()
-                .context("the cluster answers no client")?;
+                .context("the cluster is not responding to client requests")?;
             ensure!(leader.figures.log.is_none(), "{configuration} is not committed");
         }
         Ok(configuration.next().is_none().then_some(new))

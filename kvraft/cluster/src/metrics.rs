@@ -67,9 +67,15 @@ impl Metrics {
     pub(crate) fn collect() -> Arc<Self> {
         let metrics = Arc::new(Self {
             seen: Mutex::default(),
-            commit_seconds: histogram("raft_commit_seconds", "From a leader's append of an entry to its commit."),
-            election_seconds: histogram("raft_election_seconds", "From becoming a candidate to leading or following."),
-            sync_seconds: histogram("raft_sync_seconds", "The time of a sync."),
+            commit_seconds: histogram(
+                "raft_commit_seconds",
+                "Time from when the leader appends an entry until it is committed.",
+            ),
+            election_seconds: histogram(
+                "raft_election_seconds",
+                "Time from becoming a candidate to becoming leader or follower.",
+            ),
+            sync_seconds: histogram("raft_sync_seconds", "Duration of a disk sync."),
             raft: OnceLock::new(),
             serving: OnceLock::new(),
         });
@@ -163,15 +169,15 @@ impl Metrics {
         let is_waiting = figures.is_disk_full || figures.is_snapshot_waiting;
         let mut gauges = vec![
             ("raft_term", "The current term.", figures.term),
-            ("raft_is_leader", "1 if this server leads.", figures.is_leader.into()),
-            ("raft_disk_full", "1 while a write waits for room.", is_waiting.into()),
-            ("raft_open_requests", "Requests that wait for their answers.", figures.open_requests),
+            ("raft_is_leader", "1 if this server is the leader.", figures.is_leader.into()),
+            ("raft_disk_full", "1 while a write is waiting for disk space.", is_waiting.into()),
+            ("raft_open_requests", "Requests awaiting a reply.", figures.open_requests),
         ];
         if let Some(Log { snapshot, applied, committed, last }) = figures.log {
             gauges.extend([
-                ("raft_snapshot_index", "The last entry in the snapshot.", snapshot),
-                ("raft_commit_index", "The last entry that is known to be committed.", committed),
-                ("raft_uncommitted_entries", "Entries that wait for their commit.", last.saturating_sub(committed)),
+                ("raft_snapshot_index", "Index of the last entry in the snapshot.", snapshot),
+                ("raft_commit_index", "Index of the last entry known to be committed.", committed),
+                ("raft_uncommitted_entries", "Entries not yet committed.", last.saturating_sub(committed)),
                 (
                     "raft_unapplied_entries",
                     "Committed entries that the service has not received.",
@@ -185,14 +191,15 @@ impl Metrics {
             registry.register(Box::new(gauge))?;
         }
         for (name, help, value) in [
-            ("raft_elections_total", "Elections that this server has begun.", figures.elections),
-            ("raft_synced_bytes_total", "Bytes that were written to the journal.", figures.synced_bytes),
+            ("raft_elections_total", "Elections started by this server.", figures.elections),
+            ("raft_synced_bytes_total", "Bytes written to the journal.", figures.synced_bytes),
         ] {
             let counter = IntCounter::new(name, help)?;
             counter.inc_by(value);
             registry.register(Box::new(counter))?;
         }
-        let lag = Opts::new("raft_follower_lag_entries", "Entries of this leader that a follower has not confirmed.");
+        let lag =
+            Opts::new("raft_follower_lag_entries", "Entries in the leader's log that a follower has not acknowledged.");
         let lag = GaugeVec::new(lag, &["follower"])?;
         figures.lag.iter().for_each(|(id, entries)| lag.with_label_values(&[format!("S{id}")]).set(*entries as f64));
         registry.register(Box::new(lag))?;

@@ -72,7 +72,7 @@ async fn answer(stream: TcpStream, metrics: Arc<Metrics>) {
 
 fn respond(path: &str, metrics: &Metrics) -> Response<String> {
     if path != "/metrics" {
-        let mut response = Response::new("The page is /metrics\n".to_owned());
+        let mut response = Response::new("Metrics are served at /metrics\n".to_owned());
         *response.status_mut() = StatusCode::NOT_FOUND;
         return response;
     }

@@ -70,7 +70,7 @@ pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers
         }
         None
     });
-    replaced?.ok_or_else(|| anyhow!("this workspace's Raft does not finish the change to the new members"))
+    replaced?.ok_or_else(|| anyhow!("this workspace's Raft did not complete the membership change"))
 }
 
 fn run<T: Send + 'static>(
@@ -91,7 +91,10 @@ fn run<T: Send + 'static>(
     let (files, first) = (Arc::clone(files), first.to_vec());
     simulate(config, move || body(SimulatedCluster::new(&files, first))).result.map_err(|failure| {
         let why = failure.message.lines().next().unwrap_or_default();
-        anyhow!("this workspace's Raft fails on the data; use the build that wrote it (in a simulation: {why})")
+        anyhow!(
+            "this workspace's Raft failed while running on the saved data; use the build that wrote the data \
+            (simulation error: {why})"
+        )
     })
 }
 

@@ -55,17 +55,23 @@ pub(crate) fn changes_members() -> Result<()> {
         servers
             .iter()
             .find(|server| server.raft().start(command.clone().into()).is_ok())
-            .expect("no server takes a change");
+            .expect("no server accepted the membership change");
         thread::sleep(PAUSE);
-        assert!(shown.lock().contains(&Configuration::Stable(new)), "no `Configurations` has the new members");
+        assert!(
+            shown.lock().contains(&Configuration::Stable(new)),
+            "no published `Configurations` contains the new members"
+        );
         nodes[..FIRST].iter().for_each(|node| node.crash());
         let client = Node::new("client");
         let ends = nodes[FIRST..].iter().map(|node| network.end(client, *node)).collect();
         let put = client.spawn("client", move || Clerk::new(ends).put("key", "value")).join();
-        assert!(matches!(put, Ok(Ok(()))), "the new members take no put");
+        assert!(matches!(put, Ok(Ok(()))), "a put to the new members failed");
     });
     outcome.result.map_err(|failure| {
         let why = failure.message.lines().next().unwrap_or_default();
-        anyhow!("this workspace cannot change members yet, so nothing was changed: see raft/docs/2e.md (in a simulation: {why})")
+        anyhow!(
+            "this workspace does not support membership changes yet, so nothing was changed; see raft/docs/2e.md \
+            (simulation error: {why})"
+        )
     })
 }

@@ -83,8 +83,9 @@ impl Removal {
         spawn("removal", move || {
             let Latest { configuration, .. } = self.wait(status);
             let message = format!(
-                "S{} was removed from its cluster, which went on as {configuration}, and ends. Its folder is no longer \
-                 needed; to add this machine again, use `serve --join` with a new folder",
+                "S{} was removed from its cluster and is shutting down. The new configuration is {configuration}. \
+                 This server's folder is no longer needed; to add this machine again, use `serve --join` with a new \
+                 folder",
                 self.id
             );
             note!("stop", "{message}");

@@ -20,7 +20,7 @@ use crate::identity_file::{Identity, StoredIdentity};
 use crate::{offline_data_access, raft_feature_probe, say};
 
 #[derive(Args)]
-#[command(after_help = "--cluster has the addresses of the new servers:  restore FILE --cluster A,B,C --dir NEW")]
+#[command(after_help = "List the new servers' addresses in --cluster:  restore FILE --cluster A,B,C --dir NEW")]
 pub(crate) struct Restore {
     /// A backup file, or the data folder of a server
     source: PathBuf,
@@ -32,21 +32,21 @@ pub(crate) struct Restore {
 impl Restore {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
         let (source, shown) = (self.source.display(), self.dir.display());
-        ensure!(!cluster.is_empty(), "give the addresses of the new servers with --cluster");
-        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster has an address twice");
-        ensure!(!self.dir.exists(), "{shown} exists, and a restore overwrites nothing; name a new folder with --dir");
+        ensure!(!cluster.is_empty(), "specify the addresses of the new servers with --cluster");
+        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster lists the same address twice");
+        ensure!(!self.dir.exists(), "{shown} already exists; choose a new folder with --dir");
         let files = self.read().with_context(|| format!("cannot restore {source}"))?;
 
         // The folder gets its name when all servers are complete.
         let above = parent(&self.dir)?;
         let unfinished = tempfile::Builder::new().prefix(".restore-").tempdir_in(&above);
-        let unfinished = unfinished.with_context(|| format!("cannot make {shown}"))?;
+        let unfinished = unfinished.with_context(|| format!("cannot create {shown}"))?;
         let servers = make_servers(files, cluster, unfinished.path())?;
-        fs::rename(&unfinished, &self.dir).with_context(|| format!("cannot make {shown}"))?;
+        fs::rename(&unfinished, &self.dir).with_context(|| format!("cannot create {shown}"))?;
         sync_folder(&above)?;
 
         if self.source.is_dir() {
-            say(format!("writes that {source} does not have in full are lost, also if they were acknowledged"))?;
+            say(format!("any writes that were not fully stored in {source} are lost, even if they were acknowledged"))?;
         }
         for Identity { id, address, .. } in servers {
             say(format!("S{id} at {address}: serve --dir {}", self.dir.join(format!("S{id}")).display()))?;
@@ -64,7 +64,7 @@ impl Restore {
         let last = offline_data_access::inspect(&files, &identity.first)?.last;
         ensure!(
             last.map_or(!files.is_empty(), |(_, index)| index > 0),
-            "this server has never taken an entry; use the folder of a server that was a member"
+            "this server has never stored a log entry; use the folder of a server that was a cluster member"
         );
         Ok(files)
     }
@@ -99,14 +99,14 @@ fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(A
     }
 
     raft_feature_probe::changes_members()
-        .context("the data names the old servers, and only a change of members can replace them")?;
+        .context("the data lists the old servers as members, and replacing them requires a membership change")?;
     let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
     let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);
     let files = Arc::new(offline_data_access::replace_members(&files, &first, members(&servers))?);
     let latest = offline_data_access::inspect(&files, &first)?.configurations.pop().map(|latest| latest.configuration);
     ensure!(
         latest == Some(Configuration::Stable(members(&servers))),
-        "this workspace's Raft has not saved the new members"
+        "this workspace's Raft did not persist the new membership"
     );
     Ok((files, servers))
 }

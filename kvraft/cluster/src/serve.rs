@@ -41,7 +41,7 @@ pub(crate) struct Serve {
     /// This server's id in a new cluster, which is the position of its address in --cluster, counted from 0
     #[arg(long, value_name = "N", conflicts_with = "join")]
     id: Option<u32>,
-    /// Prepare this server to join the running cluster that --cluster names; give this server's own address
+    /// Prepare to join the running cluster given by --cluster. ADDRESS is this server's own address
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     join: Option<String>,
     /// The address to listen on, if the others reach this server through a proxy or NAT
@@ -69,7 +69,7 @@ impl Serve {
         let (metrics, folder) = (Metrics::collect(), self.dir.display());
         let stored = StoredIdentity::open(&self.dir)?;
         let is_orphan = stored.is_none() && self.dir.join("journal").exists() && !open_disk(&self.dir)?.is_empty();
-        ensure!(!is_orphan, "{folder} has data, and has lost its identity/journal. {REPLACE}");
+        ensure!(!is_orphan, "{folder} contains data, but its identity/journal file is missing. {REPLACE}");
         let mut identity = match &stored {
             Some(stored) => self.check(stored.get(), cluster)?,
             None => self.new_identity(cluster)?,
@@ -87,7 +87,10 @@ impl Serve {
         }
         let stored = Arc::new(stored.map_or_else(|| StoredIdentity::create(&self.dir, identity, disk.id()), Ok)?);
         let identity = stored.get();
-        ensure!(identity.tokens[&identity.id] == disk.id(), "{folder} has the journal of another server. {REPLACE}");
+        ensure!(
+            identity.tokens[&identity.id] == disk.id(),
+            "{folder} contains the journal of another server. {REPLACE}"
+        );
 
         let gate = Arc::new(ServerGate::new(Arc::clone(&stored), self.tuning.election()));
         // Emptied servers that start together must hear of their former folders before they can meet each other.
@@ -117,7 +120,7 @@ impl Serve {
         if let Some(warning) = listen_warning::warning(bound, has_tls, &Vec::from_iter(others)) {
             note!("start", "warning: {warning}");
         }
-        note!("start", "S{} listens on {bound}, with its data in {folder}", identity.id);
+        note!("start", "S{} is listening on {bound}, with its data in {folder}", identity.id);
         let (described, measured, asked) = (Arc::clone(&stored), Arc::clone(&metrics), Arc::clone(&gate));
         removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured, &asked))?;
         loop {
@@ -139,9 +142,10 @@ impl Serve {
         let first = first.join(",");
         ensure!(
             is_same,
-            "{folder} belongs to S{id} at {address}, of the cluster that began as {first}; give only --dir, or another folder"
+            "{folder} belongs to S{id} at {address}, in the cluster created with --cluster {first}; pass only --dir \
+             to restart that server, or choose another folder"
         );
-        ensure!(self.dir.join("journal").exists(), "{folder} has lost its journal. {REPLACE}");
+        ensure!(self.dir.join("journal").exists(), "{folder} is missing its journal. {REPLACE}");
         Ok(identity)
     }
 
@@ -154,11 +158,17 @@ impl Serve {
             return Ok(Identity { id, address, first, tokens });
         }
         let Some(id) = self.id.filter(|_| !cluster.is_empty()) else {
-            bail!("{} has no server yet: give --id and --cluster, or --join; see `serve --help`", self.dir.display());
+            bail!(
+                "{} contains no server data yet; to create a server, pass --id and --cluster, or use --join (see \
+                 `serve --help`)",
+                self.dir.display()
+            );
         };
         let last = cluster.len() - 1;
-        let address = cluster.get(id as usize).with_context(|| format!("--id is a place in --cluster: 0 to {last}"))?;
-        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster has an address twice");
+        let address = cluster
+            .get(id as usize)
+            .with_context(|| format!("--id must be an index into the --cluster list, from 0 to {last}"))?;
+        ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster lists the same address twice");
         Ok(Identity { id, address: address.clone(), first: cluster.to_vec(), tokens: BTreeMap::new() })
     }
 }
@@ -204,8 +214,11 @@ fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let mut members = survey.configuration().members();
     let (id, address) = members
         .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
-        .context("no member answers")?;
+        .context("no member is responding")?;
     let reserved = client_connection::end(address).call(RESERVE, &(least, token));
-    ensure!(reserved != Err(CallError::Refused), "S{id} runs an earlier release; upgrade the members first");
-    reserved.ok().flatten().context("a member has stopped; try again")
+    ensure!(
+        reserved != Err(CallError::Refused),
+        "S{id} is running an earlier release; upgrade the existing members first"
+    );
+    reserved.ok().flatten().context("a member stopped responding; try again")
 }

@@ -33,7 +33,7 @@ enum Line {
         #[arg(value_parser = membership_commands::server)]
         server: u32,
     },
-    /// Stop all servers; their data stays
+    /// Stop all servers and exit; their data is kept
     #[command(alias = "exit")]
     Quit,
 }
@@ -57,7 +57,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
             line.extend(more);
             ensure!(
                 line.len() <= QUOTE_BYTES_MAX,
-                "a quote of several lines is not closed within 64 KiB; the rest is not run"
+                "a multiline quoted string was not closed within 64 KiB; the rest of the script was skipped"
             );
         }
         local.report_ended();
@@ -76,9 +76,9 @@ fn parse(line: &[u8]) -> Result<Option<Line>> {
     let line = std::str::from_utf8(line)
         .ok()
         .filter(|line| !line.contains('\0'))
-        .context("a line is no text in UTF-8; save the script in that")?;
+        .context("a line is not valid UTF-8 text; save the script as UTF-8")?;
     let words =
-        shlex::split(line.trim_start_matches('\u{feff}').trim_end_matches('\r')).context("a quote is not closed")?;
+        shlex::split(line.trim_start_matches('\u{feff}').trim_end_matches('\r')).context("missing closing quote")?;
     if words.is_empty() {
         return Ok(None);
     }
@@ -104,7 +104,7 @@ fn obey(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<Co
         Some(Line::Request(Request::Put { value, .. } | Request::Append { value, .. }))
             if value.is_standard_input() =>
         {
-            bail!("standard input has the commands of this shell; give --file the name of a file")
+            bail!("the shell is already reading commands from standard input; pass a file name to --file")
         }
         Some(Line::Request(request)) => client.run(request)?,
     }
@@ -119,7 +119,7 @@ fn change(member: Member, local: &mut LocalCluster) -> Result<()> {
         }
         Member::Add { .. } => member.run(&local.addresses()),
         Member::Remove { server } => {
-            ensure!(!local.has_only(server), "S{server} is the last server of this folder; add another one first");
+            ensure!(!local.has_only(server), "S{server} is the last server in this folder; add another one first");
             member.run(&local.addresses()).and_then(|()| local.retire(server))
         }
     }

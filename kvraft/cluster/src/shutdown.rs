@@ -41,7 +41,7 @@ impl Shutdown {
         let shutdown = Self::default();
         let signalled = shutdown.clone();
         on_signal(move |signal| {
-            note!("stop", "{signal}: this server ends");
+            note!("stop", "{signal}: shutting down");
             signalled.hand_over();
             signalled.exit()
         })?;
@@ -50,7 +50,7 @@ impl Shutdown {
             // The other servers of `up` end at the same moment, so there is nobody to hand over to.
             spawn("shutdown", move || {
                 let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
-                note!("stop", "standard input is closed: this server ends");
+                note!("stop", "standard input was closed: shutting down");
                 detached.exit()
             })?;
         }
@@ -70,7 +70,10 @@ impl Shutdown {
         raft.call_then("transfer", TRANSFER_LEADERSHIP, (), move |(), reply| _ = reply_tx.send(reply));
         match reply_rx.recv_timeout(TRANSFER_TIME) {
             Ok(Ok(true) | Err(CallError::Refused)) => {}
-            _ => note!("stop", "if this server leads, no other server has taken over"),
+            _ => note!(
+                "stop",
+                "leadership was not transferred; if this server was the leader, the others will hold an election"
+            ),
         }
     }
 

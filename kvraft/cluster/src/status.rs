@@ -112,7 +112,7 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
         }
     }
     if configuration.next().is_some() && !is_json {
-        say(format!("a change of members is under way: {configuration}"))?;
+        say(format!("a membership change is in progress: {configuration}"))?;
     }
     judge(survey)
 }
@@ -135,7 +135,7 @@ fn judge(survey: &Survey) -> Result<()> {
     let mut leaders: Vec<_> = leaders.map(|status| (status.figures.term, status.identity.id)).collect();
     leaders.sort_unstable();
     if let Some([(term, one), (_, other)]) = leaders.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-        bail!("S{one} and S{other} both lead term {term}, which Raft must never allow; stop the clients");
+        bail!("S{one} and S{other} are both leaders in term {term}, which Raft must never allow; stop the clients");
     }
     let has_leader = leaders.last().is_some_and(|(term, _)| !is_deposed(survey, *term));
     let followed =
@@ -143,16 +143,16 @@ fn judge(survey: &Survey) -> Result<()> {
     if let Some((term, id)) = followed.filter(|(_, id)| !has_leader && survey.of(*id).is_none()) {
         let address = configuration.address(id).map_or("its address", |named| tcp::split(named).1);
         bail!(
-            "S{id} leads term {term}, as its followers say, but this client cannot reach it at {address}. Check its \
-             firewall, and in its log the IP that it listens on"
+            "the followers report that S{id} is the leader in term {term}, but this client cannot reach it at \
+             {address}. Check the server's firewall and the listening address shown in its log"
         );
     }
     if !configuration.voters().all(|voters| survey.has_majority_of(voters)) {
-        bail!("no majority of the members answers and can write; {}", advice(survey));
+        bail!("too few members are reachable and writable to form a majority; {}", advice(survey));
     }
     ensure!(
         has_leader,
-        "there is no leader; an election takes about a second. If this lasts, the servers' logs say why"
+        "there is no leader; an election takes about a second. If the problem persists, check the server logs"
     );
     Ok(())
 }
@@ -172,9 +172,9 @@ fn advice(survey: &Survey) -> String {
         (!names.is_empty()).then(|| format!("{before} {}{after}", names.join(", ")))
     };
     let steps = [
-        step(refusing, "a process at the address of", " runs, and its line says why it does not count"),
-        step(full, "make room on the disk of", ""),
-        step(silent, "start", ", or check the network if they run"),
+        step(refusing, "the connection to", " was rejected (see the reason above)"),
+        step(full, "free up disk space on", ""),
+        step(silent, "start", " (if already running, check the network)"),
     ];
     Vec::from_iter(steps.into_iter().flatten()).join("; ")
 }

@@ -16,13 +16,13 @@ const SESSIONS_MAX: usize = 10_000;
 #[derive(Args, Clone, Copy)]
 #[command(next_help_heading = "Tuning")]
 pub(crate) struct Tuning {
-    /// The minimum election timeout; each timeout is drawn between this and twice this
+    /// The minimum election timeout; each timeout is chosen at random, up to twice this value
     #[arg(long, value_name = "MS", default_value_t = 500, value_parser = value_parser!(u64).range(2..=600_000))]
     election_ms: u64,
     /// The time between an idle leader's heartbeats; make it longer than a network round trip plus a disk sync
     #[arg(long, value_name = "MS", default_value_t = 100, value_parser = value_parser!(u64).range(1..=300_000))]
     heartbeat_ms: u64,
-    /// The most AppendEntries requests with entries that a leader has in flight to one follower
+    /// The maximum number of non-empty AppendEntries requests in flight to each follower
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u16).range(1..=32))]
     window: u16,
     /// Take a snapshot when the log reaches this size, or a quarter of the last snapshot's size if that is more
@@ -35,7 +35,7 @@ impl Tuning {
         let least = 2 * self.heartbeat_ms;
         ensure!(
             self.election_ms >= least,
-            "one late heartbeat would begin an election: give --election-ms {least} or more"
+            "a single late heartbeat would trigger an election; use --election-ms {least} or more"
         );
         Ok(())
     }
@@ -64,7 +64,11 @@ impl Tuning {
         environment::set(limits);
         environment::set(Extensions::real_cluster());
         if !raft_feature_probe::reads_timeouts() {
-            note!("start", "this Raft keeps its own timeouts; kvraft/cluster/README.md says how it can read the flags");
+            note!(
+                "start",
+                "this Raft uses its own timeouts and ignores the timeout flags; see kvraft/cluster/README.md for how \
+                 to support them"
+            );
         }
         let max_raft_state = Some((self.snapshot_kib as usize).saturating_mul(1024));
         kvraft::Settings {

@@ -13,7 +13,7 @@ use crate::client::BYTES_MAX;
 pub(crate) struct Value {
     #[arg(required_unless_present = "file")]
     value: Option<String>,
-    /// Take the value from this file, byte for byte; - is standard input
+    /// Read the value verbatim from this file; use - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "value")]
     file: Option<PathBuf>,
 }
@@ -34,10 +34,13 @@ impl Value {
             (path.display().to_string(), File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)))
         };
         read.with_context(|| format!("cannot read {source}"))?;
-        ensure!(bytes.len() <= BYTES_MAX, "{source} has more than the limit of 4 MiB; append the value in parts");
+        ensure!(bytes.len() <= BYTES_MAX, "{source} exceeds the limit of 4 MiB; append the value in parts");
         String::from_utf8(bytes).map_err(|error| {
             let at = error.utf8_error().valid_up_to();
-            anyhow!("{source} is not UTF-8 at byte {at}, and a value is a text; encode it first, as with base64")
+            anyhow!(
+                "{source} is not valid UTF-8 at byte {at}; values must be text, so encode binary data first, for \
+                example with base64"
+            )
         })
     }
 }

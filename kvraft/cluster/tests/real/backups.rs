@@ -42,10 +42,10 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
     let data = machines.path(follower, "data");
     machines.set_disk(follower, "full", true);
     machines.ask("put key before").unwrap();
-    has(&run(&["backup", text(&file), "--dir", text(&data), "--timeout=1"], "").unwrap_err(), "no backup was made");
+    has(&run(&["backup", text(&file), "--dir", text(&data), "--timeout=1"], "").unwrap_err(), "no backup was created");
     machines.set_disk(follower, "full", false);
     back_up(&data, &file).unwrap();
-    has(&back_up(&data, &file).unwrap_err(), "overwrites nothing");
+    has(&back_up(&data, &file).unwrap_err(), "already exists; choose a");
     machines.ask("put key after").unwrap();
 
     let cluster = new_addresses(2);
@@ -54,7 +54,7 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
     assert_eq!(ask("get load/00000000", &cluster).len(), 100_001);
     ask("put key restored", &cluster);
     assert_eq!(machines.ask("get key").unwrap(), "after\n");
-    has(&run(&["restore", text(&file), "--dir", text(&new), &cluster], "").unwrap_err(), "overwrites nothing");
+    has(&run(&["restore", text(&file), "--dir", text(&new), &cluster], "").unwrap_err(), "already exists; choose a");
 
     // At the old addresses, an old server does not become a part of the restored cluster.
     machines.kill(&[0, 1, 2]);
@@ -89,7 +89,7 @@ fn the_folder_of_one_survivor_becomes_a_new_cluster_also_after_changes_of_member
     assert_eq!(ask("get key", &cluster), "survives\n");
     has(&eventually("a removal", || run(&["member", "remove", "S6", &cluster], "").ok()), "the members are S4, S5\n");
     assert_eq!(servers[2].end_by(&[]), Some(0));
-    has(&ask("member remove S0", &cluster), "S0 was no member");
+    has(&ask("member remove S0", &cluster), "S0 was not a member");
     assert_eq!(ask("get load/00000000", &cluster).len(), 100_001);
 }
 
@@ -105,15 +105,15 @@ fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
     ask("put key own", &cluster);
 
     drop(SingleServer::start(&joined, &["--join", &format!("127.0.0.1:{}", ports()), &cluster]));
-    has(&refusal(&joined), "has never taken an entry");
-    has(&backup_refusal(&joined), "S1 does not answer");
+    has(&refusal(&joined), "has never stored a log entry");
+    has(&backup_refusal(&joined), "S1 is not responding");
 
     let foreign_server = SingleServer::start(&foreign, &["--id=0", &other]);
     (0..9).for_each(|_| _ = ask("put key foreign", &other));
     drop(foreign_server);
     fs::rename(foreign.join("journal"), data.join("journal")).unwrap();
-    has(&refusal(&data), "has the journal of another server");
-    eventually("a refusal", || backup_refusal(&data).contains("has the journal of another server").then_some(()));
+    has(&refusal(&data), "contains the journal of another server");
+    eventually("a refusal", || backup_refusal(&data).contains("contains the journal of another server").then_some(()));
     assert!(!file.exists() && !new.exists());
 }
 
@@ -135,6 +135,6 @@ fn a_damaged_backup_is_refused() {
         has(&refusal(&flipped), "damaged");
         has(&refusal(&whole[..at]), "damaged");
     }
-    has(&refusal(&[b"RAFTLAB BACKUP 2", &whole[16..]].concat()), "it has format 2");
+    has(&refusal(&[b"RAFTLAB BACKUP 2", &whole[16..]].concat()), "uses format 2");
     assert_eq!(fs::read_dir(&folder).unwrap().count(), 2, "nothing was made");
 }

@@ -104,7 +104,7 @@ impl Machines {
         let output =
             eventually("a start", || match (process.try_wait().unwrap(), self.log(machine).split_off(before)) {
                 (Some(status), output) => Some(Err(format!("{status}: {output}"))),
-                (None, output) => output.contains("listens on").then_some(Ok(output)),
+                (None, output) => output.contains("listening on").then_some(Ok(output)),
             })?;
         self.processes[machine] = Some(process);
         Ok(output)

@@ -14,8 +14,8 @@ fn the_session_of_the_manual_works_and_its_data_stays() {
     let typed = include_str!("../../README.md").lines().filter_map(|line| line.strip_prefix("> "));
     let output =
         up(&typed.filter(|line| *line != "status").map(|line| format!("{line}\n")).collect::<String>()).unwrap();
-    has(&output, "ok\nS0 is killed\nhello\n");
-    has(&output, "S3 is added; the members are S1, S2, S3\n");
+    has(&output, "ok\nS0 was killed\nhello\n");
+    has(&output, "S3 was added; the members are S1, S2, S3\n");
 
     std::fs::remove_dir_all(folder.path().join("S0.removed")).unwrap();
     let output =
@@ -34,9 +34,9 @@ fn wrong_input_is_refused_with_the_next_step() {
     for (words, output) in [
         ("get x --cluster=127.0.0.1:PORT", "start a cluster with `up`"),
         ("get x --cluster=PORT", "HOST:PORT"),
-        ("get x --cluster=127.0.0.1:PORT --history=DIR/notes", "name another file"),
-        ("up --port=PORT --dir=DIR", "it has other files"),
-        ("serve --dir=DIR/new", "give --id and --cluster"),
+        ("get x --cluster=127.0.0.1:PORT --history=DIR/notes", "choose another file"),
+        ("up --port=PORT --dir=DIR", "contains unrelated files"),
+        ("serve --dir=DIR/new", "pass --id and --cluster"),
         ("serve --dir=DIR/new --id=1 --cluster=127.0.0.1:PORT", "0 to 0"),
         ("serve --dir=DIR/new --id=0 --cluster=127.0.0.1:PORT,127.0.0.1:PORT", "twice"),
         ("serve --dir=DIR/new --heartbeat-ms=400", "--election-ms 800"),

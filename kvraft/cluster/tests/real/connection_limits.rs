@@ -15,7 +15,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
     let cluster = format!("--cluster={own},{peer}");
     let flags = ["--id=0", &cluster, "--snapshot-kib=32", "--metrics", &metrics];
     let mut server = SingleServer::spawn(&folder.path().join("0"), "-n 128", &flags);
-    server.wait_for("listens on");
+    server.wait_for("listening on");
 
     let greeted = [&b"labrpc 1\n"[..], &[0; 17]].concat();
     let openings = [&b""[..], b"labrpc", &greeted, b"\xFFgarbage of any kind"];
@@ -40,7 +40,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
 fn a_server_raises_its_soft_limit_and_refuses_a_request_that_is_too_large() {
     let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
     let server = SingleServer::spawn(folder.path(), "-S -n 100", &["--id=0", "--cluster", &address]);
-    server.wait_for("listens on");
+    server.wait_for("listening on");
     let limits = std::fs::read_to_string(format!("/proc/{}/limits", server.process.id())).unwrap();
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap();
     assert!(line.split_whitespace().next().unwrap().parse::<u64>().unwrap() > 100, "{line}");

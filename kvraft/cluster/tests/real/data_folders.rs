@@ -29,9 +29,12 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     fs::copy(machines.path(1, "data/journal"), &path).unwrap();
     has(&machines.try_start(0, &[]).unwrap_err(), "the journal of another server");
     fs::remove_file(&path).unwrap();
-    has(&machines.try_start(0, &[]).unwrap_err(), "has lost its journal");
+    has(&machines.try_start(0, &[]).unwrap_err(), "is missing its journal");
     fs::remove_dir_all(machines.path(0, "data")).unwrap();
-    has(&machines.try_start(0, &["--id=0", &machines.cluster(3)]).unwrap_err(), "knows an S0 with another folder");
+    has(
+        &machines.try_start(0, &["--id=0", &machines.cluster(3)]).unwrap_err(),
+        "remembers S0 with a different data folder",
+    );
 
     // The new one gets a snapshot of several pieces, and is left alone with it.
     machines.ask("load --calls=40 --clients=2 --value-bytes=100000").unwrap();

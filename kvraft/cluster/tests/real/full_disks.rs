@@ -31,7 +31,7 @@ fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
     ask(&["restore", old.to_str().unwrap(), "--dir", new.to_str().unwrap()], "");
     // The shell counts in blocks of 512 bytes.
     let server = SingleServer::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
-    server.wait_for("listens on");
+    server.wait_for("listening on");
     ask(&["put", "more", "--file=-"], &"x".repeat(1 << 20));
     server.wait_for("a large file is blocked");
 

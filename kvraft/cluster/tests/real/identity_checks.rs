@@ -62,7 +62,7 @@ fn only_a_known_folder_sends_the_calls_of_raft() {
     let (address, calls) = (machines.address(0), ["RequestVote", "AppendEntries", "SnapshotPiece"]);
     let anonymous = tcp::end(&address);
     let mut cluster = eventually("all tokens", || Some(identity(&anonymous)).filter(|own| own["tokens"]["1"].is_u64()));
-    calls.iter().for_each(|call| has(&turned_away(&anonymous, call), "only the servers of this cluster"));
+    calls.iter().for_each(|call| has(&turned_away(&anonymous, call), "only servers in this cluster"));
 
     let as_s1 = |cluster: &Value| Host::default().with_gate(Arc::new(Claim(json!({"server": 1, "cluster": cluster}))));
     // The call reaches Raft, which cannot read its arguments.
@@ -70,7 +70,7 @@ fn only_a_known_folder_sends_the_calls_of_raft() {
         (as_s1(&cluster).end(&address).call::<(), ()>(calls[0], &()) == Err(CallError::Refused)).then_some(())
     });
     cluster["tokens"]["1"] = (cluster["tokens"]["1"].as_u64().unwrap() ^ 1).into();
-    let (emptied, why) = (as_s1(&cluster).end(&address), "S1 runs with another folder than S0 has known");
+    let (emptied, why) = (as_s1(&cluster).end(&address), "S1 is not using the data folder that S0 remembers");
     calls.iter().for_each(|call| has(&turned_away(&emptied, call), why));
     assert_eq!(machines.log(0).matches(why).count(), 1);
 }
@@ -90,7 +90,7 @@ fn an_emptied_server_elects_no_stale_server() {
 
     machines.cut(|_, _| false);
     assert_eq!(machines.wait_for_exit(emptied), Some(1));
-    has(&machines.log(emptied), &format!("S{stale} knows an S{emptied} with another folder"));
+    has(&machines.log(emptied), &format!("S{stale} remembers S{emptied} with a different data folder"));
     machines.start(leader, &[]);
     assert_eq!(machines.ask("get x").unwrap(), "new\n");
 }
@@ -112,7 +112,7 @@ fn a_server_knows_the_folders_that_its_leader_has_met() {
     if start_empty(&mut machines, 1).is_ok() {
         assert_eq!(machines.wait_for_exit(1), Some(1));
     }
-    has(&machines.log(1), "S2 knows an S1 with another folder");
+    has(&machines.log(1), "S2 remembers S1 with a different data folder");
 }
 
 #[test]
@@ -145,9 +145,9 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
         eventually("a put", || run(&["put", "x", "second", &machines.cluster(2)], "").ok());
     }
     machines.cut(|_, _| false);
-    wait_for_line(&machines, 2, "runs with another folder than S2 has known");
+    wait_for_line(&machines, 2, "is not using the data folder that S2 remembers");
     eventually("a refusal", || {
-        machines.ask("get x").err().filter(|output| output.contains("are of different clusters"))
+        machines.ask("get x").err().filter(|output| output.contains("belong to different clusters"))
     });
     assert_eq!(run(&["get", "x", "--timeout=60", &machines.cluster(2)], "").unwrap(), "second\n");
 
@@ -171,7 +171,7 @@ fn a_client_refuses_a_list_of_two_clusters() {
     addresses.iter().for_each(|address| _ = get(address));
     for _ in 0..5 {
         let output = run(&["append", "x", "1", "--cluster", &addresses.join(",")], "").unwrap_err();
-        has(&output, "are of different clusters: they began with other lists");
+        has(&output, "belong to different clusters: they were created with different --cluster lists");
     }
     addresses.iter().for_each(|address| assert_eq!(get(address), "\n"));
 }
@@ -188,7 +188,7 @@ fn a_running_client_stays_with_its_cluster() {
     eventually("its first put", || (get() != "\n").then_some(()));
     drop(first);
     let second = start("second");
-    second.wait_for("the client and the server are of different clusters");
+    second.wait_for("the client and the server belong to different clusters");
     assert_eq!(get(), "\n");
     load.kill().and_then(|()| load.wait()).unwrap();
 }
@@ -199,13 +199,17 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     let list = format!("--cluster={},{},{}", machines.address(3), machines.address(1), machines.address(2));
     machines.start(3, &["--id=0", &list]);
     wait_for_line(&machines, 1, "the caller asked for `S1 of");
-    wait_for_line(&machines, 3, "S0 and S1 are of different clusters: they began with other lists");
+    wait_for_line(
+        &machines,
+        3,
+        "S0 and S1 belong to different clusters: they were created with different --cluster lists",
+    );
     let output = eventually("both refusals", || {
         let output = run(&["status", "--cluster", &machines.address(3)], "").unwrap_err();
-        output.contains("a process at the address of S1, S2 runs").then_some(output)
+        output.contains("the connection to S1, S2 was rejected").then_some(output)
     });
     assert!(!output.contains("start "), "{output}");
-    assert_eq!(machines.log(3).matches("S0 and S1 are of").count(), 1);
+    assert_eq!(machines.log(3).matches("S0 and S1 belong to").count(), 1);
     machines.kill(&[3]);
 }
 
@@ -218,7 +222,7 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let earlier = tcp::Server::bind(("127.0.0.1", port + 1)).unwrap();
     let serving = earlier.named(format!("S1 of {list}")).serve(Service::new());
     SingleServer::start(folder.path(), &["--id=0", "--cluster", &list])
-        .wait_for("a server of an earlier release, upgrade it");
+        .wait_for("a server running an earlier release, upgrade it");
     serving.stop();
 }
 
@@ -240,7 +244,7 @@ fn the_emptied_founder_of_a_grown_cluster_ends() {
     fs::remove_dir_all(&data).unwrap();
 
     let mut emptied = SingleServer::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
-    emptied.wait_for("knows an S0 with another folder");
+    emptied.wait_for("remembers S0 with a different data folder");
     assert_eq!(emptied.end_by(&[]), Some(1));
     assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");
 }

@@ -35,7 +35,7 @@ impl SingleServer {
     /// Starts a server with its data in `folder`, and waits until it listens.
     pub(crate) fn start(folder: &Path, flags: &[&str]) -> Self {
         let server = Self::spawn(folder, "-n 256", flags);
-        server.wait_for("listens on");
+        server.wait_for("listening on");
         server
     }
 

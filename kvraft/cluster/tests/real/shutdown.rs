@@ -29,10 +29,10 @@ fn up_ends_its_servers_cleanly_and_keeps_its_files_private() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let data = folder.path().join("data");
     let flags = ["up", "--timeout=60", "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
-    has(&run(&flags, "stop S0\nstart S0\nput key value\nquit\n").unwrap(), "S0 is stopped\n");
+    has(&run(&flags, "stop S0\nstart S0\nput key value\nquit\n").unwrap(), "S0 was stopped\n");
     let log = |name: &str| std::fs::read_to_string(data.join(name)).unwrap();
-    has(&log("S0.log"), "SIGTERM: this server ends");
-    has(&log("S1.log"), "standard input is closed: this server ends");
+    has(&log("S0.log"), "SIGTERM: shutting down");
+    has(&log("S1.log"), "standard input was closed: shutting down");
     let mode = |name: &str| data.join(name).metadata().unwrap().permissions().mode() & 0o777;
     assert_eq!(["", "up.json", "S0.log"].map(mode), [0o700, 0o600, 0o600]);
 }
@@ -46,7 +46,7 @@ fn up_handles_sigterm_while_its_shell_waits() {
     let log = || std::fs::read_to_string(folder.path().join("data/S0.log")).unwrap_or_default();
     eventually("a leader", || log().contains("leads term").then_some(()));
     assert_eq!(up.end_by(&["TERM"]), Some(143));
-    eventually("a clean end", || log().contains("this server ends").then_some(()));
+    eventually("a clean end", || log().contains("shutting down").then_some(()));
 }
 
 #[test]

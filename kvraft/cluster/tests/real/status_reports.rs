@@ -13,9 +13,12 @@ fn status_names_a_leader_that_takes_no_connections() {
     (0..2).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));
     let listen = format!("--listen=localhost:{}", machines.port + 5);
     let output = machines.try_start(2, &["--id=2", &machines.cluster(3), &listen]).unwrap();
-    assert!(!output.contains("listens on localhost"), "it names the IP: {output}");
+    assert!(!output.contains("listening on localhost"), "it names the IP: {output}");
     eventually("the leader's name", || {
-        machines.ask("status").err().filter(|output| output.contains("S2 leads") && output.contains("cannot reach it"))
+        machines
+            .ask("status")
+            .err()
+            .filter(|output| output.contains("S2 is the leader") && output.contains("cannot reach it"))
     });
     machines.kill(&[2]);
     eventually("no leader", || machines.ask("status").err().filter(|output| output.contains("there is no leader")));
@@ -45,6 +48,6 @@ fn status_fails_for_two_leaders_only_in_one_term() {
     let output = status_of([leader(3), leader(4), json!({"term": 4, "is_candidate": true})]).unwrap();
     let roles = ["old leader", " leader ", "candidate"];
     assert!(output.lines().zip(roles).all(|(line, role)| line.contains(role)), "{output}");
-    has(&status_of([leader(4), leader(4), json!({"term": 4})]).unwrap_err(), "S0 and S1 both lead term 4");
+    has(&status_of([leader(4), leader(4), json!({"term": 4})]).unwrap_err(), "S0 and S1 are both leaders in term 4");
     has(&status_of([leader(3), json!({"term": 4}), json!({"term": 4})]).unwrap_err(), "there is no leader");
 }

@@ -44,7 +44,7 @@ mod built {
         let (_folder, path) = certificates();
         let keys = ["ours/ca.key", "ours/server.key", "ours/client.key", "user/client.key"].map(&path);
         let before = keys.each_ref().map(|key| text(key));
-        has(&run(&["certs", &path("ours")], "").unwrap_err(), "has an authority already");
+        has(&run(&["certs", &path("ours")], "").unwrap_err(), "already contains a certificate authority");
         has(&run(&["certs", &path("user")], "").unwrap_err(), "has no ca.key");
         let both = ["certs", &path("ours"), "--server", &path("new"), "--client", &path("user")];
         has(&run(&both, "").unwrap_err(), "exists, so nothing was written");
@@ -135,12 +135,12 @@ mod built {
         assert!(client.check_for_server().is_err());
         let host = Host::default().with_tls(client);
         let end = host.end(&address);
-        has(&turned_away(&end, "AppendEntries"), "only the servers of this cluster may send Raft's calls");
+        has(&turned_away(&end, "AppendEntries"), "only servers in this cluster may send Raft RPCs");
         for method in ["cluster.Change", "cluster.Reserve"] {
-            has(&turned_away(&end, method), "a client's certificate cannot change the members");
+            has(&turned_away(&end, method), "a client certificate does not allow membership changes");
         }
         let posing = host.with_gate(Arc::new(Claim(json!({"server": 0, "cluster": identity(&end)})))).end(&address);
-        has(&turned_away(&posing, "AppendEntries"), "has a client's certificate");
+        has(&turned_away(&posing, "AppendEntries"), "presented a client certificate");
         let remove = ["member", "remove", "S0", "--cluster", &address, "--tls", &path("user")];
         has(&run(&remove, "").unwrap_err(), "has no server.pem");
     }

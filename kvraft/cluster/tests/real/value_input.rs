@@ -23,7 +23,7 @@ fn a_value_comes_from_a_file_or_from_standard_input_up_to_the_limit() {
     has(&ask(&["put", "kk", "--file", "-"], &largest).unwrap_err(), "4 MiB");
     has(&ask(&["put", "k", "--file", "/dev/zero"], "").unwrap_err(), "4 MiB");
     std::fs::write(file, b"ab\xFF").unwrap();
-    has(&ask(&["put", "k", "--file", file], "").unwrap_err(), "is not UTF-8 at byte 2");
+    has(&ask(&["put", "k", "--file", file], "").unwrap_err(), "is not valid UTF-8 at byte 2");
     has(&ask(&["put", "k"], "").unwrap_err(), "required arguments");
     has(&ask(&["put", "k", "v", "--file", file], "").unwrap_err(), "cannot be used with");
     assert!(ask(&["get", "k"], "").unwrap() == largest + "\n");
@@ -34,5 +34,5 @@ fn the_shell_keeps_standard_input_for_its_commands() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let flags = ["up", "--timeout=60", "--servers=1", "--port", &port, "--dir", folder.path().to_str().unwrap()];
     let output = run(&flags, "put k --file -\nput k v\n").unwrap_err();
-    ["ok\n", "give --file the name of a file"].iter().for_each(|part| has(&output, part));
+    ["ok\n", "pass a file name to --file"].iter().for_each(|part| has(&output, part));
 }
