@@ -211,11 +211,11 @@ impl Checker<'_> {
             }
         }
         Verdict::Unknown(match why {
-            Some(SearchEnd::Deadline) => "the time was up before the search was at its end".to_owned(),
+            Some(SearchEnd::Deadline) => "the search did not finish before the deadline".to_owned(),
             Some(SearchEnd::Memory) => {
-                format!("the search had no room left in its {} bytes of memory", self.limits.memory)
+                format!("the search reached its memory limit of {} bytes", self.limits.memory)
             }
-            _ => format!("{} steps did not suffice for the search", self.limits.steps.unwrap_or(u64::MAX)),
+            _ => format!("the search did not finish within {} steps", self.limits.steps.unwrap_or(u64::MAX)),
         })
     }
 

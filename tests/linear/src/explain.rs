@@ -39,7 +39,7 @@ impl Evidence<'_> {
     /// failed or is for another key.
     pub(super) fn describe_stray(&self, write: usize) -> String {
         let is_same_key = self.operation(write).call.key() == self.operation(self.bad).call.key();
-        let flaw = if is_same_key { "was refused" } else { "is for another key" };
+        let flaw = if is_same_key { "was rejected" } else { "is for another key" };
         format!("; that value is from {}, which {flaw}", self.describe(write))
     }
 
@@ -91,13 +91,13 @@ fn misfit(evidence: &Evidence<'_>, prefix: &[usize]) -> Explanation {
     }
     let held = if evidence.object.model == Model::KeyValue { quoted(&value) } else { abbreviated(&value) };
     let sentence = format!(
-        "{}, which fits into no order of what was called before that; an order of the {} operations without it \
-         ends in {held}",
+        "{}, which no ordering of the calls so far can explain; one valid ordering of the other {} operations \
+         results in {held}",
         claim(evidence.operation(evidence.bad)),
         placed.len()
     );
     let source = departing_write(evidence.history, prefix, evidence.bad)
-        .map_or_else(String::new, |write| format!("; the answer has the value of {}", evidence.describe(write)));
+        .map_or_else(String::new, |write| format!("; the result contains the value from {}", evidence.describe(write)));
     (BreachKind::Other, None, sentence + &source)
 }
 
@@ -109,7 +109,7 @@ pub(super) fn claim(operation: &Operation) -> String {
         (Call::CompareAndSet { expected, .. }, Outcome::Done) => format!("found {}", abbreviated(expected)),
         (Call::Acquire, Outcome::Done) => "found the mutex free".to_owned(),
         (Call::Release, Outcome::Done) => "found the mutex held".to_owned(),
-        _ => "was carried out".to_owned(),
+        _ => "was executed".to_owned(),
     }
 }
 
@@ -152,7 +152,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         }
         if writers.iter().all(|writer| evidence.is_to_come(*writer)) {
             let writer = *writers.iter().min_by_key(|writer| evidence.operation(**writer).called_at)?;
-            let sentence = format!("{claim}, which was {written} by {}: it had not begun", evidence.describe(writer));
+            let sentence = format!("{claim}, but it was only {written} later, by {}", evidence.describe(writer));
             return Some((BreachKind::FromTheFuture, Some(writer), sentence));
         }
     }
@@ -167,7 +167,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
     };
     let last = |index: &usize| (evidence.operation(*index).returned_at, *index);
     if let Some(write) = before().filter(is_newer_write).max_by_key(last) {
-        let sentence = format!("{claim}, but {} had returned before, and is newer", evidence.describe(write));
+        let sentence = format!("{claim}, but a newer operation, {}, had already returned", evidence.describe(write));
         return Some((BreachKind::Stale, Some(write), sentence));
     }
 
@@ -186,7 +186,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
     let is_newer_value = |seen: &str| begun.get(seen).is_some_and(|first| *first > 0 && is_newer(*first));
     if let Some((reader, _)) = readers().find(|(_, seen)| is_newer_value(seen)) {
         let seen = self::claim(evidence.operation(reader));
-        let sentence = format!("{claim}, but {} had {seen}, which is newer", evidence.describe(reader));
+        let sentence = format!("{claim}, but {} had already {seen}, which is newer", evidence.describe(reader));
         return Some((BreachKind::Stale, Some(reader), sentence));
     }
 
@@ -196,7 +196,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
     let first = others().filter(sees).map(|index| evidence.operation(index).end()).min().filter(|_| !is_initial)?;
     let (between, _) = readers().find(|(index, _)| first < evidence.operation(*index).called_at)?;
     let sentence = format!(
-        "{claim}, which was written once, by {}, and had been read and overwritten before {} {}",
+        "{claim}, which was written only once, by {}, and had been read and overwritten by the time {} {}",
         evidence.describe(writer),
         evidence.describe(between),
         self::claim(evidence.operation(between)),

@@ -25,7 +25,7 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
         Err(known) => {
             let sentence = match known {
                 0 => format!("{shown}, which nobody wrote"),
-                _ => format!("{shown}, of which nobody wrote {}", quoted(&text[known..])),
+                _ => format!("{shown}, but nobody wrote {}", quoted(&text[known..])),
             };
             let stray = stray_write(evidence.history, evidence.bad, &text[known..]);
             let source = stray.map_or_else(String::new, |write| evidence.describe_stray(write));
@@ -51,9 +51,9 @@ fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_
     let (text, total, writers) = (quoted(piece.text), read.places(piece).len(), writes.writers(piece));
     let last = *writers.last()?;
     let sentence = match writers.len() {
-        1 => format!("which has {text} {total} times: {} took effect more than once", evidence.describe(last)),
+        1 => format!("which contains {text} {total} times: {} took effect more than once", evidence.describe(last)),
         times => format!(
-            "which has {text} {total} times, and it was appended {times} times, the last time by {}",
+            "which contains {text} {total} times, but it was appended only {times} times, most recently by {}",
             evidence.describe(last)
         ),
     };
@@ -67,9 +67,8 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
         let late: Vec<usize> = writers.clone().filter(|writer| evidence.is_to_come(*writer)).collect();
         if writers.len() < read.places(piece).len() + late.len() {
             let first = late.into_iter().min_by_key(|writer| evidence.operation(*writer).called_at)?;
-            let what =
-                if read.pieces.len() == 1 { "which".to_owned() } else { format!("of which {}", quoted(piece.text)) };
-            let sentence = format!("{what} was written by {}: it had not begun", evidence.describe(first));
+            let what = if read.pieces.len() == 1 { "which".to_owned() } else { format!("but {}", quoted(piece.text)) };
+            let sentence = format!("{what} was only written later, by {}", evidence.describe(first));
             return Some((BreachKind::FromTheFuture, Some(first), sentence));
         }
     }
@@ -102,7 +101,7 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
         });
         if let Some((later, writer)) = later {
             let sentence = format!(
-                "which lacks {} of {}, and has {} of {}, which is later",
+                "which is missing {} from {} but contains the later {} from {}",
                 quoted(piece.text),
                 evidence.describe(*write),
                 quoted(later.text),
@@ -112,7 +111,8 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
         }
     }
     let (write, piece) = *gone.first()?;
-    let sentence = format!("which misses {}: {} had returned before", quoted(piece.text), evidence.describe(write));
+    let sentence =
+        format!("which is missing {}, although {} had already returned", quoted(piece.text), evidence.describe(write));
     Some((BreachKind::Stale, Some(write), sentence))
 }
 
@@ -150,11 +150,14 @@ fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'
             old.into_iter().max_by_key(|(writer, _)| (evidence.operation(*writer).returned_at, *writer))?;
         let (text, put_shown) = (quoted(piece.text), evidence.describe(put));
         return Some(if newer == 0 {
-            let sentence = format!("which has {text} of {}: {put_shown} had overwritten it", evidence.describe(last));
+            let sentence = format!(
+                "which contains {text} from {}, although {put_shown} had overwritten it",
+                evidence.describe(last)
+            );
             (BreachKind::Stale, Some(put), sentence)
         } else {
             let sentence =
-                format!("which has {text} {total} times, and of these only {newer} can be newer than {put_shown}");
+                format!("which contains {text} {total} times, but only {newer} of them can be newer than {put_shown}");
             (BreachKind::Twice, Some(put), sentence)
         });
     }
@@ -214,7 +217,7 @@ fn contradicts_another_read(
         if text.starts_with(read.text) {
             if evidence.precedes(other, evidence.bad) {
                 let what = quoted(seen.pieces.get(read.pieces.len())?.text);
-                let sentence = format!("which misses {what}: {reader} had returned it before");
+                let sentence = format!("which is missing {what}, although {reader} had already seen it");
                 return Some((BreachKind::Stale, Some(other), sentence));
             }
             continue;
@@ -223,11 +226,14 @@ fn contradicts_another_read(
         let (mine, theirs) = (read.pieces[at], seen.pieces[at]);
         let (first, second) = (quoted(mine.text), quoted(theirs.text));
         let (kind, sentence) = if !read.has_after(at, theirs) {
-            (BreachKind::Lost, format!("which lacks {second} before {first}: {reader} has it there"))
+            (BreachKind::Lost, format!("which is missing {second} before {first}, although {reader} saw it there"))
         } else if seen.has_after(at, mine) {
-            (BreachKind::Order, format!("which has {first} before {second}: {reader} had them the other way round"))
+            (BreachKind::Order, format!("which has {first} before {second}, but {reader} saw the opposite order"))
         } else {
-            (BreachKind::Order, format!("which has {first} before {second}: {reader} has {second} there without it"))
+            (
+                BreachKind::Order,
+                format!("which has {first} before {second}, but {reader} saw {second} with no {first} before it"),
+            )
         };
         return Some((kind, Some(other), sentence));
     }
@@ -242,7 +248,8 @@ fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> 
             (!may_be_put_after(evidence, other, |_| true)).then_some((other, more))
         });
     let (other, more) = longer?;
-    let sentence = format!("which misses {}: {} had returned it before", quoted(more), evidence.describe(other));
+    let sentence =
+        format!("which is missing {}, although {} had already seen it", quoted(more), evidence.describe(other));
     Some((BreachKind::Stale, Some(other), sentence))
 }
 
@@ -261,10 +268,14 @@ fn replaced_for_a_read(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &Pars
         |get: usize| (own == Start::Empty || evidence.precedes(witness, get)) && evidence.precedes(get, evidence.bad);
     let &(reader, found) = reads.iter().rfind(|(get, start)| *start != own && is_between(*get))?;
     let value = |start: Start| match start {
-        Start::Put(put) => format!("the value of {}", evidence.describe(put)),
-        Start::Empty => "the value from before all puts".to_owned(),
+        Start::Put(put) => format!("the value from {}", evidence.describe(put)),
+        Start::Empty => "the value from before any put".to_owned(),
     };
-    let sentence =
-        format!("which has {}: {} had found {} in its place", value(own), evidence.describe(reader), value(found));
+    let sentence = format!(
+        "which contains {}, but {} had already seen it replaced by {}",
+        value(own),
+        evidence.describe(reader),
+        value(found)
+    );
     Some((BreachKind::Stale, Some(reader), sentence))
 }

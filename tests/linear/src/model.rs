@@ -181,8 +181,8 @@ impl StateMachine {
     /// If the model has no such call, or the call has no such outcome.
     pub(super) fn effect(&mut self, operation: &Operation, has_returned: bool) -> Option<Effect> {
         let Operation { call, outcome, .. } = operation;
-        assert!(self.model.has(call), "the model {:?} has no {call}", self.model);
-        assert!(may_end_in(call, outcome), "a {call} cannot end in {outcome:?}");
+        assert!(self.model.has(call), "the model {:?} does not support {call}", self.model);
+        assert!(may_end_in(call, outcome), "{outcome:?} is not a valid outcome for {call}");
         if *outcome == Outcome::Failed || call.is_read() && !has_returned {
             return None;
         }

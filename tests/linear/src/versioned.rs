@@ -184,7 +184,7 @@ impl KeyHistory<'_> {
                 _ => continue,
             };
             if at_most < shown {
-                let reason = format!("but the key had reached version {shown} before: {}", self.history[witness]);
+                let reason = format!("but the key had already reached version {shown}: {}", self.history[witness]);
                 return Some(self.breach(index, Some(witness), reason));
             }
             if at_least > self.records.last().map_or(0, |(_, version)| *version) {
@@ -223,7 +223,7 @@ impl KeyHistory<'_> {
         let mut successes = with(|put| put.answer() == Some(&Answer::Stored));
         let success = successes.next();
         if let (Some(first), Some(second)) = (success, successes.next()) {
-            let reason = format!("and {} too: only one put can find version {}", history[first], version - 1);
+            let reason = format!("and {} too, but only one put can succeed at version {}", history[first], version - 1);
             return Some(self.breach(second, Some(first), reason));
         }
 
@@ -233,7 +233,7 @@ impl KeyHistory<'_> {
         let has_value =
             |index: &usize| source.is_none_or(|source| history[source].contents() == history[*index].contents());
         if let (Some(source), Some(get)) = (source, gets.find(|get| !has_value(get))) {
-            let reason = format!("but that version has another value: {}", history[source]);
+            let reason = format!("but that version has a different value: {}", history[source]);
             return Some(self.breach(get, Some(source), reason));
         }
 
@@ -246,9 +246,12 @@ impl KeyHistory<'_> {
         // If some put can have written the version in time, then it is the value that is wrong.
         let is_value_wrong = success.is_none() && with(Operation::may_write).any(|put| is_in_time(&put));
         let breach = match source.filter(|_| is_value_wrong) {
-            Some(get) => self.breach(get, None, format!("but no put can have stored that value as version {version}")),
+            Some(get) => {
+                self.breach(get, None, format!("but no put could have stored that value as version {version}"))
+            }
             None => {
-                let reason = format!("so the key had reached version {version}, which no put can have written by then");
+                let reason =
+                    format!("so the key had reached version {version}, which no put could have written by then");
                 self.breach(witness, source.filter(|source| *source != witness), reason)
             }
         };

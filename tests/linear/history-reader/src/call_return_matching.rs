@@ -98,10 +98,10 @@ impl Operations {
             (Keys::None, Keys::Pairs) => {}
             (Keys::Pairs, Keys::None) => {
                 self.may_pair = false;
-                return Err("expected a key and its value, as the calls before it have".to_owned());
+                return Err("expected a [key value] pair, as in the earlier calls".to_owned());
             }
-            (Keys::Field, _) => return Err("expected a :key, as the calls before it have".to_owned()),
-            (_, _) => return Err("expected no :key, since the calls before it have none".to_owned()),
+            (Keys::Field, _) => return Err("expected a :key, as in the earlier calls".to_owned()),
+            (_, _) => return Err("unexpected :key; the earlier calls do not have one".to_owned()),
         }
         let (key, value) = self.split(event)?;
         let key = key.map(|key| Arc::clone(self.shared_keys.entry(key).or_insert_with_key(Arc::clone)));
@@ -111,7 +111,7 @@ impl Operations {
         if let Some(before) = self.open.insert(client, index) {
             let Operation { call, called_at, .. } = &self.history[before];
             let line = self.line(*called_at);
-            return Err(format!("process {client} calls, but its {call} of line {line} has not returned"));
+            return Err(format!("process {client} starts a new call, but its {call} on line {line} has not returned"));
         }
         let called_at = self.now();
         self.history.push(Operation { client, call, called_at, outcome: Outcome::Unknown, returned_at: 0 });
@@ -121,7 +121,7 @@ impl Operations {
     fn complete(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event { client, kind, function, .. } = event;
         let index = self.open.remove(client);
-        let index = index.ok_or_else(|| format!("process {client} returns, but has called nothing"))?;
+        let index = index.ok_or_else(|| format!("process {client} returns without a matching call"))?;
         if name(&self.history[index].call) != function {
             return Err(self.mismatch(index, &format!("from :{function}")));
         }
@@ -140,7 +140,7 @@ impl Operations {
         let (key, value) = self.split(event)?;
         let call = &self.history[index].call;
         if let Some(key) = key.filter(|key| call.key() != Some(key)) {
-            return Err(self.mismatch(index, &format!("from :{} of key {key}", event.function)));
+            return Err(self.mismatch(index, &format!("from :{} on key {key}", event.function)));
         }
         Ok(match call.plain() {
             Call::Get { .. } | Call::Read if *value == Value::Nil => Outcome::Value(None),
@@ -157,7 +157,7 @@ impl Operations {
     fn mismatch(&self, index: usize, what: &str) -> String {
         let Operation { client, call, called_at, .. } = &self.history[index];
         let (line, what) = (self.line(*called_at), super::abbreviated(what));
-        format!("process {client} returns {what}, but what it called in line {line} is {call}")
+        format!("process {client} returns {what}, but its call on line {line} was {call}")
     }
 
     fn line(&self, moment: u64) -> u64 {
@@ -182,7 +182,7 @@ impl Operations {
             (Some(Keys::Pairs), Value::Nil, _) => (None, &Value::Nil),
             (Some(Keys::Pairs), _, Some((key, value))) => (Some(key), value),
             (Some(Keys::Pairs), value, None) => {
-                return Err(expected("a key and its value, as each call has them", value));
+                return Err(expected("a [key value] pair as in the calls", value));
             }
             (_, value, _) => (Some(&event.key).filter(|key| **key != Value::Nil), value),
         };
@@ -224,7 +224,7 @@ fn name(call: &Call) -> &'static str {
 fn call(function: &str, key: Option<Arc<str>>, value: &Value<'_>) -> Result<Call, String> {
     let call = match function {
         "get" | "put" | "append" => {
-            let key = key.ok_or_else(|| format!("expected a :key, because :{function} is about one"))?;
+            let key = key.ok_or_else(|| format!("expected a :key, which :{function} requires"))?;
             return Ok(match function {
                 "get" => Call::Get { key },
                 "put" => Call::Put { key, value: text(value)? },
@@ -234,18 +234,18 @@ fn call(function: &str, key: Option<Arc<str>>, value: &Value<'_>) -> Result<Call
         "read" => Call::Read,
         "write" => Call::Write(value.to_string().into()),
         "cas" => {
-            let pair = value.pair().ok_or_else(|| expected("the old value and the new one, as [0 3]", value))?;
+            let pair = value.pair().ok_or_else(|| expected("an [old new] pair such as [0 3]", value))?;
             Call::CompareAndSet { expected: pair.0.to_string().into(), new: pair.1.to_string().into() }
         }
         "acquire" => Call::Acquire,
         "release" => Call::Release,
         "txn" => {
-            return Err("a :txn reads and writes several keys at once; transactions can't be judged here".to_owned());
+            return Err("a :txn reads and writes several keys at once; transactions are not supported".to_owned());
         }
         _ => {
             return Err(format!(
-                "expected :read, :write or :cas of a register, :get, :put or :append of a key, or :acquire or :release of \
-                 a mutex, and found :{function}, which can't be judged here"
+                "unsupported operation :{function}; expected :read, :write or :cas for a register, :get, :put or \
+                 :append for a key, or :acquire or :release for a mutex"
             ));
         }
     };
@@ -269,6 +269,6 @@ fn text(value: &Value<'_>) -> Result<Arc<str>, String> {
     match value {
         Value::Text(text) => Ok((&**text).into()),
         Value::Atom(_) | Value::Keyword(_) => Ok(value.to_string().into()),
-        _ => Err(expected("a text or a number", value)),
+        _ => Err(expected("a string or a number", value)),
     }
 }

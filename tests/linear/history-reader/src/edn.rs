@@ -82,7 +82,7 @@ impl<'a> Reader<'a> {
     pub(super) fn value(&mut self) -> Result<Option<Value<'a>>, String> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(format!("expected at most {DEPTH_MAX} brackets inside of each other, and found more"));
+            return Err(format!("brackets are nested more than {DEPTH_MAX} levels deep"));
         }
         let value = loop {
             match self.peek() {
@@ -103,7 +103,7 @@ impl<'a> Reader<'a> {
     }
 
     fn needed(&mut self, what: &str) -> Result<Value<'a>, String> {
-        self.value()?.ok_or_else(|| format!("expected {what}, and found {}", self.found()))
+        self.value()?.ok_or_else(|| format!("expected {what}, found {}", self.found()))
     }
 
     fn form(&mut self, next: char) -> Result<Value<'a>, String> {
@@ -115,12 +115,12 @@ impl<'a> Reader<'a> {
             '#' => self.dispatch(),
             '\\' => self.character(),
             // Quotes may have been replaced as well, which would change the text in them.
-            NO_BREAK_SPACE => Err("expected a space, and found a no-break space, as text from a web page has: \
-                                   replace all of them"
+            NO_BREAK_SPACE => Err("expected a space, found a no-break space (common in text copied from web pages); \
+                replace them all with ordinary spaces"
                 .to_owned()),
-            '\u{201c}' | '\u{201d}' | '\u{201e}' | '\u{ab}' | '\u{bb}' => Err(format!(
-                "expected \", and found {next}, as a word processor writes: replace all quotes by straight ones"
-            )),
+            '\u{201c}' | '\u{201d}' | '\u{201e}' | '\u{ab}' | '\u{bb}' => {
+                Err(format!("expected \", found {next}; replace all typographic quotes with straight quotes"))
+            }
             _ => Ok(self.word()),
         }
     }
@@ -138,7 +138,7 @@ impl<'a> Reader<'a> {
     /// Consumes the bracket `closing`, or fails if something else comes next.
     pub(super) fn close(&mut self, closing: char) -> Result<(), String> {
         if self.peek() != Some(closing) {
-            return Err(format!("expected {closing}, and found {}", self.found()));
+            return Err(format!("expected {closing}, found {}", self.found()));
         }
         self.at += 1;
         Ok(())
@@ -149,7 +149,7 @@ impl<'a> Reader<'a> {
         let mut entries = Vec::new();
         while let Some(key) = self.value()? {
             let value = self.value()?;
-            let value = value.ok_or_else(|| format!("expected a value of {key}, and found {}", self.found()))?;
+            let value = value.ok_or_else(|| format!("expected a value for {key}, found {}", self.found()))?;
             entries.push((key, value));
         }
         self.close('}')?;
@@ -166,7 +166,7 @@ impl<'a> Reader<'a> {
             Some('"') => return Ok(self.pass_atom(2 + closing_quote(&rest[1..])?)),
             Some('<') => {
                 let end = rest.find('>');
-                let end = end.ok_or("expected a > at the end of an object, and found the end of the file")?;
+                let end = end.ok_or("expected a > at the end of an object, found the end of the file")?;
                 return Ok(self.pass_atom(end + 1));
             }
             _ => {}
@@ -174,7 +174,7 @@ impl<'a> Reader<'a> {
         self.at += 1;
         let tag = self.token();
         if tag.is_empty() {
-            return Err(format!("expected a tag after the #, and found {}", self.found()));
+            return Err(format!("expected a tag after the #, found {}", self.found()));
         }
         let value = self.needed(&format!("a value after the tag #{tag}"))?;
         match (tag.strip_prefix(':'), value) {
@@ -219,8 +219,7 @@ impl<'a> Reader<'a> {
     /// Parses a character literal, such as `\a`, `\newline` or `\u00fc`.
     fn character(&mut self) -> Result<Value<'a>, String> {
         self.at += 1;
-        let first =
-            self.rest().chars().next().ok_or("expected a character after the \\, and found the end of the file")?;
+        let first = self.rest().chars().next().ok_or("expected a character after the \\, found the end of the file")?;
         self.at += first.len_utf8(); // It may be a bracket.
         let start = self.at - first.len_utf8();
         self.token();
@@ -240,7 +239,7 @@ impl<'a> Reader<'a> {
                 match code.map(char::from_u32) {
                     Some(Some(char)) => char,
                     Some(None) => return Ok(Value::Atom(Cow::Owned(format!("\\{name}")))),
-                    None => return Err(format!("expected a character, as \\a or \\newline, and found \\{name}")),
+                    None => return Err(format!("expected a character such as \\a or \\newline, found \\{name}")),
                 }
             }
         };
@@ -271,7 +270,7 @@ fn closing_quote(text: &str) -> Result<usize, String> {
     let mut at = 1;
     loop {
         let length = text[at..].find(['"', '\\']);
-        at += length.ok_or("expected a \" at the end of the text, and found the end of the file")?;
+        at += length.ok_or("expected a closing \", found the end of the file")?;
         if text[at..].starts_with('"') {
             return Ok(at);
         }
@@ -296,9 +295,8 @@ fn unescaped(raw: &str) -> Result<String, String> {
             'f' => '\u{c}',
             '"' | '\\' | '/' | '\'' => escape,
             'u' => {
-                let (char, after) = unicode(rest).ok_or_else(|| {
-                    format!("expected four digits of a character after \\u, and found {}", super::abbreviated(rest))
-                })?;
+                let (char, after) = unicode(rest)
+                    .ok_or_else(|| format!("expected four hex digits after \\u, found {}", super::abbreviated(rest)))?;
                 rest = after;
                 char
             }
@@ -306,9 +304,9 @@ fn unescaped(raw: &str) -> Result<String, String> {
                 let length = after.bytes().take(3).take_while(|byte| (b'0'..=b'7').contains(byte)).count();
                 rest = &after[length..];
                 let code = u32::from_str_radix(&after[..length], 8).ok().and_then(char::from_u32);
-                code.ok_or_else(|| format!("expected a character, and found \\{after}"))?
+                code.ok_or_else(|| format!("expected a character, found \\{after}"))?
             }
-            _ => return Err(format!("expected \\n, \\t, \\r, \\\", \\\\ or \\u00fc, and found \\{escape}")),
+            _ => return Err(format!("expected \\n, \\t, \\r, \\\", \\\\ or \\u00fc, found \\{escape}")),
         });
     }
     text.push_str(rest);

@@ -54,7 +54,7 @@ impl<'a> Line<'a> {
         let mut reader = Reader::new(self.rest, Notation::Edn);
         let function = match reader.value()? {
             Some(Value::Keyword(function)) => function,
-            _ => return Err(format!("expected a function, as :read, after {}", self.kind)),
+            _ => return Err(format!("expected a function such as :read after {}", self.kind)),
         };
         // An operation that failed, or may have failed, has an error here, or its original argument.
         let value = match kind {
@@ -63,7 +63,7 @@ impl<'a> Line<'a> {
                 let value = reader.value()?.ok_or_else(|| format!("expected a value after :{function}"))?;
                 let rest = reader.rest();
                 if !rest.trim().is_empty() && !rest.starts_with('\t') {
-                    return Err(format!("expected the end of the line, and found {}", reader.found()));
+                    return Err(format!("expected the end of the line, found {}", reader.found()));
                 }
                 value
             }

@@ -100,7 +100,7 @@ pub fn parse(text: &str) -> Result<Vec<Operation>, Malformed> {
 /// Parses the argument of `--initial`: the value that each register or key has before the history begins.
 pub fn initial(model: Model, word: &str) -> Result<Arc<str>, String> {
     if model == Model::Mutex {
-        return Err("a mutex is free at first: --initial is for registers and keys".to_owned());
+        return Err("--initial applies only to registers and keys; a mutex always starts unlocked".to_owned());
     }
     let mut reader = Reader::new(word, Notation::Edn);
     let value = reader.value()?.filter(|_| reader.peek().is_none());
@@ -171,7 +171,7 @@ fn forms(text: &str, notation: Notation, operations: &mut Operations) -> Result<
     let closed = closing.map_or(Ok(()), |closing| reader.close(closing));
     let ended = closed.and_then(|()| match reader.peek() {
         None => Ok(()),
-        Some(_) => Err(format!("expected the end of the file, and found {}", reader.found())),
+        Some(_) => Err(format!("expected the end of the file, found {}", reader.found())),
     });
     operations.line = reader.line();
     ended
@@ -194,14 +194,14 @@ fn event(form: Value<'_>) -> Result<Option<Event<'_>>, String> {
             let names = ["process", "type", "f", "value", "error"].map(|name| Value::Keyword(name.into()));
             names.into_iter().zip(items).collect()
         }
-        other => return Err(expected("a map of :process, :type, :f and :value", &other)),
+        other => return Err(expected("a map with :process, :type, :f and :value", &other)),
     };
     let mut fields = [const { None }; 5];
     for (name, part) in entries {
         let place = ["process", "type", "f", "key", "value"].iter().position(|field| name.word() == Some(field));
         let Some(place) = place else { continue }; // Other keys, such as :time and :error, do not matter.
         if fields[place].replace(part).is_some() {
-            return Err(format!("expected {name} once in the map, and found it twice"));
+            return Err(format!("duplicate key {name} in the map"));
         }
     }
     let [process, kind, function, key, value] = fields;
@@ -212,7 +212,7 @@ fn event(form: Value<'_>) -> Result<Option<Event<'_>>, String> {
     let kind = kind.ok_or("expected a :type in the map")?;
     let function = match function.ok_or("expected a :f in the map")? {
         Value::Keyword(function) | Value::Text(function) => function,
-        other => return Err(expected("a function as :f", &other)),
+        other => return Err(expected("a function name for :f", &other)),
     };
     Ok(Some(Event {
         client: client(&process.to_string())?,
@@ -224,7 +224,7 @@ fn event(form: Value<'_>) -> Result<Option<Event<'_>>, String> {
 }
 
 fn client(process: &str) -> Result<u64, String> {
-    process.parse().map_err(|_| expected("the number of a process, or :nemesis", &process))
+    process.parse().map_err(|_| expected("a process number or :nemesis", &process))
 }
 
 fn unknown_kind(word: &dyn fmt::Display) -> String {
@@ -232,7 +232,7 @@ fn unknown_kind(word: &dyn fmt::Display) -> String {
 }
 
 fn expected(what: &str, found: &dyn fmt::Display) -> String {
-    format!("expected {what}, and found {}", abbreviated(&found.to_string()))
+    format!("expected {what}, found {}", abbreviated(&found.to_string()))
 }
 
 /// Reads the events of a line-based history, such as a Jepsen log or `history.txt`.
@@ -248,10 +248,13 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
         let Some(operation) = operation else {
             // A test may print its operations again at the end, without a logger.
             if found.is_some_and(|found| !logged.contains(&found.words())) {
-                return Err(format!("expected an operation as in other lines, and found {}", quoted(line)));
+                return Err(format!(
+                    "expected an operation in the same format as the other lines, found {}",
+                    quoted(line)
+                ));
             }
             if is_map(line) {
-                return Err(format!("expected PROCESS :TYPE :F VALUE as in other lines, and found {}", quoted(line)));
+                return Err(format!("expected PROCESS :TYPE :F VALUE as in other lines, found {}", quoted(line)));
             }
             // An error may have several lines. A log has lines of other writers too.
             if is_log == Some(false) && !(has_error && may_go_on(line)) {
@@ -296,5 +299,5 @@ fn may_go_on(line: &str) -> bool {
 }
 
 fn unexpected(line: &str) -> String {
-    format!("expected an operation, as a map of EDN or as PROCESS :TYPE :F VALUE, and found {}", quoted(line.trim()))
+    format!("expected an operation (an EDN map or PROCESS :TYPE :F VALUE), found {}", quoted(line.trim()))
 }

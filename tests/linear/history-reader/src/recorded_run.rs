@@ -51,7 +51,7 @@ impl Run {
         let version = number(&header, "version")?;
         if version > VERSION {
             return Err(format!(
-                "expected a record of version {VERSION} or older, and found version {version}: use a newer release"
+                "expected a record of version {VERSION} or older, found version {version}: use a newer release"
             ));
         }
         self.is_partial = number(&header, "dropped")? > 0;
@@ -73,7 +73,7 @@ impl Run {
         if !is_cut {
             return Ok(());
         }
-        Err(format!("is cut off: its last event should be number {events}; {}", self.again()))
+        Err(format!("is truncated: its last event should be number {events}; {}", self.again()))
     }
 
     /// Returns the advice to record the run again, with the command for it if that is known.
@@ -86,7 +86,7 @@ impl Run {
         // Few events are about clients, and a record has many.
         if !["\"kind\":\"invoke\"", "\"kind\":\"result\""].iter().any(|kind| line.contains(kind)) {
             return if line.starts_with("{\"version\":") {
-                Err("another record begins: put each into a file of its own".to_owned())
+                Err("another record begins here; put each record in its own file".to_owned())
             } else {
                 Ok(())
             };
@@ -94,9 +94,9 @@ impl Run {
         let event = object(line)?;
         let fields = find(&event, "fields")?;
         if !matches!(fields, Value::Map(_)) {
-            return Err("expected fields under \"fields\"".to_owned());
+            return Err("expected an object for \"fields\"".to_owned());
         }
-        let at = text(&event, "at_us")?.parse::<f64>().map_err(|_| "expected a time as at_us".to_owned())?;
+        let at = text(&event, "at_us")?.parse::<f64>().map_err(|_| "expected a time for \"at_us\"".to_owned())?;
         let at = (at * 1000.0).round() as u64;
         if text(&event, "kind")? == "invoke" {
             self.invoke(fields, number(&event, "number")?, at)
@@ -107,7 +107,7 @@ impl Run {
 
     fn invoke(&mut self, fields: &Value<'_>, event: u64, at: u64) -> Result<(), String> {
         if self.is_partial && number(fields, "call") != Ok(self.history.len() as u64) {
-            return Err(format!("the record lacks calls that came before; {}", self.again()));
+            return Err(format!("the record is missing earlier calls; {}", self.again()));
         }
         let call = call(text(fields, "what")?, text(fields, "text").ok())?;
         self.calls.insert(event, self.history.len());
@@ -122,13 +122,13 @@ impl Run {
         let index = index.ok_or_else(|| format!("expected the call of event {invoke} before its result"))?;
         let operation = &mut self.history[index];
         if at < operation.called_at {
-            return Err("expected a result after its call, and found an earlier time".to_owned());
+            return Err("the result has an earlier timestamp than its call".to_owned());
         }
         operation.returned_at = at;
         let words = text(fields, "outcome")?;
         operation.outcome = if fields.get("ending").is_some() { outcome(fields)? } else { printed_outcome(words)? };
         if !may_end_in(&operation.call, &operation.outcome) {
-            return Err(super::expected(&format!("an outcome of {}", operation.call), &words));
+            return Err(super::expected(&format!("a valid outcome for {}", operation.call), &words));
         }
         Ok(())
     }
@@ -143,7 +143,7 @@ fn outcome(fields: &Value<'_>) -> Result<Outcome, String> {
         "unknown" => Ok(Outcome::Unknown),
         "value" if fields.get("returned").is_none() => Ok(Outcome::Value(None)),
         "value" => Ok(Outcome::Value(Some(text(fields, "returned")?.into()))),
-        other => Err(super::expected("done, failed, unknown or value as \"ending\"", &other)),
+        other => Err(super::expected("done, failed, unknown or value for \"ending\"", &other)),
     }
 }
 
@@ -163,7 +163,7 @@ fn printed_outcome(words: &str) -> Result<Outcome, String> {
 /// Parses one line of a saved run as a JSON object.
 fn object(line: &str) -> Result<Value<'_>, String> {
     let object = Reader::new(line, Notation::Json).value()?.filter(|value| matches!(value, Value::Map(_)));
-    object.ok_or_else(|| "expected an event of a record".to_owned())
+    object.ok_or_else(|| "expected a JSON object describing an event".to_owned())
 }
 
 fn find<'v, 'a>(object: &'v Value<'a>, name: &str) -> Result<&'v Value<'a>, String> {
@@ -174,12 +174,12 @@ fn find<'v, 'a>(object: &'v Value<'a>, name: &str) -> Result<&'v Value<'a>, Stri
 fn text<'v>(object: &'v Value<'_>, name: &str) -> Result<&'v str, String> {
     match find(object, name)? {
         Value::Text(text) | Value::Atom(text) => Ok(text),
-        _ => Err(format!("expected a text or a number as \"{name}\"")),
+        _ => Err(format!("expected a string or a number for \"{name}\"")),
     }
 }
 
 fn number(object: &Value<'_>, name: &str) -> Result<u64, String> {
-    text(object, name)?.parse().map_err(|_| format!("expected a number as \"{name}\""))
+    text(object, name)?.parse().map_err(|_| format!("expected a number for \"{name}\""))
 }
 
 /// Parses a client's call from its printed form `words`, such as `Put("k", "v")`. If that form shortens a long value,
@@ -198,7 +198,7 @@ fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
         None if rest == ")" => value.into(),
         None => {
             return Err(format!(
-                "the record has only the ends of a long text, {}: record the run again",
+                "the record contains a truncated value in {}; record the run again",
                 abbreviated(words)
             ));
         }
@@ -212,7 +212,7 @@ fn call(words: &str, text: Option<&str>) -> Result<Call, String> {
 
 /// Parses the Rust string literal at the start of `words`, and returns its value and the rest of `words`.
 fn literal(words: &str) -> Result<(String, &str), String> {
-    let expected = || super::expected("a text in quotes", &words);
+    let expected = || super::expected("a quoted string", &words);
     let mut text = String::new();
     let mut rest = words.strip_prefix('"').ok_or_else(expected)?;
     loop {

@@ -9,12 +9,12 @@ use super::Malformed;
 
 /// The magic bytes of compressed and other binary files, each with the advice that the user gets.
 const BINARY: &[(&[u8], &str)] = &[
-    (b"\x1f\x8b", "is compressed: unpack it, as with `gzip -dc FILE | cargo lab history -`"),
-    (b"\x28\xb5\x2f\xfd", "is compressed: unpack it, as with `zstd -dc FILE | cargo lab history -`"),
-    (b"\xfd7zXZ", "is compressed: unpack it, as with `xz -dc FILE | cargo lab history -`"),
-    (b"BZh", "is compressed: unpack it, as with `bzip2 -dc FILE | cargo lab history -`"),
-    (b"PK\x03\x04", "is an archive: unpack it, and name the history that is in it"),
-    (b"JEPSEN", "is Jepsen's binary file of a test: give history.edn, which is beside it"),
+    (b"\x1f\x8b", "is compressed: decompress it with `gzip -dc FILE | cargo lab history -`"),
+    (b"\x28\xb5\x2f\xfd", "is compressed: decompress it with `zstd -dc FILE | cargo lab history -`"),
+    (b"\xfd7zXZ", "is compressed: decompress it with `xz -dc FILE | cargo lab history -`"),
+    (b"BZh", "is compressed: decompress it with `bzip2 -dc FILE | cargo lab history -`"),
+    (b"PK\x03\x04", "is an archive: extract the history file from it first"),
+    (b"JEPSEN", "is a binary Jepsen test file: use the history.edn in the same folder"),
 ];
 
 /// Decodes a file's bytes to text, without a byte-order mark and with `\n` for each line end.
@@ -50,8 +50,9 @@ fn utf8(bytes: Vec<u8>) -> Result<String, Malformed> {
         let before = String::from_utf8_lossy(&bytes[..at]);
         let line_ends = before.matches(['\n', '\r']).count() - before.matches("\r\n").count();
         let message = format!(
-            "expected text in UTF-8, and found the byte {:02X}: the file is in an older code page, as Windows-1252, or \
-             damaged. Save it as UTF-8, as with `iconv -f WINDOWS-1252 -t UTF-8 FILE | cargo lab history -`",
+            "expected UTF-8 text, found the byte {:02X}: the file is damaged or uses a legacy encoding such as \
+             Windows-1252. Convert it to UTF-8, for example with `iconv -f WINDOWS-1252 -t UTF-8 FILE | cargo lab \
+             history -`",
             bytes[at]
         );
         Malformed { line: 1 + line_ends as u64, message }
@@ -63,12 +64,12 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Malformed> {
     let text = char::decode_utf16(units.iter().map(|bytes| unit(*bytes))).collect::<Result<String, _>>();
     text.ok()
         .filter(|_| rest.is_empty())
-        .ok_or_else(|| Malformed::file("is damaged: it begins as UTF-16 and does not go on so"))
+        .ok_or_else(|| Malformed::file("is damaged: it starts as UTF-16 but contains invalid data"))
 }
 
 fn utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, Malformed> {
     let (units, rest) = bytes.as_chunks::<4>();
     let text = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect::<Option<String>>();
     text.filter(|_| rest.is_empty())
-        .ok_or_else(|| Malformed::file("is damaged: it begins as UTF-32 and does not go on so"))
+        .ok_or_else(|| Malformed::file("is damaged: it starts as UTF-32 but contains invalid data"))
 }

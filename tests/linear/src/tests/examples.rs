@@ -107,8 +107,8 @@ fn texts_may_be_in_a_keyed_call() {
         BreachKind::Other,
         2,
         None,
-        "client 1's Get(\"k\") of key 7 at 0.004s..0.005s returned \"a\", which fits into no order of what was called \
-         before that; an order of the 2 operations without it ends in \"ab\"",
+        "client 1's Get(\"k\") of key 7 at 0.004s..0.005s returned \"a\", which no ordering of the calls so far can \
+         explain; one valid ordering of the other 2 operations results in \"ab\"",
     );
 }
 
@@ -123,8 +123,8 @@ fn a_mutex_has_one_holder() {
         BreachKind::Stale,
         1,
         Some(0),
-        "client 1's Acquire() at 0.002s..0.003s found the mutex free, but client 0's Acquire() at 0.000s..0.001s had \
-         returned before, and is newer",
+        "client 1's Acquire() at 0.002s..0.003s found the mutex free, but a newer operation, client 0's Acquire() at \
+         0.000s..0.001s, had already returned",
     );
     says(
         &["0 0..1 release"],
@@ -138,8 +138,8 @@ fn a_mutex_has_one_holder() {
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 0's Release() at 0.000s..0.001s found the mutex held, which was acquired by client 0's Acquire() at \
-         0.002s..0.003s: it had not begun",
+        "client 0's Release() at 0.000s..0.001s found the mutex held, but it was only acquired later, by client 0's \
+         Acquire() at 0.002s..0.003s",
     );
     assert_eq!(breach(&["0 0..9 acquire", "1 0..9 acquire"]).kind, BreachKind::Other);
 }
@@ -167,10 +167,13 @@ fn objects_may_have_initial_values() {
     );
     assert_eq!(
         message(&["0 0..1 write 1", "0 2..3 read -> 0"], "0"),
-        "client 0's Read() at 0.002s..0.003s returned 0, but client 0's Write(1) at 0.000s..0.001s had returned before, \
-         and is newer"
+        "client 0's Read() at 0.002s..0.003s returned 0, but a newer operation, client 0's Write(1) at \
+         0.000s..0.001s, had already returned"
     );
-    assert!(message(&["0 0..1 get k -> \"\""], "a").ends_with("an order of the 0 operations without it ends in \"a\""));
+    assert!(
+        message(&["0 0..1 get k -> \"\""], "a")
+            .ends_with("one valid ordering of the other 0 operations results in \"a\"")
+    );
 }
 
 /// If a history fails only because its objects did not start with the default value, `missing_initial` finds the value
@@ -217,7 +220,7 @@ fn from_nowhere() {
         BreachKind::FromNowhere,
         1,
         None,
-        "client 3's Get(\"0\") at 1.204s..1.209s returned \"abc\", of which nobody wrote \"c\"",
+        "client 3's Get(\"0\") at 1.204s..1.209s returned \"abc\", but nobody wrote \"c\"",
     );
     says(
         &["1 0..1000 write 1", "3 1204..1209 read -> 2"],
@@ -235,24 +238,24 @@ fn from_the_future() {
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 3's Get(\"0\") at 1.204s..1.209s returned \"x 0 1 y\", which was written by client 1's Append(\"0\", \
-         \"x 0 1 y\") at 1.310s..1.312s: it had not begun",
+        "client 3's Get(\"0\") at 1.204s..1.209s returned \"x 0 1 y\", which was only written later, by client 1's \
+         Append(\"0\", \"x 0 1 y\") at 1.310s..1.312s",
     );
     says(
         &["0 0..1 append 0 a", "3 1204..1209 get 0 -> ab", "1 1310..? append 0 b"],
         BreachKind::FromTheFuture,
         1,
         Some(2),
-        "client 3's Get(\"0\") at 1.204s..1.209s returned \"ab\", of which \"b\" was written by client 1's \
-         Append(\"0\", \"b\") at 1.310s..?: it had not begun",
+        "client 3's Get(\"0\") at 1.204s..1.209s returned \"ab\", but \"b\" was only written later, by client 1's \
+         Append(\"0\", \"b\") at 1.310s..?",
     );
     says(
         &["3 4..9 cas 7 8", "1 10..12 write 7"],
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 3's CompareAndSet(7, 8) at 0.004s..0.009s found 7, which was written by client 1's \
-         Write(7) at 0.010s..0.012s: it had not begun",
+        "client 3's CompareAndSet(7, 8) at 0.004s..0.009s found 7, but it was only written later, by client 1's \
+         Write(7) at 0.010s..0.012s",
     );
 }
 
@@ -263,16 +266,16 @@ fn stale() {
         BreachKind::Stale,
         2,
         Some(1),
-        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which misses \"b\": client 1's Append(\"k\", \"b\") \
-         at 0.002s..0.003s had returned before",
+        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which is missing \"b\", although client 1's \
+         Append(\"k\", \"b\") at 0.002s..0.003s had already returned",
     );
     says(
         &["0 0..9 append k a", "1 2..3 get k -> a", "2 4..5 get k -> \"\""],
         BreachKind::Stale,
         2,
         Some(1),
-        "client 2's Get(\"k\") at 0.004s..0.005s returned \"\", which misses \"a\": client 1's Get(\"k\") at \
-         0.002s..0.003s had returned it before",
+        "client 2's Get(\"k\") at 0.004s..0.005s returned \"\", which is missing \"a\", although client 1's \
+         Get(\"k\") at 0.002s..0.003s had already seen it",
     );
     // A put that had returned is missing, and so is any that may have replaced it.
     says(
@@ -280,32 +283,32 @@ fn stale() {
         BreachKind::Stale,
         2,
         Some(1),
-        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which misses \"b\": client 1's Put(\"k\", \"b\") at \
-         0.002s..0.003s had returned before",
+        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which is missing \"b\", although client 1's \
+         Put(\"k\", \"b\") at 0.002s..0.003s had already returned",
     );
     says(
         &["0 0..1 write 1", "1 2..3 write 2", "2 4..5 read -> 1"],
         BreachKind::Stale,
         2,
         Some(1),
-        "client 2's Read() at 0.004s..0.005s returned 1, but client 1's Write(2) at 0.002s..0.003s had \
-         returned before, and is newer",
+        "client 2's Read() at 0.004s..0.005s returned 1, but a newer operation, client 1's Write(2) at \
+         0.002s..0.003s, had already returned",
     );
     says(
         &["0 0..1 write 1", "1 2..9 write 2", "2 3..4 read -> 2", "2 5..6 read -> 1"],
         BreachKind::Stale,
         3,
         Some(2),
-        "client 2's Read() at 0.005s..0.006s returned 1, but client 2's Read() at 0.003s..0.004s had returned \
-         2, which is newer",
+        "client 2's Read() at 0.005s..0.006s returned 1, but client 2's Read() at 0.003s..0.004s had already \
+         returned 2, which is newer",
     );
     says(
         &["0 0..1 write 1", "2 5..6 read -> nil"],
         BreachKind::Stale,
         1,
         Some(0),
-        "client 2's Read() at 0.005s..0.006s returned nil, but client 0's Write(1) at 0.000s..0.001s had returned \
-         before, and is newer",
+        "client 2's Read() at 0.005s..0.006s returned nil, but a newer operation, client 0's Write(1) at \
+         0.000s..0.001s, had already returned",
     );
 }
 
@@ -316,16 +319,17 @@ fn lost() {
         BreachKind::Lost,
         2,
         Some(0),
-        "client 2's Get(\"k\") at 0.004s..0.005s returned \"b\", which lacks \"a\" of client 0's Append(\"k\", \"a\") \
-         at 0.000s..0.001s, and has \"b\" of client 1's Append(\"k\", \"b\") at 0.002s..0.003s, which is later",
+        "client 2's Get(\"k\") at 0.004s..0.005s returned \"b\", which is missing \"a\" from client 0's \
+         Append(\"k\", \"a\") at 0.000s..0.001s but contains the later \"b\" from client 1's Append(\"k\", \"b\") at \
+         0.002s..0.003s",
     );
     says(
         &["0 0..9 append k a", "1 0..9 append k b", "2 4..5 get k -> a", "3 6..7 get k -> b"],
         BreachKind::Lost,
         3,
         Some(2),
-        "client 3's Get(\"k\") at 0.006s..0.007s returned \"b\", which lacks \"a\" before \"b\": client 2's \
-         Get(\"k\") at 0.004s..0.005s has it there",
+        "client 3's Get(\"k\") at 0.006s..0.007s returned \"b\", which is missing \"a\" before \"b\", although \
+         client 2's Get(\"k\") at 0.004s..0.005s saw it there",
     );
 }
 
@@ -336,8 +340,8 @@ fn twice() {
         BreachKind::Twice,
         1,
         Some(0),
-        "client 1's Get(\"k\") at 0.004s..0.005s returned \"x 0 0 yx 0 0 y\", which has \"x 0 0 y\" 2 times: client \
-         0's Append(\"k\", \"x 0 0 y\") at 0.000s..0.009s took effect more than once",
+        "client 1's Get(\"k\") at 0.004s..0.005s returned \"x 0 0 yx 0 0 y\", which contains \"x 0 0 y\" 2 times: \
+         client 0's Append(\"k\", \"x 0 0 y\") at 0.000s..0.009s took effect more than once",
     );
 }
 
@@ -364,16 +368,16 @@ fn overwritten_by_an_empty_put() {
         BreachKind::Stale,
         2,
         Some(1),
-        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which has \"a\" of client 0's Put(\"k\", \"a\") at \
-         0.000s..0.001s: client 1's Put(\"k\", \"\") at 0.002s..0.003s had overwritten it",
+        "client 2's Get(\"k\") at 0.004s..0.005s returned \"a\", which contains \"a\" from client 0's Put(\"k\", \
+         \"a\") at 0.000s..0.001s, although client 1's Put(\"k\", \"\") at 0.002s..0.003s had overwritten it",
     );
     says(
         &["0 0..1 append k p", "0 2..3 append k q", "0 4..5 put k \"\"", "0 6..7 append k p", "1 8..9 get k -> pp"],
         BreachKind::Twice,
         4,
         Some(2),
-        "client 1's Get(\"k\") at 0.008s..0.009s returned \"pp\", which has \"p\" 2 times, and of these only 1 can be \
-         newer than client 0's Put(\"k\", \"\") at 0.004s..0.005s",
+        "client 1's Get(\"k\") at 0.008s..0.009s returned \"pp\", which contains \"p\" 2 times, but only 1 of them \
+         can be newer than client 0's Put(\"k\", \"\") at 0.004s..0.005s",
     );
     // It does not hide a write that may have come after it.
     let lines = ["0 0..1 put k \"\"", "0 2..3 append k p", "0 4..5 append k q", "1 6..7 get k -> p"];
@@ -413,16 +417,17 @@ fn order() {
         BreachKind::Order,
         3,
         Some(2),
-        "client 3's Get(\"k\") at 0.006s..0.007s returned \"ba\", which has \"b\" before \"a\": client 2's Get(\"k\") \
-         at 0.004s..0.005s had them the other way round",
+        "client 3's Get(\"k\") at 0.006s..0.007s returned \"ba\", which has \"b\" before \"a\", but client 2's \
+         Get(\"k\") at 0.004s..0.005s saw the opposite order",
     );
     says(
         &["0 0..9 write 1", "1 0..9 write 2", "2 1..2 read -> 1", "2 3..4 read -> 2", "2 5..6 read -> 1"],
         BreachKind::Order,
         4,
         Some(3),
-        "client 2's Read() at 0.005s..0.006s returned 1, which was written once, by client 0's Write(1) at \
-         0.000s..0.009s, and had been read and overwritten before client 2's Read() at 0.003s..0.004s returned 2",
+        "client 2's Read() at 0.005s..0.006s returned 1, which was written only once, by client 0's Write(1) at \
+         0.000s..0.009s, and had been read and overwritten by the time client 2's Read() at 0.003s..0.004s returned \
+         2",
     );
 }
 
@@ -434,8 +439,8 @@ fn other() {
         BreachKind::Other,
         2,
         None,
-        "client 2's CompareAndSet(1, 3) at 0.002s..0.009s found 1, which fits into no order of what was \
-         called before that; an order of the 2 operations without it ends in 2",
+        "client 2's CompareAndSet(1, 3) at 0.002s..0.009s found 1, which no ordering of the calls so far can \
+         explain; one valid ordering of the other 2 operations results in 2",
     );
 }
 
@@ -470,7 +475,7 @@ fn a_long_text_is_shown_by_its_ends() {
     let breach = breach(&[&format!("0 0..1 append k {piece}"), "1 2..3 get k -> \"\""]);
     let shown = "\"01234567890123456789..012345678901234567890123456789\" (90 characters)";
     assert!(
-        breach.message.contains(&format!("misses {shown}: client 0's Append(\"k\", {shown})")),
+        breach.message.contains(&format!("is missing {shown}, although client 0's Append(\"k\", {shown})")),
         "{}",
         breach.message
     );
@@ -489,8 +494,8 @@ fn moments_may_be_lines() {
     };
     assert_eq!(
         breach.message,
-        "client 1's Get(\"k\") at lines 3..4 returned \"\", which misses \"a\": client 0's Put(\"k\", \"a\") at lines \
-         1..2 had returned before"
+        "client 1's Get(\"k\") at lines 3..4 returned \"\", which is missing \"a\", although client 0's Put(\"k\", \
+         \"a\") at lines 1..2 had already returned"
     );
 }
 
@@ -503,15 +508,15 @@ fn disputed(lines: &[&str]) -> Option<(usize, usize, Option<usize>)> {
 fn a_write_that_only_one_of_two_gets_has_seen_is_named() {
     let appended =
         ["0 0..1 put k a", "1 2..? append k x", "0 3..4 append k b", "0 5..6 get k -> ab", "0 7..8 get k -> axb"];
-    let message = "client 0's Get(\"k\") at 0.007s..0.008s returned \"axb\", which has \"x\" before \"b\": client 0's \
-                   Get(\"k\") at 0.005s..0.006s has \"b\" there without it";
+    let message = "client 0's Get(\"k\") at 0.007s..0.008s returned \"axb\", which has \"x\" before \"b\", but \
+        client 0's Get(\"k\") at 0.005s..0.006s saw \"b\" with no \"x\" before it";
     says(&appended, BreachKind::Order, 4, Some(3), message);
     assert_eq!(disputed(&appended), Some((1, 4, Some(3))));
 
     let put = ["0 0..1 put k a", "1 2..? put k x", "0 3..4 get k -> x", "0 5..6 get k -> a"];
-    let message = "client 0's Get(\"k\") at 0.005s..0.006s returned \"a\", which has the value of client 0's Put(\"k\", \"a\") \
-                   at 0.000s..0.001s: client 0's Get(\"k\") at 0.003s..0.004s had found the value of client 1's \
-                   Put(\"k\", \"x\") at 0.002s..? in its place";
+    let message = "client 0's Get(\"k\") at 0.005s..0.006s returned \"a\", which contains the value from client 0's \
+        Put(\"k\", \"a\") at 0.000s..0.001s, but client 0's Get(\"k\") at 0.003s..0.004s had already seen it \
+        replaced by the value from client 1's Put(\"k\", \"x\") at 0.002s..?";
     says(&put, BreachKind::Stale, 3, Some(2), message);
     assert_eq!(disputed(&put), Some((1, 2, Some(3))));
 
@@ -523,15 +528,18 @@ fn a_write_that_only_one_of_two_gets_has_seen_is_named() {
 fn an_answer_that_fits_into_no_order_names_its_write() {
     let lines = ["1 0..? put k x", "0 1..2 get k -> x", "0 3..4 put k a", "0 7..8 get k -> x"];
     let message = breach(&lines).message;
-    assert!(message.ends_with("; the answer has the value of client 1's Put(\"k\", \"x\") at 0.000s..?"), "{message}");
+    assert!(
+        message.ends_with("; the result contains the value from client 1's Put(\"k\", \"x\") at 0.000s..?"),
+        "{message}"
+    );
     assert_eq!(disputed(&lines), Some((0, 3, None)));
 }
 
 #[test]
 fn a_value_of_a_refused_call_or_of_another_key_names_that_call() {
     for (lines, end) in [
-        (["1 0..1 put k x -> no", "0 2..3 get k -> x"], "Put(\"k\", \"x\") at 0.000s..0.001s, which was refused"),
-        (["1 0..1 write 2 -> no", "0 2..3 read -> 2"], "Write(2) at 0.000s..0.001s, which was refused"),
+        (["1 0..1 put k x -> no", "0 2..3 get k -> x"], "Put(\"k\", \"x\") at 0.000s..0.001s, which was rejected"),
+        (["1 0..1 write 2 -> no", "0 2..3 read -> 2"], "Write(2) at 0.000s..0.001s, which was rejected"),
         (["1 0..1 put j x", "0 2..3 get k -> x"], "Put(\"j\", \"x\") at 0.000s..0.001s, which is for another key"),
         (["0 2..3 get k -> x", "1 4..5 put j x"], "which nobody wrote"),
     ] {

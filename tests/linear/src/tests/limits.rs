@@ -46,11 +46,11 @@ fn a_history_that_exceeds_a_limit_is_unknown() {
     let broken = judged(&hard(10), Limits::default());
     assert!(matches!(broken.verdict, Verdict::Broken(_)), "{broken:?}");
     let cases = [
-        (Limits { steps: Some(500), ..Limits::default() }, "500 steps did not suffice for the search"),
-        (Limits { memory: 20_000, ..Limits::default() }, "the search had no room left in its 20000 bytes of memory"),
+        (Limits { steps: Some(500), ..Limits::default() }, "the search did not finish within 500 steps"),
+        (Limits { memory: 20_000, ..Limits::default() }, "the search reached its memory limit of 20000 bytes"),
         (
             Limits { deadline: Some(Instant::now()), ..Limits::default() },
-            "the time was up before the search was at its end",
+            "the search did not finish before the deadline",
         ),
     ];
     for (limits, why) in cases {

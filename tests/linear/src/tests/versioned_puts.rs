@@ -35,13 +35,15 @@ fn a_breach_names_its_operations() {
     let message = |history: &[Operation]| check(history).expect("it is broken").message;
     assert_eq!(
         message(&[put([0, 2], "a", 0, Stored), put([1, 3], "b", 0, Stored)]),
-        r#"C1's put("k", "b", 0) returned Ok, and C1's put("k", "a", 0) returned Ok too: only one put can find version 0"#
+        r#"C1's put("k", "b", 0) returned Ok, and C1's put("k", "a", 0) returned Ok too, but only one put can succeed at version 0"#
     );
     assert_eq!(
         message(&[put([0, 1], "a", 0, Stored), get([2, 3], Missing)]),
-        r#"C0's get("k") returned None, but the key had reached version 1 before: C1's put("k", "a", 0) returned Ok"#
+        r#"C0's get("k") returned None, but the key had already reached version 1: C1's put("k", "a", 0) returned Ok"#
     );
-    assert!(message(&[get([0, 1], found("a", u64::MAX))]).contains("reached version 1, which no put can have written"));
+    assert!(
+        message(&[get([0, 1], found("a", u64::MAX))]).contains("reached version 1, which no put could have written")
+    );
     let denied = [put([0, 2], "a", 0, WrongVersion), put([1, 3], "b", 0, WrongVersion), get([4, 5], found("b", 1))];
     assert_eq!(check(&denied).expect("it is broken").refused_writers, [1]);
 }

@@ -235,16 +235,16 @@ fn older_records_are_read_as_far_as_they_go() {
     let refused = |text: String| read(&text, true).expect_err("it lacks something").to_string();
     assert_eq!(
         refused(record(3, put)),
-        "line 3: the record lacks calls that came before; record the run again: cargo lab replay a --seed 5 --ndjson FILE"
+        "line 3: the record is missing earlier calls; record the run again: cargo lab replay a --seed 5 --ndjson FILE"
     );
     let cut = "Append(\\\"k\\\", \\\"xx..xx\\\" (90 characters))";
     assert!(
-        refused(record(0, cut)).starts_with("line 3: the record has only the ends of a long text, "),
+        refused(record(0, cut)).starts_with("line 3: the record contains a truncated value in "),
         "{}",
         refused(record(0, cut))
     );
     let newer = record(0, put).replace("version\":1", "version\":3");
-    assert!(refused(newer).starts_with("line 1: expected a record of version 2 or older, and found version 3"));
+    assert!(refused(newer).starts_with("line 1: expected a record of version 2 or older, found version 3"));
 }
 
 /// A line that may be a malformed operation is an error, and is not silently skipped.
@@ -292,7 +292,8 @@ fn a_record_that_is_cut_off_is_refused() {
     for numbers in [&[1, 2, 3, 4][..], &[3, 4], &[1, 3], &[4]] {
         assert!(read(&record(numbers), true).is_ok(), "{numbers:?}: some may have been taken out");
     }
-    let cut = "is cut off: its last event should be number 4; record the run again: cargo lab replay a --seed 5 --ndjson FILE";
+    let cut = "is truncated: its last event should be number 4; record the run again: cargo lab replay a --seed 5 \
+        --ndjson FILE";
     for text in [record(&[1, 2, 3]), record(&[1]), record(&[1, 2]) + &event(3)[..20], format!("{header}\n{{\"num")] {
         assert_eq!(read(&text, true).expect_err("it goes on").to_string(), cut);
     }
@@ -304,9 +305,9 @@ fn a_record_that_is_cut_off_is_refused() {
 #[test]
 fn a_result_that_does_not_fit_its_call_is_refused() {
     for (call, outcome, at, message) in [
-        (r#"Get(\"k\")"#, "Done", 2, "expected an outcome of Get(\"k\"), and found Done"),
-        (r#"Put(\"k\", \"a\")"#, "Value(None)", 2, "expected an outcome of Put(\"k\", \"a\"), and found Value(None)"),
-        (r#"Get(\"k\")"#, "Value(None)", 0, "expected a result after its call, and found an earlier time"),
+        (r#"Get(\"k\")"#, "Done", 2, "expected a valid outcome for Get(\"k\"), found Done"),
+        (r#"Put(\"k\", \"a\")"#, "Value(None)", 2, "expected a valid outcome for Put(\"k\", \"a\"), found Value(None)"),
+        (r#"Get(\"k\")"#, "Value(None)", 0, "the result has an earlier timestamp than its call"),
     ] {
         let record = format!(
             r#"{{"version":1,"fingerprint":"d5","dropped":0}}
