@@ -98,7 +98,7 @@ impl Class<'_> {
         // A library that reads archives may panic at what a student has made.
         let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(hand_in)));
         let unreadable =
-            || Defect::new(Status::Damaged, "The hand-in cannot be read.".to_owned(), "Ask for a new archive.");
+            || Defect::new(Status::Damaged, "The submission could not be read.".to_owned(), "Ask for a new archive.");
         let contents = contents.unwrap_or_else(|_| Err(unreadable()));
         let (digest, folder) = (digest(&contents), self.out.join(STUDENTS).join(&identity.key));
         let crates = self.grader.graded_crates();
@@ -119,7 +119,7 @@ impl Class<'_> {
         }
         files::remove_folder(&folder)?;
         let graded = catch_unwind(AssertUnwindSafe(|| self.grade(identity, contents)));
-        let (grade, returned) = match graded.unwrap_or_else(|_| Err("the grader has panicked".to_owned())) {
+        let (grade, returned) = match graded.unwrap_or_else(|_| Err("the grader panicked".to_owned())) {
             _ if interrupted().is_some() => return Ok(None),
             Ok(graded) => graded,
             Err(fault) => {
@@ -151,8 +151,10 @@ impl Class<'_> {
         grade.has_page = !returned.is_empty();
         grade.cpu_ms = build.cpu_ms();
         if returned.contains_key(Path::new(SAVED_RUN)) {
-            report +=
-                &format!("\nrun.html shows that run. For the page's command, copy {SAVED_RUN} into your workspace.\n");
+            report += &format!(
+                "\nOpen run.html to explore this run. To use the replay command on that page,\n\
+                     first copy {SAVED_RUN} into your workspace.\n"
+            );
         }
         returned.insert(REPORT.into(), report.into_bytes());
         Ok((grade, returned))
@@ -171,7 +173,11 @@ impl Class<'_> {
         };
         (
             grade,
-            [(REPORT.into(), b"The grading machine has failed, so this hand-in has no grade yet.\n".to_vec())].into(),
+            [(
+                REPORT.into(),
+                b"This submission has not been graded yet because of a problem with the grading machine.\n".to_vec(),
+            )]
+            .into(),
         )
     }
 }
@@ -191,7 +197,7 @@ fn digest(contents: &Result<Contents, Defect>) -> String {
 
 fn progress_bar(count: usize) -> ProgressBar {
     let bar = ProgressBar::new(count as u64);
-    let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {elapsed} so far, {eta} left  {wide_msg}");
+    let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {elapsed} elapsed, {eta} left  {wide_msg}");
     bar.set_style(style.expect("the template is right").progress_chars("=> "));
     if std::io::stderr().is_terminal() {
         bar.enable_steady_tick(Duration::from_secs(1));

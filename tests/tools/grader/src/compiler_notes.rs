@@ -11,7 +11,8 @@ use crate::workspace::Workspace;
 /// The errors about an item, a method, a trait or arguments that another version of a crate may have.
 const MISFITS: [&str; 8] = ["E0061", "E0277", "E0405", "E0412", "E0425", "E0432", "E0433", "E0599"];
 /// The words of the errors about a file that the hand-in lacks.
-const MISSING_FILES: [&str; 4] = ["couldn't read", "couldn't find file", "error[E0583]", "is no part of the hand-in"];
+const MISSING_FILES: [&str; 4] =
+    ["couldn't read", "couldn't find file", "error[E0583]", "is not part of the submission"];
 
 /// Returns notes on the `messages` about the crate in `folder`. `files` has the sources of the hand-in.
 pub(crate) fn of(workspace: &Workspace, folder: &str, files: &Files, messages: &str) -> Vec<String> {
@@ -22,12 +23,12 @@ pub(crate) fn of(workspace: &Workspace, folder: &str, files: &Files, messages: &
     notes.extend(on_versions(workspace, folder, files, messages));
     if MISSING_FILES.iter().any(|words| messages.contains(words)) {
         notes.push(format!(
-            "The grader has only the files in {folder}/src, so `mod`, `#[path]` and `include!` reach no other file."
+            "The grader receives only the files in {folder}/src, so `mod`, `#[path]` and `include!` cannot refer to \
+             files outside that folder."
         ));
     }
     if messages.contains("not defined at compile time") {
-        notes
-            .push("The grader runs no build script, and gives `env!` only cargo's variables about the package.".into());
+        notes.push("The grader does not run build scripts, and `env!` can only read Cargo's package variables.".into());
     }
     notes
 }
@@ -39,7 +40,7 @@ fn on_missing_crate(workspace: &Workspace, folder: &str, messages: &str) -> Opti
     let given = manifest.get("dependencies")?.as_table_like()?.iter().map(|(name, _)| name);
     let allowed = BTreeSet::from_iter(given.chain(workspace.course.hand_in.dependencies.iter().map(String::as_str)));
     let allowed = Vec::from_iter(allowed).join(", ");
-    Some(format!("`{missed}` is no crate that a hand-in may use in {folder}. These are: {allowed}."))
+    Some(format!("`{missed}` is not an allowed dependency of {folder}. The allowed crates are: {allowed}."))
 }
 
 /// Names the versions of the published crates that the hand-in uses, if an error may come from another version.
@@ -64,8 +65,8 @@ fn on_versions(workspace: &Workspace, folder: &str, files: &Files, messages: &st
     versions.retain(|(is_named, _)| *is_named == has_named);
     let versions = Vec::from_iter(versions.into_iter().map(|(_, version)| version)).join(", ");
     Some(format!(
-        "The grader compiles with {versions}, as the starter has it, and not with the versions and features of your own \
-         Cargo.toml."
+        "The grader compiles with {versions}, as specified in the starter. It ignores the versions and features in \
+         your Cargo.toml."
     ))
 }
 
@@ -87,7 +88,7 @@ mod tests {
             of(&workspace, folder, &[(format!("{folder}/src/lib.rs").into(), source.into())].into(), messages).join(" ")
         };
         let note = notes("kvraft", "", "use of unresolved module or unlinked crate `replica`");
-        assert!(note.starts_with("`replica` is no crate") && note.contains(" labsim, "), "{note}");
+        assert!(note.starts_with("`replica` is not an allowed dependency") && note.contains(" labsim, "), "{note}");
         assert_eq!(note.matches("replica").count(), 1, "{note}");
 
         let no_method = "error[E0599]: no method named `gen_range` found for struct `ThreadRng`";

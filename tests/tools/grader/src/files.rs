@@ -54,5 +54,5 @@ pub(crate) fn try_lock(file: &File) -> bool {
 pub(crate) fn print(text: &str) -> Result<(), String> {
     let mut out = io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-    written.map_err(|error| format!("standard output cannot be written: {error}"))
+    written.map_err(|error| format!("cannot write to standard output: {error}"))
 }

@@ -163,14 +163,17 @@ impl PartGrade {
     /// Returns the sentence that says what the part's safety violations cost, if it has any.
     pub(crate) fn safety_sentence(&self) -> Option<String> {
         let Some(runs) = self.runs_without_harm else {
-            return self.has_safety_violation.then(|| "A safety violation limits the points of this part.".to_owned());
+            return self
+                .has_safety_violation
+                .then(|| "The score for this part is capped because of a safety violation.".to_owned());
         };
         let provisional = if self.is_provisional {
-            " The search for harm was cut short, so these points are provisional: the command that repeats all runs settles them."
+            " The search for harm did not finish, so this score is provisional. Repeat all graded runs to get the \
+             final score."
         } else {
             ""
         };
-        Some(format!("Broken safety rules cost a share of this part. No harm was found in {runs} runs.{provisional}"))
+        Some(format!("Points were deducted for breaking safety rules. No harm was found in {runs} runs.{provisional}"))
     }
 }
 

@@ -24,42 +24,42 @@ use crate::workspace::Workspace;
 /// The exit code for a fault of the machine, as in all commands of the labs.
 const MACHINE_FAULT: u8 = 70;
 
-/// Grade the hand-ins of a class.
+/// Grade a class's submissions.
 ///
-/// Each hand-in is compiled and run in a sandbox, under seeds that come from a secret. If the command is stopped, the same
-/// command resumes it. It also grades again only the hand-ins that have changed.
+/// Each submission is compiled and tested in a sandbox, using seeds derived from a secret. Run the same command again
+/// to resume after an interruption or to regrade the submissions that have changed.
 #[derive(Args, Debug)]
 #[command(after_help = "Example: lab grade submissions.zip --parts 2a,2b --workspace my-starter --out lab2")]
 pub struct GradeArguments {
-    /// Folders and archives of students, folders that contain them, or bulk downloads of Canvas, Moodle and Gradescope
-    #[arg(value_name = "HAND-INS", required_unless_present = "kit")]
+    /// Student folders or archives, folders that contain them, or bulk downloads from Canvas, Moodle or Gradescope
+    #[arg(value_name = "SUBMISSIONS", required_unless_present = "kit")]
     hand_ins: Vec<PathBuf>,
-    /// The parts to grade, such as 2a,2b [default: all parts of the workspace, without the warm-up and the bonus]
+    /// The parts to grade, such as 2a,2b [default: all parts in the workspace except optional and bonus parts]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// The starter that you have handed out, whose tests and points count [default: the workspace around this folder, or
-    /// else a new starter]
+    /// The starter that you gave to students, which defines the tests and points [default: the current workspace, or a
+    /// new starter if there is none]
     #[arg(long, value_name = "DIR")]
     workspace: Option<PathBuf>,
-    /// The folder for the results
+    /// The folder to write the results to
     #[arg(long, value_name = "DIR", default_value = "grades")]
     out: PathBuf,
-    /// The file that the seeds come from; it is created if it is missing [default: `secret` in the folder for the results]
+    /// The secret file used to derive the seeds; created if it does not exist [default: `secret` in the output folder]
     #[arg(long, value_name = "FILE")]
     secret: Option<PathBuf>,
-    /// Use the seeds that students run themselves, for reports that go out before the deadline
+    /// Use the public seeds that students run, so that you can share reports before the deadline
     #[arg(long, conflicts_with = "secret")]
     public: bool,
-    /// The number of seeds of each test [default: the numbers in tests/course.toml]
+    /// The number of seeds per test [default: as set in tests/course.toml]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1000))]
     seeds: Option<u64>,
-    /// The time for one hand-in; the runs that are not done by then count as failed
+    /// The time limit per submission; runs that do not finish in time count as failures
     #[arg(long, value_name = "SECONDS", default_value_t = crate::class::TIME_LIMIT_S, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     time_limit: u32,
-    /// How many hand-ins at a time [default: one for each processor]
+    /// The number of submissions to grade in parallel [default: the number of CPUs]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
-    /// Grade only share I of N of the hand-ins, on one of several machines; `lab report` joins the shards
+    /// Grade shard I of N, to split a class across machines; merge the shards with `lab report`
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
     #[command(flatten)]
@@ -98,7 +98,7 @@ impl GradeArguments {
         let names = Vec::from_iter(parts.iter().map(|part| part.name.as_str())).join(", ");
         let source =
             workspace.folder.as_ref().map_or("a new starter".to_owned(), |folder| folder.display().to_string());
-        eprintln!("grading {names} with the tests of {source}; hand-ins: {}", hand_ins.len());
+        eprintln!("grading {names} with the tests from {source} (submissions: {})", hand_ins.len());
         let grader = Grader::new(workspace, parts, sandbox, &self.machine)?;
         let class = hand_ins.iter().map(|hand_in| hand_in.identity.key.clone()).collect();
         let header = Header { assignment: grader.assignment(first_seed, self.seeds), shard, class };
@@ -115,7 +115,7 @@ impl GradeArguments {
         let class = Class { grader: &grader, assignment, limits, out: &self.out, earlier: &earlier.entries };
         let graded = class.grade_all(&own, jobs, &mut journal);
         if let Some(code) = interrupted() {
-            eprintln!("stopped; the finished grades are kept, and the same command grades the other hand-ins");
+            eprintln!("interrupted; completed grades have been saved, so you can run the same command to resume");
             return Ok(ExitCode::from(code));
         }
         let grades = graded?;
@@ -124,7 +124,9 @@ impl GradeArguments {
             files::print(&self.results.write(&self.out, assignment, &grades)?)?;
         } else {
             let out = shlex::try_quote(&self.out.to_string_lossy()).unwrap_or_default().into_owned();
-            files::print(&format!("shard {shard} is done; when all shards are, join them: lab report {out}\n"))?;
+            files::print(&format!(
+                "shard {shard} finished; once all shards have finished, merge them with: lab report {out}\n"
+            ))?;
         }
         Ok(exit_code(&grades))
     }
@@ -155,12 +157,15 @@ impl GradeArguments {
         if let Some(path) =
             self.hand_ins.iter().find(|path| path.canonicalize().is_ok_and(|path| existing.starts_with(path)))
         {
-            return Err(format!("the results would lie among the hand-ins in {}; name another --out", path.display()));
+            return Err(format!(
+                "the output folder is inside the submissions folder {}; choose a different --out",
+                path.display()
+            ));
         }
         let mut names = std::fs::read_dir(&out).into_iter().flatten().flatten().map(|entry| entry.file_name());
         if names.any(|name| name == crate::class::STUDENTS) && journal::find(&out)?.is_empty() {
             return Err(format!(
-                "{} has a folder `students` that no grader has made; name another --out",
+                "{} contains a `students` folder that the grader did not create; choose a different --out",
                 self.out.display()
             ));
         }
@@ -175,7 +180,8 @@ impl GradeArguments {
         if !earlier.entries.is_empty() && !path.exists() {
             let (out, path) = (self.out.display(), path.display());
             return Err(format!(
-                "{out} has grades, and there is no secret in {path}; give the --secret or --public of the first call"
+                "{out} already contains grades, but the secret file {path} is missing; use the same --secret or \
+                 --public option as before"
             ));
         }
         Ok(Secret::read_or_create(&path)?.first_seed(&Vec::from_iter(parts.iter().map(|part| part.name.as_str()))))
@@ -186,16 +192,16 @@ impl GradeArguments {
         let Some(before) = earlier.header.as_ref().filter(|_| !earlier.entries.is_empty()) else { return Ok(()) };
         if let Some(difference) = difference(&before.assignment, &header.assignment) {
             return Err(format!(
-                "{} has grades that were made with {difference}; name another --out, and with --secret the same secret to \
-                 keep the seeds",
+                "{} contains grades produced with {difference}; choose a different --out (to keep the same seeds, \
+                 pass the original secret with --secret)",
                 self.out.display()
             ));
         }
         let gone = Vec::from_iter(before.class.iter().filter(|key| header.class.binary_search(key).is_err()));
         if let Some(first) = gone.first() {
             eprintln!(
-                "note: {} of the last call's hand-ins, such as {first}, are not named now; their reports stay, and they are \
-                 left out of the other results unless you name them too",
+                "note: this command omits {} of the previously graded submissions, such as {first}; their reports are \
+                 kept, but they will be missing from the class results unless you include them again",
                 gone.len()
             );
         }
@@ -208,11 +214,11 @@ impl GradeArguments {
 pub(crate) fn difference(a: &Assignment, b: &Assignment) -> Option<&'static str> {
     let names = |assignment: &Assignment| Vec::from_iter(assignment.parts.iter().map(|part| part.name.clone()));
     let differences = [
-        (names(a) != names(b), "other parts"),
-        (a.first_seed != b.first_seed, "another secret"),
-        (a.seed_count != b.seed_count, "another number of seeds"),
-        (a.toolchain != b.toolchain, "another compiler"),
-        (a != b, "another workspace, or the workspace has changed"),
+        (names(a) != names(b), "different parts"),
+        (a.first_seed != b.first_seed, "a different secret"),
+        (a.seed_count != b.seed_count, "a different number of seeds"),
+        (a.toolchain != b.toolchain, "a different compiler"),
+        (a != b, "a different or modified workspace"),
     ];
     differences.into_iter().find_map(|(differs, words)| differs.then_some(words))
 }
@@ -224,7 +230,8 @@ pub(crate) fn exit_code(grades: &[Grade]) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     eprintln!(
-        "error: the machine has left {count} of the hand-ins without a grade; the same `lab grade` tries them again"
+        "error: {count} of the submissions could not be graded because of a problem with this machine; run the same \
+         `lab grade` command to retry them"
     );
     ExitCode::from(MACHINE_FAULT)
 }

@@ -27,23 +27,23 @@ const REFUSAL_TIME_MIN: Duration = Duration::from_secs(5);
 const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The error for unsafe code that the compiler's own lint does not find.
-const NO_UNSAFE: &str = "error: a hand-in may have no unsafe code, not in a macro or a test either";
+const NO_UNSAFE: &str = "error: submissions must not contain unsafe code, even in macros or tests";
 /// What the compiler gets in place of a file that spells a word of unsafe code with escapes.
-const REFUSED_FILE: &str = "compile_error!(\"this file spells a forbidden word with escapes\");";
+const REFUSED_FILE: &str = "compile_error!(\"this file uses escapes to spell a forbidden word\");";
 
 /// The flags about the machine on which hand-ins are compiled and run.
 #[derive(Args, Clone, Debug)]
-#[command(next_help_heading = "The machine")]
+#[command(next_help_heading = "Machine options")]
 pub(crate) struct MachineOptions {
-    /// The folder in which the tests are built once [default: raftlab in XDG_CACHE_HOME, or in ~/.cache]
+    /// The folder for cached test builds [default: raftlab in XDG_CACHE_HOME or ~/.cache]
     #[arg(long, value_name = "DIR")]
     pub(crate) cache: Option<PathBuf>,
-    /// The memory limit of the compiler and of a run, in MiB
+    /// The memory limit for the compiler and for each run, in MiB
     #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u32).range(256..))]
     // The rest of Gradescope's 768 MB is for the grader, the supervisor, and what a worker allocates between two checks.
     #[arg(default_value_if("kit", "gradescope", "448"))]
     pub(crate) memory: u32,
-    /// Go on although a guard of the sandbox does not hold on this machine
+    /// Grade even if some sandbox protections are unavailable on this machine
     #[arg(long)]
     pub(crate) allow_missing_guards: bool,
 }
@@ -94,7 +94,7 @@ impl MachineOptions {
         self.cache
             .clone()
             .or(usual)
-            .ok_or_else(|| "this user has no home folder; name a folder with --cache".to_owned())
+            .ok_or_else(|| "cannot find your home folder; specify a cache folder with --cache".to_owned())
     }
 }
 
@@ -181,7 +181,7 @@ impl Grader {
         let mut attempts = self.attempts(&present);
         let missing = Vec::from_iter(self.graded_crates().difference(&present).map(|folder| format!("{folder}/src")));
         if !missing.is_empty() {
-            build.problems.push((Status::Incomplete, format!("the hand-in has no {}", missing.join(" and no "))));
+            build.problems.push((Status::Incomplete, format!("the submission is missing {}", missing.join(" and "))));
         }
         while let Some(own) = attempts.pop_front() {
             let (program, compiled) = self.compile(&files, &own, deadline)?;
@@ -206,18 +206,20 @@ impl Grader {
             }
             if !build.compiler_messages.contains(&messages) {
                 let first =
-                    messages.lines().find(|line| line.starts_with("error")).unwrap_or("the compiler says no more");
+                    messages.lines().find(|line| line.starts_with("error")).unwrap_or("the compiler gave no details");
                 build.notes.extend(compiler_notes::of(&self.workspace, &folder, &files, &messages));
-                let what = if own.contains(&folder) { folder } else { format!("{folder}, which uses the hand-in") };
+                let what =
+                    if own.contains(&folder) { folder } else { format!("{folder}, which depends on the submission") };
                 build.problems.push((Status::DoesNotCompile, format!("in {what}: {first}")));
                 build.compiler_messages += &messages;
             }
         }
         if is_guessed {
             // The `src` may be that of another crate.
-            build
-                .problems
-                .push((Status::Empty, "The hand-in has no crate, and its `src` does not compile.".to_owned()));
+            build.problems.push((
+                Status::Empty,
+                "No crate was found in the submission, and its `src` folder does not compile.".to_owned(),
+            ));
         }
         Ok(build)
     }
@@ -284,8 +286,9 @@ impl Grader {
                 self.compile(&self.workspace.skeleton(&crates), &crates, Instant::now() + SKELETON_TIME_MAX)?;
             compiled.map_err(|error| {
                 format!(
-                    "not even the workspace's own code compiles in the sandbox:\n{}\
-                     if a permission is denied, put --cache and TMPDIR on a disk of this machine, and not in a shared folder",
+                    "the workspace's own code does not compile in the sandbox:\n\
+                     {}if this is a permission error, put --cache and TMPDIR on a local disk instead of a shared \
+                     folder",
                     error.messages
                 )
             })
@@ -315,17 +318,22 @@ impl Grader {
         };
         build.test_seconds = std::mem::take(&mut sweep.test_seconds);
         if sweep.is_out_of_time {
-            problems
-                .push((Status::Hangs, "the time limit was reached, and the runs after it count as failed".to_owned()));
+            problems.push((
+                Status::Hangs,
+                "the time limit was reached, so the remaining runs count as failures".to_owned(),
+            ));
         }
         if let Some(first) = sweep.hanging_tests.first() {
             let others = Some(sweep.hanging_tests.len() - 1).filter(|count| *count > 0);
-            let others = others.map_or(String::new(), |count| format!(" and of {count} more"));
-            problems.push((Status::Hangs, format!("runs of the test {first}{others} hang")));
+            let others = others.map_or(String::new(), |count| format!(" and {count} more"));
+            problems.push((Status::Hangs, format!("some runs hung in test {first}{others}")));
         }
         if sweep.unknown_runs > 0 {
-            problems.push((Status::MachineFault, "the machine had no processor or no memory for some runs".to_owned()));
-            advice.push("Grade again.".to_owned());
+            problems.push((
+                Status::MachineFault,
+                "the machine did not have enough CPU time or memory for some runs".to_owned(),
+            ));
+            advice.push("Run `lab grade` again.".to_owned());
         }
         if let Some(program) = &mut build.program
             && let Some(refusal) = refusals::find(
@@ -338,20 +346,21 @@ impl Grader {
         {
             problems.push((if refusal.has_stopped { Status::Stopped } else { Status::Graded }, refusal.note));
             advice.push(
-                "To see what it costs, remove the call from a copy of the hand-in, and grade that copy.".to_owned(),
+                "To see how the blocked call affects the score, grade a copy of the submission with that call removed."
+                    .to_owned(),
             );
         }
         if sweep.mistakes.iter().any(|found| found.code == "machine-limit" && found.example.headline.contains("memory"))
         {
-            advice.push(format!("Runs have failed for lack of memory; --memory allows them {} MiB.", self.memory_mib));
+            advice.push(format!("Some runs ran out of memory; the --memory limit is {} MiB.", self.memory_mib));
         }
         if sweep.parts.iter().any(|part| part.is_provisional) {
-            let note = "a search for harm was cut short, so the points are provisional";
+            let note = "the search for harm did not finish, so the score is provisional";
             problems.push((Status::Graded, note.to_owned()));
             advice.push("Grade again with a higher --time-limit.".to_owned());
             advice.push(
-                "If the grade stays open, the command in the student's report names the limit that a run exceeds. \
-                 Raise that limit, or enter the points manually."
+                "If the score is still provisional, run the command in the student's report to see which limit is \
+                 exceeded. Raise that limit or enter the score manually."
                     .to_owned(),
             );
         }
@@ -392,13 +401,13 @@ impl Grader {
         }
         let done = program.supervise(&arguments, deadline.max(Instant::now()) + WIND_UP_TIME)?;
         if matches!(done.exceeded, Some(Limit::Memory | Limit::Output)) {
-            problems.push((Status::TooLarge, "the messages of the runs are too large to be counted".to_owned()));
+            problems.push((Status::TooLarge, "the runs produced too much output to process".to_owned()));
             return Ok(Sweep::default());
         }
         // Without a worker, a supervisor prints the summary of the runs so far, and an error.
         let has_lost_worker = done.stderr.lines().any(|line| line.starts_with("error: "));
         let sweep = Sweep::read(&done.stdout).filter(|_| !has_lost_worker);
-        sweep.ok_or_else(|| format!("the tests have not run to their end ({}): {}", done.status, done.stderr.trim()))
+        sweep.ok_or_else(|| format!("the tests did not finish ({}): {}", done.status, done.stderr.trim()))
     }
 }
 

@@ -100,7 +100,7 @@ pub(crate) fn read(path: &Path) -> Result<Contents, String> {
             Ok(Line::Version(version)) => {
                 let path = path.display();
                 return Err(format!(
-                    "{path} has version {version}, and this program reads version {VERSION}; update it"
+                    "{path} uses format version {version}, but this grader reads version {VERSION}; update `lab`"
                 ));
             }
             Ok(Line::Header(header)) => (contents.header, contents.is_finished) = (Some(header), false),
@@ -119,12 +119,16 @@ impl Journal {
         if let Some((other, _)) = find(folder)?.into_iter().find(|(other, _)| other.count != shard.count) {
             let how =
                 if other == Shard::WHOLE { "without --shard".to_owned() } else { format!("in {} shards", other.count) };
-            return Err(format!("{shown} has grades that were made {how}; go on in that way, or name another --out"));
+            return Err(format!(
+                "{shown} contains grades produced {how}; resume with the same setting or choose a different --out"
+            ));
         }
         let path = folder.join(format!("shard-{}-of-{}.ndjson", shard.number, shard.count));
         let file = files::open_or_create(&path)?;
         if !files::try_lock(&file) {
-            return Err(format!("another grader is working on shard {shard} in {shown}; wait for it, or stop it"));
+            return Err(format!(
+                "another grader is working on shard {shard} in {shown}; wait for it to finish or stop it"
+            ));
         }
         let contents = read(&path)?;
         let mut journal = Self { path, file };

@@ -125,16 +125,18 @@ impl<'a> Program<'a> {
         Ok(match done.exceeded {
             Some(Limit::Memory) => Some(format!("error: the compiler needs more than {memory_mib} MiB of memory\n")),
             _ if done.exceeded.is_some() || done.cpu >= COMPILER_CPU_MAX => {
-                Some("error: the compiler has not ended within its time limit\n".to_owned())
+                Some("error: the compiler exceeded its time limit\n".to_owned())
             }
             _ if is_fault_of_machine(unit, &done) => {
-                return Err(format!("the compiler has failed ({}): {}", done.status, self.without_paths(&done.stderr)));
+                return Err(format!("the compiler failed ({}): {}", done.status, self.without_paths(&done.stderr)));
             }
             _ if done.status.code().is_none() => {
-                Some(format!("error: the compiler has died ({})\n{}", done.status, done.stderr))
+                Some(format!("error: the compiler crashed ({})\n{}", done.status, done.stderr))
             }
             _ if !done.status.success() => Some(done.stderr),
-            _ if is_own => self.foreign_file(unit)?.map(|path| format!("error: `{path}` is no part of the hand-in\n")),
+            _ if is_own => {
+                self.foreign_file(unit)?.map(|path| format!("error: `{path}` is not part of the submission\n"))
+            }
             _ => None,
         })
     }

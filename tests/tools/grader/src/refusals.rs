@@ -24,11 +24,11 @@ const ABRUPT_ENDS: [&str; 2] = ["panic", "outside-world"];
 /// What the code has tried, with the words in which std prints the error that the sandbox causes.
 const ERRORS: [(&str, &[&str]); 3] = [
     (
-        "use a file outside of the hand-in",
+        "access a file outside the submission",
         &["kind: PermissionDenied", "(os error 13)", "kind: NotFound", "(os error 2)"],
     ),
-    ("read a variable of the environment", &[": NotPresent", "environment variable not found"]),
-    ("make a system call that no test needs", &["kind: Unsupported", "(os error 38)"]),
+    ("read an environment variable", &[": NotPresent", "environment variable not found"]),
+    ("make an unsupported system call", &["kind: Unsupported", "(os error 38)"]),
 ];
 /// The words with which sources read a file or a variable.
 const READING: &[&str] = &[
@@ -91,16 +91,16 @@ pub(crate) fn find(
     for run in runs.take(RUNS_MAX).take_while(|_| Instant::now() < deadline) {
         if let Some((attempt, goes_on)) = search.attempt_in(run)? {
             let note = format!(
-                "In the failed run `{}`, the code tries to {attempt}, which fails in the grader's sandbox. The run may pass \
-                 on another machine.",
+                "In the failed run `{}`, the code tried to {attempt}, which the grader's sandbox does not allow. The \
+                 run may pass outside the sandbox.",
                 run.command()
             );
             if !goes_on {
                 return Ok(Some(Refusal { has_stopped, note }));
             }
             let note = format!(
-                "The code tries to {attempt}, which fails in the grader's sandbox. It does so in runs that pass too, so its \
-                 failures may have another cause."
+                "The code tried to {attempt}, which the grader's sandbox does not allow. It also did so in passing \
+                 runs, so the failures may have a different cause."
             );
             harmless = Some(Refusal { has_stopped: false, note });
         }
@@ -112,8 +112,8 @@ pub(crate) fn find(
         // The sources prove nothing, but no zero is imported while the sandbox may be its cause.
         has_stopped: has_ended_itself && tests().all(|test| test.passed == 0),
         note: format!(
-            "{place} may read a file or a variable of the environment, which the grader's sandbox withholds. The failed \
-             runs may pass on another machine."
+            "{place} appears to read a file or an environment variable that is unavailable in the grader's sandbox. \
+             The failed runs may pass outside the sandbox."
         ),
     }))
 }
@@ -138,7 +138,7 @@ impl Search<'_, '_> {
         });
         // Time may have run out before the kind was known.
         let attempt =
-            if calls.is_empty() { "reach the machine".to_owned() } else { Vec::from_iter(words).join(" and to ") };
+            if calls.is_empty() { "access the host system".to_owned() } else { Vec::from_iter(words).join(" and to ") };
         Ok(Some((attempt, !calls.is_empty() && self.goes_on_after(&calls, run)?)))
     }
 

@@ -15,13 +15,13 @@ use crate::grade_command::{difference, exit_code};
 use crate::journal::{self, Header};
 use crate::results::{self, ResultOptions};
 
-/// Join the shards of `lab grade`, and write the results of the whole class.
+/// Merge the shards from `lab grade` and write the results for the whole class.
 ///
-/// It grades nothing, so it also serves to fill in another sheet. In a workspace, `lab report` with files or numbers joins
-/// the sweeps of `lab run`.
+/// Nothing is regraded, so you can also use this command to fill in a different --sheet. Inside a workspace, you can
+/// pass files or sweep numbers instead to merge sweeps from `lab run`.
 #[derive(Args, Debug)]
 pub struct ReportArguments {
-    /// The folders that `lab grade` has written; the results go into the first
+    /// Output folders from `lab grade`; the merged results are written to the first one
     #[arg(value_name = "DIR", required = true)]
     folders: Vec<PathBuf>,
     #[command(flatten)]
@@ -54,7 +54,10 @@ impl ReportArguments {
         for folder in &self.folders {
             let journals = journal::find(folder)?;
             if journals.is_empty() {
-                return Err(format!("{} has no grades; name the --out of `lab grade`", folder.display()));
+                return Err(format!(
+                    "{} contains no grades; specify the output folder of `lab grade`",
+                    folder.display()
+                ));
             }
             for (_, path) in journals {
                 found.extend(ShardGrades::read(folder, &path)?);
@@ -101,15 +104,16 @@ impl<'a> ShardGrades<'a> {
 
 /// Returns one finished journal for each shard, and warns of a shard that is doubled.
 fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
-    let first = found.first().ok_or("no shard has begun to grade; run `lab grade` again")?;
+    let first = found.first().ok_or("no shard has started grading; run `lab grade` again")?;
     for other in &found {
         let (ours, theirs) = (&first.header, &other.header);
         let difference = difference(&ours.assignment, &theirs.assignment)
-            .or((ours.shard.count != theirs.shard.count).then_some("another number of shards"))
-            .or((ours.class != theirs.class).then_some("other hand-ins"));
+            .or((ours.shard.count != theirs.shard.count).then_some("a different number of shards"))
+            .or((ours.class != theirs.class).then_some("different submissions"));
         if let Some(difference) = difference {
             return Err(format!(
-                "{} does not belong to {}: it was made with {difference}; give all shards the same arguments and secret",
+                "{} cannot be merged with {} because it was graded with {difference}; use the same arguments and \
+                 secret for all shards",
                 other.name(),
                 first.name()
             ));
@@ -128,20 +132,23 @@ fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
             [] => faults.push(format!("shard {shard} is missing")),
             [best, ..] if !best.is_finished => {
                 let (graded, all) = (best.grades.len(), best.header.own_keys().count());
-                faults.push(format!("{} is not finished: it has grades for {graded} of {all} hand-ins", best.name()));
+                faults.push(format!("{} is not finished: {graded} of {all} submissions graded", best.name()));
             }
             [best, others @ ..] if others.iter().any(|other| other.is_finished && points(other) != points(best)) => {
                 faults.push(format!(
-                    "shard {shard} is doubled, with different grades, in {folders}; name only one of them"
+                    "shard {shard} has conflicting grades in {folders}; specify only one of these folders"
                 ));
             }
             [_] => {}
-            [best, ..] => eprintln!("warning: shard {shard} is doubled, in {folders}; {} counts", best.name()),
+            [best, ..] => eprintln!("warning: shard {shard} is duplicated in {folders}; using {}", best.name()),
         }
         chosen.extend(copies.into_iter().next());
     }
     if faults.is_empty() {
         return Ok(chosen);
     }
-    Err(format!("{}\nno results were written; `lab grade --shard I/N` makes or resumes a shard", faults.join("\n")))
+    Err(format!(
+        "{}\nno results were written; use `lab grade --shard I/N` to start or resume a shard",
+        faults.join("\n")
+    ))
 }

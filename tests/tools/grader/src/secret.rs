@@ -25,7 +25,7 @@ impl Secret {
         if !path.exists() {
             let advice = |error: std::io::Error| {
                 format!(
-                    "a new secret cannot be stored in {} ({}); name a file in a folder that you can write to",
+                    "cannot save a new secret to {} ({}); specify a file in a writable folder",
                     path.display(),
                     error.kind()
                 )
@@ -36,8 +36,8 @@ impl Secret {
         let secret = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes).trim_ascii();
         if secret.len() < BYTES_MIN {
             return Err(format!(
-                "the secret in {} has fewer than {BYTES_MIN} bytes, so it could be guessed; name a file that does not \
-                 exist yet, and it gets a new secret",
+                "the secret in {} is shorter than {BYTES_MIN} bytes and could be guessed; to generate a new secret, \
+                 specify a file that does not exist yet",
                 path.display()
             ));
         }
@@ -64,7 +64,10 @@ fn create(path: &Path) -> std::io::Result<()> {
     file.as_file().sync_all()?;
     match file.persist_noclobber(path) {
         Ok(_) => {
-            eprintln!("note: the seeds come from a new secret in {}; keep that file from students", path.display())
+            eprintln!(
+                "note: saved a new secret to {}; it determines the seeds, so do not share it with students",
+                path.display()
+            )
         }
         Err(failed) if failed.error.kind() == ErrorKind::AlreadyExists => {}
         Err(failed) => return Err(failed.error),

@@ -16,8 +16,8 @@ use crate::status::Status;
 
 /// How long each step towards a report may take, such as shrinking the worst run.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
-const SHRUNK: &str = "That command shrinks the run, so its servers and terms may differ from those above. It also\n\
-    writes the .run file that the last lines name.";
+const SHRUNK: &str = "This command shrinks the run, so server and term numbers may differ from those above.\n\
+     It also saves the .run file mentioned at the end of the report.";
 const PAGE: &str = "run.html";
 /// The shrunk run that the page shows, and that the page's command names.
 pub(crate) const SAVED_RUN: &str = "worst.run";
@@ -44,7 +44,7 @@ pub(crate) fn report(
             // The card of this single run comes first.
             let story = text.split_once("\n\n").map(|(_, story)| story);
             sections.extend(story.map(|story| {
-                format!("The worst run, as `{}` reports it.\n{SHRUNK}\n\n{story}", worst.example.command())
+                format!("The worst run, as reported by `{}`:\n{SHRUNK}\n\n{story}", worst.example.command())
             }));
         }
     }
@@ -103,9 +103,10 @@ pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
         text += &format!("{label}: {note}\n");
     }
     if grade.status.is_unread() {
-        text += "`cargo lab submit` makes an archive that the grader can read. Hand that in, or ask your instructor.\n";
+        text += "Run `cargo lab submit` and upload the archive that it creates, or ask your instructor for help.\n";
     } else if grade.status == Status::Stopped {
-        text += "`cargo lab submit` names the lines with such calls. Remove them and hand in again, or ask your instructor.\n";
+        text += "Run `cargo lab submit` to find the calls that the sandbox blocks. Remove them and resubmit, or ask \
+                 your instructor for help.\n";
     }
     text
 }
@@ -115,15 +116,15 @@ fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
     let Assignment { tests, toolchain, .. } = assignment;
     let sandbox = if grade.status == Status::Stopped { ", but without the sandbox" } else { "" };
     let mut text = format!(
-        "The hand-in was graded on Linux, with the tests {tests} and {toolchain}.\n\
-         With the same tests and sources, this command repeats all graded runs{sandbox}:\n  {}\n",
+        "This submission was graded on Linux with test version {tests} and {toolchain}.\n\
+         Given the same tests and sources, this command repeats all graded runs{sandbox}:\n  {}\n",
         assignment.command()
     );
     for test in grade.parts.iter().flat_map(|part| &part.tests) {
         if let Some(failure) = &test.failure {
             let (failed, all) = (test.failed, test.failed + test.passed);
             text += &format!(
-                "{} fails under {failed} of {all} seeds: {}\n  {}\n",
+                "{} failed on {failed} of {all} seeds: {}\n  {}\n",
                 test.name,
                 failure.headline,
                 failure.command()

@@ -1,4 +1,4 @@
-//! Reads what a supervisor prints for `lab run --json`, which `tests/docs/sweeps.md` describes.
+//! Reads what a supervisor prints for `lab run --json`, which `tests/docs/commands.md` describes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -159,7 +159,7 @@ mod tests {
             let summary = SUMMARY.replace(r#""of":20,"#, keys);
             Sweep::read(summary.as_bytes()).unwrap().parts[0].safety_sentence().unwrap()
         };
-        assert!(sentence("").contains("limits the points"));
+        assert!(sentence("").contains("is capped"));
         assert!(sentence(r#""runs_without_harm":70,"#).ends_with("No harm was found in 70 runs."));
         assert!(sentence(r#""runs_without_harm":7,"settled_by":"cargo lab run 2a","#).contains("provisional"));
     }

@@ -28,11 +28,14 @@ impl Workspace {
         graded: &[String],
         carried: &dyn Fn() -> Result<Sources, String>,
     ) -> Result<Self, String> {
-        let here = std::env::current_dir().map_err(|error| format!("the working folder cannot be read: {error}"))?;
+        let here = std::env::current_dir().map_err(|error| format!("cannot read the current directory: {error}"))?;
         let root = match named.map(|named| (named, workspace_around(&here.join(named)))) {
             Some((_, Some(root))) if named.is_some_and(|named| root == here.join(named)) => Some(root),
             Some((named, _)) => {
-                return Err(format!("{} is no workspace; name the starter that you have handed out", named.display()));
+                return Err(format!(
+                    "{} is not a workspace; specify the starter that you gave to students",
+                    named.display()
+                ));
             }
             None => workspace_around(&here),
         };
@@ -80,7 +83,7 @@ impl Workspace {
         if let Some(part) = parts.iter().find(|part| !self.written.contains(part)) {
             let written = Vec::from_iter(self.written.iter().map(|part| part.name.as_str())).join(", ");
             return Err(format!(
-                "the workspace has no part {}; choose from {written}, or name another --workspace",
+                "the workspace has no part {}; choose from {written}, or use a different --workspace",
                 part.name
             ));
         }

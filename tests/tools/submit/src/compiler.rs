@@ -75,10 +75,10 @@ impl Build {
         for folder in BTreeSet::from_iter(libraries.filter_map(|library| library.parent())) {
             rustc.arg("-L").arg(format!("dependency={}", folder.display()));
         }
-        if !rustc.status().map_err(|error| format!("rustc cannot be started: {error}"))?.success() {
+        if !rustc.status().map_err(|error| format!("cannot start rustc: {error}"))?.success() {
             errors.push(format!(
-                "{folder}/src does not compile as the grader compiles it: without `unsafe`, and without your \
-                 Cargo.toml; correct what the compiler says above"
+                "{folder}/src does not compile with the grader's settings, which forbid `unsafe` and ignore your \
+                 Cargo.toml; fix the compiler errors above"
             ));
             return Ok(());
         }
@@ -87,7 +87,8 @@ impl Build {
         let inputs = inputs(&dep_info);
         if !compiles_without_unsafe_words(&mut rustc, &inputs, workspace, hand_in)? {
             errors.push(format!(
-                "{folder}/src has unsafe code in a macro or a test, where the grader refuses it too; remove it"
+                "{folder}/src contains unsafe code in a macro or a test; remove it, because the grader rejects all \
+                 unsafe code"
             ));
         }
         // An absolute path leads to the same file for the grader only if it begins with that variable.
@@ -101,12 +102,12 @@ impl Build {
             Input::File(file) if is_there(file) => None,
             Input::Variable(variable) if GIVEN_VARIABLES.iter().any(|start| variable.starts_with(start)) => None,
             Input::File(file) => Some(format!(
-                "{folder}/src uses {file}, which is not in the hand-in; make it an ordinary file below {folder}/src, \
-                 and name it by a relative path, with the same capitals"
+                "{folder}/src uses {file}, which is not part of the submission; make it a regular file under \
+                 {folder}/src and refer to it by a relative path (paths are case-sensitive)"
             )),
             Input::Variable(variable) => Some(format!(
-                "{folder}/src reads {variable} with `env!` or `option_env!`, and the grader does not have that \
-                 variable; write its value into your code"
+                "{folder}/src reads {variable} with `env!` or `option_env!`, but the grader does not set that \
+                 variable; put the value directly in your code"
             )),
         }));
         Ok(())
@@ -145,7 +146,7 @@ fn compiles_without_unsafe_words(
         written.map_err(|error| format!("{}: {error}", to.display()))?;
     }
     let status = is_changed.then(|| rustc.current_dir(copy).status()).transpose();
-    Ok(status.map_err(|error| format!("rustc cannot be started: {error}"))?.is_none_or(|status| status.success()))
+    Ok(status.map_err(|error| format!("cannot start rustc: {error}"))?.is_none_or(|status| status.success()))
 }
 
 /// Returns the dependencies of a package as `Cargo.lock` has them: each name is followed by a version if there are several.

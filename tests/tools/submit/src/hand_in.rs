@@ -50,7 +50,7 @@ impl HandIn {
 
     /// Writes the zip file into the workspace at `root`. An earlier file is replaced in one step.
     pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
-        let (file, failed) = (root.join(ZIP_FILE), |error| format!("{ZIP_FILE} cannot be written: {error}"));
+        let (file, failed) = (root.join(ZIP_FILE), |error| format!("cannot write {ZIP_FILE}: {error}"));
         let unfinished = file.with_extension("part");
         file.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed)?;
         self.zip()
@@ -87,7 +87,7 @@ impl HandIn {
         }
         let kib = self.0.values().map(Vec::len).sum::<usize>().div_ceil(1024);
         let lines: String = folders.iter().map(|(folder, names)| format!("  {folder}:{names}\n")).collect();
-        format!("{ZIP_FILE} has {} files, {kib} KiB:\n{lines}", self.0.len())
+        format!("{ZIP_FILE} contains {} files ({kib} KiB):\n{lines}", self.0.len())
     }
 }
 
@@ -103,14 +103,14 @@ fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut
             match name.to_str().filter(|name| !name.contains(|char: char| char.is_control() || char == '\\')) {
                 Some(name) if name.starts_with(['.', '#']) || name.ends_with('~') => {}
                 Some(name) => list(root, &format!("{path}/{name}"), sizes, errors)?,
-                None => {
-                    errors.push(format!("{path} has a file named {name:?}, which a zip file cannot have; rename it"))
-                }
+                None => errors.push(format!(
+                    "the file name {name:?} in {path} cannot be stored in a zip archive; rename the file"
+                )),
             }
         }
     } else {
-        let kind = if metadata.is_symlink() { "a link" } else { "no ordinary file" };
-        errors.push(format!("{path} is {kind}, and a hand-in has only files; put a copy of the file in its place"));
+        let kind = if metadata.is_symlink() { "a link" } else { "not a regular file" };
+        errors.push(format!("{path} is {kind} and cannot be submitted; replace it with a regular copy of the file"));
     }
     Ok(())
 }
@@ -120,8 +120,8 @@ fn check_limits(sizes: &BTreeMap<String, u64>) -> Result<(), String> {
         && let Some((largest, size)) = sizes.iter().max_by_key(|(_, size)| **size)
     {
         return Err(format!(
-            "a hand-in may have {} KiB, and yours has more; its largest file is {largest}, with {} KiB: move what your \
-             code does not need out of `src`",
+            "your submission exceeds the {} KiB limit, and its largest file is {largest} ({} KiB); move unneeded \
+             files out of `src`",
             HandInRules::BYTES_MAX >> 10,
             size >> 10
         ));
@@ -133,8 +133,8 @@ fn check_limits(sizes: &BTreeMap<String, u64>) -> Result<(), String> {
         .for_each(|(folder, _)| *counts.entry(folder).or_default() += 1);
     match counts.into_iter().max_by_key(|(_, count)| *count) {
         Some((folder, count)) if sizes.len() > HandInRules::FILES_MAX => Err(format!(
-            "a hand-in may have {} files, and yours has {}, of which {count} are in {folder}: move what your code does \
-             not need out of `src`",
+            "a submission is limited to {} files, but yours contains {}, of which {count} are in {folder}; move \
+             unneeded files out of `src`",
             HandInRules::FILES_MAX,
             sizes.len()
         )),

@@ -1,4 +1,4 @@
-//! Runs the workspace's `lab`, and reads the JSON that it prints. `tests/docs/sweeps.md` describes the keys.
+//! Runs the workspace's `lab`, and reads the JSON that it prints. `tests/docs/commands.md` describes the keys.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -49,7 +49,7 @@ impl Lab {
         let mut lines = Vec::new();
         self.call(self.command("list").arg("--json").args(flags), |line| lines.push(line))?;
         let parsed = lines.iter().map(|line| serde_json::from_str(line)).collect::<Result<_, _>>();
-        parsed.map_err(|error| format!("the list of tests cannot be read: {error}; update the workspace"))
+        parsed.map_err(|error| format!("cannot read the test list: {error}; update the workspace"))
     }
 
     /// Runs the `tests` with seed 0, or all tests that `lab run` would run if there are none. The runs do not count.
@@ -91,7 +91,7 @@ impl Lab {
         status
             .code()
             .and_then(|code| u8::try_from(code).ok())
-            .ok_or_else(|| format!("`lab report` has ended with {status}"))
+            .ok_or_else(|| format!("`lab report` was terminated ({status})"))
     }
 
     fn command(&self, verb: &str) -> Command {
@@ -132,7 +132,7 @@ impl Lab {
             return Ok(());
         }
         let notes = fs::read_to_string(notes).unwrap_or_default();
-        Err(format!("the tests have ended with {status}:\n{}", notes.trim_end()))
+        Err(format!("the test runner failed ({status}):\n{}", notes.trim_end()))
     }
 }
 
@@ -152,5 +152,5 @@ fn stop(child: &mut Child) {
 fn stop(_: &mut Child) {}
 
 fn unstarted(error: std::io::Error) -> String {
-    format!("the tests cannot be run: {error}")
+    format!("cannot run the tests: {error}")
 }

@@ -47,21 +47,21 @@ enum Verb {
     Submit(Submit),
 }
 
-/// Check your work with more seeds than the grade has, and pack it into a hand-in.
+/// Package your code for submission and test it with more seeds than grading uses.
 ///
-/// The hand-in is target/hand-in.zip. It is written once your code builds as the grader builds it, and before any test
-/// runs. You upload it yourself: this command sends nothing.
+/// This command checks that your code builds with the grader's settings, writes target/hand-in.zip, and then runs the
+/// tests. It does not upload anything, so you must upload the archive yourself.
 #[derive(Args)]
 struct Submit {
-    /// The parts to test, such as 2a 2b. The hand-in has all your crates in any case [default: the parts that you have
-    /// begun]
+    /// The parts to test, such as 2a 2b. The archive always includes all of your crates [default: the parts that you
+    /// have started]
     #[arg(value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// For how long fresh seeds are run; 0 runs none. Each test gets more seeds than in a graded run, even if that
-    /// takes longer
+    /// How long to test with fresh seeds, or 0 to skip testing. Each test runs more seeds than grading uses, even if
+    /// that takes longer
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     time: u32,
-    /// Write the hand-in even if the grader could not build it
+    /// Create the archive even if the grader would be unable to build it
     #[arg(long)]
     force: bool,
 }
@@ -91,7 +91,7 @@ impl Submit {
             return Ok(NOT_BUILT);
         };
         hand_in.write(&workspace.root)?;
-        print(&format!("Your code builds as the grader builds it.\n{}", hand_in.contents()));
+        print(&format!("Your code builds with the grader's settings.\n{}", hand_in.contents()));
         let code = match self.time {
             0 => Ok(0),
             seconds => Lab::new(program, &workspace.scratch())
@@ -100,7 +100,7 @@ impl Submit {
         // The warnings come after the runs, whose success would otherwise be the last word.
         eprint!("{}", sandbox::warnings(&workspace, &hand_in));
         let all_the_same =
-            if code == Ok(0) { "" } else { " You can hand it in as it is, and again after a correction." };
+            if code == Ok(0) { "" } else { " You can submit it as it is and resubmit after fixing any problems." };
         print(&format!("\n{}{all_the_same}\n", upload_advice(&workspace)));
         code
     }
@@ -112,9 +112,10 @@ impl Submit {
             return format!("{}\n{advice} Code that the grader cannot build earns no points.\n", hand_in.contents());
         }
         let has_older = workspace.root.join(ZIP_FILE).exists();
-        let older = if has_older { format!(" {ZIP_FILE} still has your earlier code.") } else { String::new() };
+        let older = if has_older { format!(" {ZIP_FILE} still contains your earlier code.") } else { String::new() };
         format!(
-            "Nothing was packed.{older} Correct the errors above, or pack your code as it is: cargo lab submit --force\n"
+            "No archive was created.{older} Fix the errors above, or package your code anyway with: cargo lab submit \
+             --force\n"
         )
     }
 }
@@ -126,20 +127,18 @@ fn check(workspace: &Workspace, hand_in: &HandIn, errors: &mut Vec<String>) -> R
     let manifests: Vec<Manifest> = manifests.collect::<Result<_, _>>()?;
     let libraries = Vec::from_iter(manifests.iter().flat_map(|manifest| &manifest.libraries));
     for file in workspace.edited_files() {
-        let advice = "restore it with git, or from a new starter";
+        let advice = "restore the file from git or a new starter";
         if libraries.iter().any(|library| file.starts_with(&format!("{library}/src/"))) {
             errors.push(format!(
-                "{file} is not as it was handed out, and the grader uses its own copy; move what you need into your \
-                 own `src`, and {advice}"
+                "{file} has been modified, but the grader uses the original; move the code you need into your own \
+                 `src`, then {advice}"
             ));
         } else {
-            eprintln!(
-                "warning: {file} is not as it was handed out, so the grader's runs may differ from yours; {advice}"
-            );
+            eprintln!("warning: {file} has been modified, so the grader's results may differ from yours; {advice}");
         }
     }
     let Some(build) = Build::of(workspace)? else {
-        errors.push("the workspace does not compile; begin with the compiler's first error above".to_owned());
+        errors.push("the workspace does not compile; start by fixing the first compiler error above".to_owned());
         return Ok(None);
     };
     manifests.iter().try_for_each(|manifest| build.check(workspace, manifest, hand_in, errors))?;
@@ -148,7 +147,7 @@ fn check(workspace: &Workspace, hand_in: &HandIn, errors: &mut Vec<String>) -> R
 
 fn upload_advice(workspace: &Workspace) -> String {
     let file = workspace.root.join(ZIP_FILE);
-    format!("Nothing has been sent: upload {} where your course collects its hand-ins.", file.display())
+    format!("Nothing has been submitted yet: upload {} to your course's submission site.", file.display())
 }
 
 /// Prints to standard output. A reader that has closed it does not keep the hand-in from being written.

@@ -37,8 +37,8 @@ impl<'a> Manifest<'a> {
         };
         errors.extend(script.map(|script| {
             format!(
-                "{folder}/{script} is a build script, and the grader runs none of yours; put what it makes into \
-                 {folder}/src, and restore the line `build` of {path} with git"
+                "{folder}/{script} is a build script, which the grader will not run; put its output in {folder}/src \
+                 and use git to restore the `build` setting in {path}"
             )
         }));
 
@@ -58,7 +58,8 @@ impl<'a> Manifest<'a> {
                 let library = format!("{folder}/{inner}");
                 if !workspace.was_given_key(&format!("{library}/Cargo.toml"), "package.name") {
                     errors.push(format!(
-                        "{path}: the grader has no crate in {library}; restore the line of `{name}` with git"
+                        "{path}: the grader does not have a crate in {library}; use git to restore the `{name}` \
+                         dependency"
                     ));
                 }
                 manifest.libraries.push(library);
@@ -66,8 +67,8 @@ impl<'a> Manifest<'a> {
             }
             if !is_same(entry, common) {
                 errors.push(format!(
-                    "{path}: the grader has `{name}` in the version and with the features of the workspace; write \
-                     `{name}.workspace = true` in place of your line"
+                    "{path}: the grader uses the workspace's version and features for `{name}`; replace your entry \
+                     with `{name}.workspace = true`"
                 ));
             }
             manifest.libraries.extend(common.and_then(|common| common.get("path")?.as_str()).map(str::to_owned));

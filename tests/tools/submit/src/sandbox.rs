@@ -32,18 +32,18 @@ pub(crate) fn warnings(workspace: &Workspace, hand_in: &HandIn) -> String {
         text += &format!("warning: the grader's sandbox {}: {}{more}\n", refusal(access), places.join(", "));
     }
     text + &format!(
-        "These calls work here and fail in the grader, where a run that needs their result loses its points. Remove them, \
-         or let your code go on after the error; the comment `// {ALLOW}` then exempts the line.\n"
+        "These calls work on your machine but fail during grading, so any run that depends on them will lose points. \
+         Either remove each call, or handle its error and add `// {ALLOW}` to the line to silence this warning.\n"
     )
 }
 
 fn refusal(access: Access) -> &'static str {
     match access {
-        Access::WriteFile => "lets your code write no file",
-        Access::ReadFile => "lets your code read no file outside of your hand-in",
-        Access::Socket => "lets your code open no socket",
-        Access::Process => "lets your code start no process",
-        Access::Variable => "gives your code no variable of the environment",
-        _ => "refuses a call of your code",
+        Access::WriteFile => "does not allow writing files",
+        Access::ReadFile => "does not allow reading files outside your submission",
+        Access::Socket => "does not allow opening sockets",
+        Access::Process => "does not allow starting processes",
+        Access::Variable => "does not provide environment variables",
+        _ => "blocks a call in your code",
     }
 }

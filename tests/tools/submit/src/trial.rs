@@ -43,13 +43,13 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
         return Ok(code);
     }
     if parts.is_empty() {
-        print("\nYou have begun no part, so no test was run. `cargo lab watch` shows your first task.\n");
+        print("\nYou have not started any part, so no tests were run. Run `cargo lab watch` to see your first task.\n");
         return Ok(0);
     }
     let others = Vec::from_iter(workspace.parts.iter().filter(|part| !parts.contains(part)));
-    let others = if others.is_empty() { String::new() } else { format!(" (not {})", titles(&others)) };
+    let others = if others.is_empty() { String::new() } else { format!(" (skipping {})", titles(&others)) };
     print(&format!(
-        "\nTrying {}{others} with fresh seeds for {} s. Ctrl-C stops the runs, and the hand-in stays.\n",
+        "\nTesting {}{others} with fresh seeds for {} s. Press Ctrl-C to stop early; the archive is already saved.\n",
         titles(&parts),
         time.as_secs()
     ));
@@ -65,10 +65,10 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
     let code = lab.report()?;
     print(&format!("\n{}", seed_counts(&tallies)));
     if lab.interruption().is_some() {
-        print("The runs were stopped.\n");
+        print("The runs were interrupted.\n");
     } else if is_overdue {
         print(&format!(
-            "That took longer than {} s, since fewer seeds would say less than the grade.\n",
+            "Testing took longer than {} s so that every test could run more seeds than grading uses.\n",
             time.as_secs()
         ));
     }
@@ -169,8 +169,8 @@ fn seed_counts(tallies: &[Tally]) -> String {
     let mut counts = BTreeMap::<(u64, u64), usize>::new();
     tallies.iter().for_each(|tally| *counts.entry((tally.graded, tally.runs - tally.not_tried)).or_default() += 1);
     let line = |((graded, made), tests): ((u64, u64), usize)| {
-        let tests = if tests == 1 { "1 test has".to_owned() } else { format!("{tests} tests have each") };
-        format!("{tests} had {made} fresh seeds; the grade has {graded}.\n")
+        let tests = if tests == 1 { "1 test".to_owned() } else { format!("{tests} tests each") };
+        format!("{tests} ran with {made} fresh seeds; grading uses {graded}.\n")
     };
     counts.into_iter().map(line).collect()
 }
@@ -185,23 +185,27 @@ fn failures(tallies: &[Tally], weights: course_config::Weights) -> String {
             findings.entry((is_violation, &tally.test.part, code)).or_default().push((tally, run, *count));
         }
     }
-    let mut text = if findings.is_empty() { "No run has failed.\n" } else { "\n" }.to_owned();
+    let mut text = if findings.is_empty() { "No runs failed.\n" } else { "\n" }.to_owned();
     for ((is_violation, part, code), tests) in findings {
         let points: u32 = tallies.iter().filter(|tally| tally.test.part == part).map(|tally| tally.test.points).sum();
         let (title, runs, first) = (part.to_uppercase(), tests.iter().map(|(.., count)| count).sum(), tests[0].1);
         let kept = f64::from(points) * weights.safety_cap_percent / 100.0;
         let cost = if points == 0 {
-            "which costs no points".to_owned()
+            "which does not affect your score".to_owned()
         } else if first.continuation.is_some() {
             let share = weights.violations_percent;
             format!(
-                "a safety violation: it costs {share} % of {title}, and with harm {title} earns at most {kept:.1} of {points} points"
+                "a safety violation: the penalty is {share}% of {title}, and if it causes harm, {title} earns at most \
+                 {kept:.1} of {points} points"
             )
         } else if is_violation {
-            format!("a safety violation: with one such run, {title} earns at most {kept:.1} of {points} points")
+            format!(
+                "a safety violation: if it occurs in any graded run, {title} earns at most {kept:.1} of {points} \
+                 points"
+            )
         } else {
             let tenths: u64 = tests.iter().map(|(tally, _, count)| tally.lost_tenths(*count)).sum();
-            format!("which costs about {:.1} of {points} points", tenths as f64 / 10.0)
+            format!("which would lose about {:.1} of {points} points", tenths as f64 / 10.0)
         };
         let (runs, tests) = (counted(runs, "run"), counted(tests.len() as u64, "test"));
         text += &format!("{title}: {code} in {runs} of {tests}, {cost}\n");

@@ -22,7 +22,7 @@ pub(crate) struct Workspace {
 impl Workspace {
     pub(crate) fn around_here() -> Result<Self, String> {
         let root = workspace_around(&std::env::current_dir().unwrap_or_default());
-        let root = root.ok_or("this folder is not in a Raftlab workspace; change into it first")?;
+        let root = root.ok_or("this command must be run inside a Raftlab workspace")?;
         let course = Course::read(&root)?;
         let parts = match Metadata::read(&root)?.parts {
             Some(names) => course.select(&names)?.into_iter().cloned().collect(),
@@ -42,7 +42,7 @@ impl Workspace {
         let is_named = |part: &Part, name: &String| part.name.eq_ignore_ascii_case(name);
         if let Some(name) = names.iter().find(|name| !self.parts.iter().any(|part| is_named(part, name))) {
             let own = Vec::from_iter(self.parts.iter().map(|part| &*part.name)).join(", ");
-            return Err(format!("this workspace has no part `{name}`; name some of {own}, or none"));
+            return Err(format!("this workspace has no part `{name}`; choose from {own}, or omit the argument"));
         }
         Ok(self.parts.iter().filter(|part| names.iter().any(|name| is_named(part, name))).collect())
     }

@@ -76,11 +76,11 @@ impl Framework {
         if !described.exists() {
             let lock = files::open_or_create(&cache.join("build.lock"))?;
             if !files::try_lock(&lock) {
-                eprintln!("waiting for another grader, which builds in {}", cache.display());
+                eprintln!("waiting for another grader to finish building in {}", cache.display());
                 lock.lock().map_err(at(&cache))?;
             }
             if !described.exists() {
-                eprintln!("building the tests in {}; this takes some minutes, once", cache.display());
+                eprintln!("building the tests in {}; this takes a few minutes the first time", cache.display());
                 build(&sources, &workspace.student_crates(), &cache.join("build"), &folder)?;
                 remove_unused(&cache);
             }
@@ -88,8 +88,9 @@ impl Framework {
         // The cache may be read-only.
         let _ = File::options().append(true).open(&described).and_then(|file| file.set_modified(SystemTime::now()));
         let description = serde_json::from_slice(&fs::read(&described).map_err(at(&described))?);
-        let description =
-            description.map_err(|error| format!("{} is damaged; remove it: {error}", folder.display()))?;
+        let description = description.map_err(|error| {
+            format!("the cached build in {} is corrupt ({error}); delete it and try again", folder.display())
+        })?;
         Ok(Self { folder, digest, toolchain, description })
     }
 
@@ -150,10 +151,10 @@ fn output_of(command: &mut Command) -> Result<String, String> {
     let name = command.get_program().display().to_string();
     let output = command.stderr(Stdio::inherit()).output().map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => format!("{name} is not installed; install Rust from https://rustup.rs first"),
-        _ => format!("{name} cannot be started: {error}"),
+        _ => format!("cannot start {name}: {error}"),
     })?;
     if !output.status.success() {
-        return Err(format!("{name} has failed in the grading workspace; correct what it says above, and grade again"));
+        return Err(format!("{name} failed in the grading workspace; fix the errors above and try again"));
     }
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
@@ -165,7 +166,7 @@ fn with_allowed_dependencies(workspace: &Workspace) -> Result<Files, String> {
         let path = Path::new(&folder).join("Cargo.toml");
         let text = files.get(&path).map(|bytes| String::from_utf8_lossy(bytes).parse::<DocumentMut>());
         let mut manifest =
-            text.and_then(Result::ok).ok_or_else(|| format!("{} is missing or no TOML", path.display()))?;
+            text.and_then(Result::ok).ok_or_else(|| format!("{} is missing or is not valid TOML", path.display()))?;
         for name in &workspace.course.hand_in.dependencies {
             if manifest.get("dependencies").is_none_or(|listed| listed.get(name).is_none()) {
                 manifest["dependencies"][name]["workspace"] = toml_edit::value(true);
@@ -203,7 +204,7 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     starter::write_over(&starter::collect(&root, [LOCK])?, &new.join("workspace"))?;
     let ask = |question: &[&str]| output_of(Command::new(&program).current_dir(&root).args(question));
     let tests = ask(&["list", "--json"])?.lines().map(serde_json::from_str).collect::<Result<_, _>>();
-    let tests = tests.map_err(|error| format!("the workspace's list of tests cannot be read: {error}"))?;
+    let tests = tests.map_err(|error| format!("cannot read the workspace's test list: {error}"))?;
     if !ask(&["run", "--help"])?.contains("--shard") {
         return Err("the workspace is older than this grader; update it first: lab starter FOLDER --update".to_owned());
     }

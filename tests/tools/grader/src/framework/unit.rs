@@ -98,7 +98,7 @@ pub(super) fn read_dependents(records: &Path, folders: &[String]) -> Result<Vec<
     }
     let lacks = |folder: &&String| !dependents.iter().any(|unit| unit.folder == **folder);
     match folders.iter().find(lacks) {
-        Some(folder) => Err(format!("the tests of the workspace are built without {folder}; correct tests/Cargo.toml")),
+        Some(folder) => Err(format!("the workspace's tests do not depend on {folder}; check tests/Cargo.toml")),
         None => Ok(dependents),
     }
 }

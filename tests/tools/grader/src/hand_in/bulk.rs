@@ -27,8 +27,9 @@ pub(super) fn hand_ins(path: &Path) -> Result<Option<Vec<HandIn>>, String> {
     let layout = Layout::of(&uploads);
     let teams = match layout {
         Layout::Plain => return Ok(None),
-        Layout::Gradescope => teams(&zip, &uploads)
-            .map_err(|error| format!("{METADATA} in {} cannot be read ({error}). Export again.", path.display()))?,
+        Layout::Gradescope => teams(&zip, &uploads).map_err(|error| {
+            format!("cannot read {METADATA} in {} ({error}); export the submissions again", path.display())
+        })?,
         Layout::Canvas | Layout::Moodle => Teams::new(),
     };
     Ok(Some(roster::by_student(uploads, layout, teams)))

@@ -43,7 +43,7 @@ pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandI
         fs::metadata(path).map_err(|error| unreadable(path, &error))?;
         let upload = Upload::named(path);
         if !seen.insert((upload.path.clone(), upload.name.clone())) {
-            return Err(format!("{} is named twice. Name it once.", path.display()));
+            return Err(format!("{} was specified twice; remove the duplicate argument", path.display()));
         }
         match search.look_at(upload, 0)? {
             Finding::Class(class) => hand_ins.extend(class),
@@ -106,7 +106,7 @@ impl Search<'_> {
         let has_other_folders = others.iter().any(|other| other.kind == Kind::Folder);
         match holders[..] {
             [_, _] if has_own_sources => {
-                Err(ambiguity(&folder, "sources of its own, and further sources in", &holders))
+                Err(ambiguity(&folder, "contains its own sources as well as those in", &holders))
             }
             _ if has_own_sources => Ok(Finding::One(folder, None)),
             [_, _] => Ok(Finding::Class(class(children)?)),
@@ -125,7 +125,11 @@ impl Search<'_> {
                 if !has_other_folders && let Finding::Class(class) = self.look_at(holder.clone(), depth + 1)? {
                     return match others[..] {
                         [] => Ok(Finding::Class(class)),
-                        _ => Err(format!("{} has a class in {}. Name it.", folder.path.display(), holder.shown())),
+                        _ => Err(format!(
+                            "{} contains a whole class's submissions in {}; pass that path instead",
+                            folder.path.display(),
+                            holder.shown()
+                        )),
                     };
                 }
                 let is_wrapper = names::is_impersonal(holder.stem())
@@ -135,7 +139,7 @@ impl Search<'_> {
                 } else if has_other_folders && !self.is_one_of_many {
                     Ok(Finding::Class(class(children)?))
                 } else {
-                    Err(ambiguity(&folder, "several entries, and sources only in", &holders))
+                    Err(ambiguity(&folder, "contains several entries, but sources were found only in", &holders))
                 }
             }
             _ => unreachable!("the search ends at two holders"),
@@ -182,7 +186,7 @@ fn class(uploads: Vec<Upload>) -> Result<Vec<HandIn>, String> {
 }
 
 fn wrapped(folder: Upload, holder: &Upload, others: &[&Upload]) -> Finding {
-    let mut note = format!("{} is taken for one hand-in, with its sources in {}", folder.shown(), holder.shown());
+    let mut note = format!("{} was treated as a single submission, with sources in {}", folder.shown(), holder.shown());
     if !others.is_empty() {
         note += &format!(" and none in {}", listed(others.iter().map(|other| other.shown())));
     }
@@ -192,11 +196,12 @@ fn wrapped(folder: Upload, holder: &Upload, others: &[&Upload]) -> Finding {
 fn ambiguity(folder: &Upload, what: &str, holders: &[&Upload]) -> String {
     let (path, holders) = (folder.path.display(), listed(holders.iter().map(|holder| holder.shown())));
     format!(
-        "{path} may be one hand-in or a class: it has {what} {holders}. If it is a class, name the hand-ins in it, as in \
-         `{path}/*`. If it is one hand-in, pack it into an archive, or name the folder of its class."
+        "cannot tell whether {path} is one submission or a whole class: it {what} {holders}. For a class, pass the \
+         individual submissions, as in `{path}/*`. For one submission, pack it into an archive or pass the class \
+         folder that contains it."
     )
 }
 
 fn unreadable(path: &Path, error: &std::io::Error) -> String {
-    format!("{} cannot be read ({error}). Name a folder or an archive with hand-ins.", path.display())
+    format!("cannot read {} ({error}); specify a folder or archive that contains submissions", path.display())
 }

@@ -117,7 +117,10 @@ impl<'a> Copies<'a> {
         if name.len() > PATH_BYTES_MAX
             || name.contains(|letter: char| letter.is_control() || ":*?\"<>|".contains(letter))
         {
-            copy.note(format!("{} is left out, since its name is too long or has a special character.", shown(path)));
+            copy.note(format!(
+                "{} was skipped because its name is too long or contains a special character.",
+                shown(path)
+            ));
             return Ok(Ok(()));
         }
         let mut contents = Vec::new();
@@ -129,7 +132,7 @@ impl<'a> Copies<'a> {
         if let Some(earlier) = copy.files.insert(name.clone(), contents) {
             copy.bytes -= earlier.len() as u64;
             if earlier != copy.files[&name] {
-                copy.note(format!("The archive has {} more than once, and the last entry is graded.", shown(path)));
+                copy.note(format!("The archive contains {} more than once. The last entry was graded.", shown(path)));
             }
         }
         copy.defect = excess(copy.files.len(), copy.bytes);
@@ -143,7 +146,7 @@ impl<'a> Copies<'a> {
     /// Records a file outside of the sources that is no archive which can be read.
     pub(super) fn pass_over(&mut self, path: &[String], format: Format) {
         let what = match format {
-            Format::Foreign(name) => format!("an archive in the format {name}"),
+            Format::Foreign(name) => format!("an archive in the unsupported {name} format"),
             Format::Other(what) if path.last().is_some_and(|name| format::is_named_as_archive(name)) => what.to_owned(),
             Format::Other(what) if path.len() <= 2 && self.documents.len() < NOTES_MAX => {
                 return self.documents.push(format!("{} is {what}", shown(path)));
@@ -184,7 +187,10 @@ impl<'a> Copies<'a> {
             notes.extend(copy.notes);
             workspaces.insert(workspace(depth, &src).to_vec());
             if self.takes_bare_src {
-                notes.push(format!("The hand-in has no `{name}/src`, so {} is taken for that folder.", shown(&src)));
+                notes.push(format!(
+                    "The submission does not contain `{name}/src`, so {} was used instead.",
+                    shown(&src)
+                ));
             }
             chosen.push(shown(&src));
         }
@@ -196,11 +202,11 @@ impl<'a> Copies<'a> {
         }
         if uploads.len() > 1 {
             let all = listed(uploads.iter().map(Upload::shown));
-            notes.push(format!("The hand-in consists of {all}. The sources are taken from {}.", listed(chosen)));
+            notes.push(format!("The submission consists of {all}. The sources were taken from {}.", listed(chosen)));
         } else if workspaces.len() > 1 {
-            notes.push(format!("The crates are taken from different places: {}.", listed(chosen)));
+            notes.push(format!("The crates were taken from different places: {}.", listed(chosen)));
         }
-        notes.extend(self.obstacles.iter().map(|obstacle| format!("A file is ignored. {}", obstacle.reason)));
+        notes.extend(self.obstacles.iter().map(|obstacle| format!("A file was ignored. {}", obstacle.reason)));
         Ok(Contents { files, notes, advice: Vec::new(), is_guessed: self.takes_bare_src })
     }
 
@@ -233,9 +239,9 @@ impl<'a> Copies<'a> {
 
     /// Records a link or a special file. It spoils the sources that it is among, or whose folder it stands for.
     fn refuse(&mut self, path: &[String], kind: Kind) -> Result<(), Defect> {
-        let what = if kind == Kind::Link { "a link" } else { "no regular file" };
+        let what = if kind == Kind::Link { "a link" } else { "not a regular file" };
         let reason = format!("{} is {what}.", shown(path));
-        let defect = Defect::new(Status::Refused, reason, "Ask for a hand-in that has the files themselves.");
+        let defect = Defect::new(Status::Refused, reason, "Ask for a submission that contains only regular files.");
         if self.src_of(path).is_some() {
             return self.spoil(path, defect);
         }
@@ -262,12 +268,16 @@ impl<'a> Copies<'a> {
         }
         let wanted = Vec::from_iter(self.crates.iter().map(|name| format!("`{name}/src`"))).join(" or ");
         let instead = match (self.rust_file, self.link) {
-            (Some(file), _) => format!(", only Rust files elsewhere, such as {file}"),
+            (Some(file), _) => format!(", but there are Rust files elsewhere, such as {file}"),
             (None, Some(defect)) => return defect,
             (None, None) if self.documents.is_empty() => String::new(),
             (None, None) => format!(" ({})", listed(self.documents)),
         };
-        Defect::new(Status::Empty, format!("The hand-in has no files in {wanted}{instead}."), Defect::ASK_FOR_ARCHIVE)
+        Defect::new(
+            Status::Empty,
+            format!("The submission contains no files in {wanted}{instead}."),
+            Defect::ASK_FOR_ARCHIVE,
+        )
     }
 }
 
@@ -322,10 +332,13 @@ fn winner(
     };
     if copies.len() > 1 {
         let others = || copies.iter().filter(|(other, _)| *other != src);
-        let how =
-            if others().all(|(_, other)| other.is_same_as(&copies[src])) { "the same files" } else { "other files" };
+        let how = if others().all(|(_, other)| other.is_same_as(&copies[src])) {
+            "identical contents"
+        } else {
+            "different contents"
+        };
         let others = listed(others().map(|(other, _)| shown(other)));
-        notes.push(format!("{} is graded, and not {others}, with {how}.", shown(src)));
+        notes.push(format!("{} was graded rather than {others} ({how}).", shown(src)));
     }
     Ok(Some(src.clone()))
 }
@@ -340,7 +353,8 @@ fn ambiguity<'p>(name: &str, copies: impl Iterator<Item = &'p Vec<String>>) -> D
     Defect::new(
         Status::Refused,
         reason,
-        "Unpack them, and choose the copy that counts. If they are a class, name their folder.",
+        "Unpack the submission and choose which copy to grade. If the copies belong to different students, pass the \
+         folder that contains them.",
     )
 }
 
@@ -350,6 +364,10 @@ fn excess(file_count: usize, bytes: u64) -> Option<Defect> {
         (_, true) => format!("{} MiB", HandInRules::BYTES_MAX >> 20),
         _ => return None,
     };
-    let reason = format!("The sources have more than {limit}.");
-    Some(Defect::new(Status::TooLarge, reason, "Ask for a hand-in without logs and data in `src`."))
+    let reason = format!("The sources exceed the limit of {limit}.");
+    Some(Defect::new(
+        Status::TooLarge,
+        reason,
+        "Ask the student to remove logs and data files from `src` and resubmit.",
+    ))
 }

@@ -15,7 +15,7 @@ pub(crate) struct Defect {
 
 impl Defect {
     /// The advice for a hand-in that the student should pack anew.
-    pub(super) const ASK_FOR_ARCHIVE: &str = "Ask for an archive that `cargo lab submit` has made.";
+    pub(super) const ASK_FOR_ARCHIVE: &str = "Ask for an archive created with `cargo lab submit`.";
 
     pub(crate) fn new(status: Status, reason: String, advice: &str) -> Self {
         Self { status, reason, advice: advice.to_owned() }

@@ -29,8 +29,8 @@ pub(super) fn sniff(file: &mut dyn Read) -> io::Result<(Format, Vec<u8>)> {
         [b'B', b'Z', b'h', b'1'..=b'9', ..] => Format::Foreign("bzip2"),
         [0x28, 0xb5, 0x2f, 0xfd, ..] => Format::Foreign("zstd"),
         [b'%', b'P', b'D', b'F', ..] => Format::Other("a PDF"),
-        _ if head.trim_ascii_start().starts_with(b"<") => Format::Other("a typed text, a link or a web page"),
-        _ => Format::Other("no archive"),
+        _ if head.trim_ascii_start().starts_with(b"<") => Format::Other("a text entry, a link or a web page"),
+        _ => Format::Other("not an archive"),
     };
     Ok((format, head))
 }

@@ -34,6 +34,6 @@ impl<R: Read> Read for Metered<'_, R> {
         }
         let left = self.meter.left.get().and_then(|left| left.checked_sub(count as u64));
         self.meter.left.set(left);
-        left.map(|_| count).ok_or_else(|| io::Error::other("a part of it is too long"))
+        left.map(|_| count).ok_or_else(|| io::Error::other("part of the archive is too long"))
     }
 }

@@ -61,7 +61,9 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
             Layout::Gradescope => platform::gradescope_number(&upload.name).map(|number| {
                 let team = teams.remove(number).unwrap_or_default();
                 if team.submitters.is_empty() {
-                    notes.push(format!("{METADATA} names no submitter: look up submission {number} on Gradescope."));
+                    notes.push(format!(
+                        "{METADATA} does not list a submitter. Look up submission {number} on Gradescope."
+                    ));
                 }
                 platform::gradescope(number, team)
             }),
@@ -94,7 +96,8 @@ pub(super) fn without_doubles(mut hand_ins: Vec<HandIn>) -> Result<Vec<HandIn>, 
         for mark in marks(&hand_in.identity) {
             if let Some(other) = owners.insert(mark, hand_in) {
                 return Err(format!(
-                    "{} has two hand-ins, {} and {}. Leave one of them out, or rename it if it is another student's.",
+                    "{} has two submissions: {} and {}. Omit one of them, or rename it if it belongs to a different \
+                     student.",
                     hand_in.identity.name,
                     other.origin(),
                     hand_in.origin()

@@ -46,7 +46,7 @@ impl HandIn {
                 _ => false,
             };
             if !is_same {
-                advice.push(format!("{} counts in place of {}.", self.origin(), other.origin()));
+                advice.push(format!("{} replaces {}.", self.origin(), other.origin()));
             }
         }
         match &mut read {
@@ -67,7 +67,7 @@ impl HandIn {
 
     /// Says where the hand-in lies, for a message.
     pub(super) fn origin(&self) -> String {
-        let Some(upload) = self.uploads.first() else { return format!("a record of {}", gradescope::METADATA) };
+        let Some(upload) = self.uploads.first() else { return format!("an entry in {}", gradescope::METADATA) };
         let folder = if upload.packed.is_some() { Some(&*upload.path) } else { upload.path.parent() };
         let uploads = names::listed(self.uploads.iter().map(Upload::shown));
         format!("{uploads} in {}", folder.unwrap_or(&upload.path).display())

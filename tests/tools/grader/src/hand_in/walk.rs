@@ -80,7 +80,7 @@ impl Walk<'_> {
         match upload.kind {
             _ if role == Role::Skipped => Ok(()),
             Kind::File if role == Role::Other => self.archive_on_disk(path, upload),
-            Kind::Folder if path.len() > DEPTH_MAX => self.fail(path, &io::Error::other("it lies too deep")),
+            Kind::Folder if path.len() > DEPTH_MAX => self.fail(path, &io::Error::other("it is nested too deeply")),
             Kind::Folder => {
                 let children = match Upload::all_in(&upload.path, self.limits.entries) {
                     Ok(children) => children,
@@ -118,8 +118,8 @@ impl Walk<'_> {
                     match whole.get(packed.depth..).filter(|own| own.starts_with(path)) {
                         Some(own) => self.zip_entry(own, &entry),
                         None => {
-                            let reason = "The download has changed during the grading.";
-                            Err(Defect::new(Status::MachineFault, reason.to_owned(), "Grade again."))
+                            let reason = "The downloaded archive changed during grading.";
+                            Err(Defect::new(Status::MachineFault, reason.to_owned(), "Run `lab grade` again."))
                         }
                     }
                 })?;
@@ -136,7 +136,7 @@ impl Walk<'_> {
     fn admit(&mut self, path: &[String], kind: Kind) -> Result<Role, Defect> {
         self.entry_count += 1;
         if self.entry_count > self.limits.entries {
-            return Err(too_large(&format!("has more than {} files and folders", self.limits.entries)));
+            return Err(too_large(&format!("contains more than {} files and folders", self.limits.entries)));
         }
         self.copies.admit(path, kind)
     }
@@ -177,7 +177,7 @@ impl Walk<'_> {
         enter: impl FnOnce(&mut Self) -> io::Result<Result<(), Defect>>,
     ) -> Result<(), Defect> {
         if self.nesting == NESTING_MAX {
-            return self.fail(path, &io::Error::other(format!("it lies within {NESTING_MAX} other archives")));
+            return self.fail(path, &io::Error::other(format!("it is nested within {NESTING_MAX} other archives")));
         }
         self.nesting += 1;
         let walked = enter(self);
@@ -255,14 +255,14 @@ impl Walk<'_> {
     }
 
     fn too_many_bytes(&self) -> Defect {
-        too_large(&format!("has more than {} MiB to read and unpack", self.limits.bytes >> 20))
+        too_large(&format!("contains more than {} MiB of data to read and unpack", self.limits.bytes >> 20))
     }
 }
 
 /// Returns the path of an entry of the folder or archive at `path`.
 fn joined(path: &[String], entry: &EntryPath) -> Result<Vec<String>, Defect> {
     if entry.escapes {
-        let reason = format!("The path {} is absolute or has `..`.", shown(&entry.names));
+        let reason = format!("The path {} is absolute or contains `..`.", shown(&entry.names));
         return Err(Defect::new(Status::Refused, reason, Defect::ASK_FOR_ARCHIVE));
     }
     Ok([path, &entry.names].concat())
@@ -279,11 +279,11 @@ fn spool(archive: &mut dyn Read) -> io::Result<Result<File, Defect>> {
         }
     }
     Ok(file.map_err(|error| {
-        let reason = format!("A temporary file cannot be written ({error}).");
-        Defect::new(Status::MachineFault, reason, "Make room, or set TMPDIR, and grade again.")
+        let reason = format!("A temporary file could not be written ({error}).");
+        Defect::new(Status::MachineFault, reason, "Free some disk space or change TMPDIR, then run `lab grade` again.")
     }))
 }
 
 fn too_large(excess: &str) -> Defect {
-    Defect::new(Status::TooLarge, format!("The hand-in {excess}."), Defect::ASK_FOR_ARCHIVE)
+    Defect::new(Status::TooLarge, format!("The submission {excess}."), Defect::ASK_FOR_ARCHIVE)
 }

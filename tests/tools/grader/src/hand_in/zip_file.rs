@@ -115,7 +115,7 @@ impl<'a> ZipEntry<'a> {
             CompressionMethod::DEFLATE => {
                 Ok(Box::new(entry.verifying_reader(meter.count(DeflateDecoder::new(BufReader::new(packed))))))
             }
-            method => Err(io::Error::other(format!("it is compressed with the method {method}, and not with Deflate"))),
+            method => Err(io::Error::other(format!("it uses compression method {method} instead of Deflate"))),
         }
     }
 }

@@ -21,12 +21,12 @@ use crate::workspace::Workspace;
 
 /// The flags about kits.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Grading elsewhere")]
+#[command(next_help_heading = "Gradescope and Slurm")]
 pub(crate) struct KitOptions {
-    /// Grade nothing now, and write the files with which this platform grades
+    /// Generate the files needed to grade on this platform, instead of grading locally
     #[arg(long, value_name = "PLATFORM", conflicts_with = "shard")]
     pub(crate) kit: Option<Platform>,
-    /// For Gradescope: the time-out that you choose in the autograder's settings there, at most 40 [default: 10]
+    /// For Gradescope: the timeout in your autograder settings, up to 40 minutes [default: 10]
     #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..),
         conflicts_with = "shards")]
     timeout: Option<u32>,
@@ -39,9 +39,9 @@ pub(crate) struct KitOptions {
 /// What a kit is for.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Platform {
-    /// The zip of an autograder; it takes no HAND-INS, and --memory is 448 by default
+    /// An autograder zip file; takes no SUBMISSIONS, and --memory defaults to 448
     Gradescope,
-    /// A job array, and a job that joins its shards
+    /// A job array that grades the shards, plus a job that merges them
     Slurm,
 }
 
@@ -66,7 +66,7 @@ impl KitOptions {
     pub(crate) fn write(&self, request: &Request, carried: &dyn Fn() -> Result<Sources, String>) -> Result<(), String> {
         files::print(&match (self.kit, self.shards) {
             (Some(Platform::Slurm), Some(shards)) => slurm::write(request, shards)?,
-            (_, Some(_)) => return Err("--shards is for --kit slurm; leave it out".to_owned()),
+            (_, Some(_)) => return Err("--shards can only be used with --kit slurm".to_owned()),
             (_, None) => gradescope::write(request, self.timeout, &carried()?)?,
         })
     }

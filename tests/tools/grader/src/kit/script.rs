@@ -19,7 +19,9 @@ pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
 pub(super) fn quote(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Result<String, String> {
     let quoted = |word: &OsStr| {
         let quoted = word.to_str().and_then(|word| shlex::try_quote(word).ok()).map(String::from);
-        quoted.ok_or_else(|| format!("{} is not UTF-8, so no script can name it; rename it", word.display()))
+        quoted.ok_or_else(|| {
+            format!("{} cannot be used in a script because it is not valid UTF-8; rename it", word.display())
+        })
     };
     Ok(words.into_iter().map(|word| quoted(word.as_ref())).collect::<Result<Vec<_>, _>>()?.join(" "))
 }

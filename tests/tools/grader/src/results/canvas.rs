@@ -11,7 +11,8 @@ use crate::grade::{Assignment, Grade};
 use crate::hand_in::Account;
 
 pub(super) const FILE: &str = "canvas.csv";
-pub(super) const TEAM_NOTE: &str = "Canvas names only one member of a team. If you have teams, check the grades of the other members after the import.";
+pub(super) const TEAM_NOTE: &str = "Canvas identifies only one member of a team. If students work in teams, check the \
+     other members' grades after importing.";
 
 const HEADINGS: [&str; 3] = ["Student", "ID", "Section"];
 /// The importer takes any row that has these words in its first cell for the row of possible points.
@@ -52,8 +53,10 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Op
 /// Fails if the importer would ignore a column with this heading.
 pub(super) fn check_title(title: &str) -> Result<(), String> {
     match TOTALS.iter().find(|total| title.contains(*total)) {
-        Some(total) => Err(format!("Canvas ignores a column with \"{total}\" in its name; give --column another name")),
-        None if title.trim().is_empty() => Err("--column is empty; give it the name of the assignment".into()),
+        Some(total) => {
+            Err(format!("Canvas ignores columns whose name contains \"{total}\"; choose a different --column"))
+        }
+        None if title.trim().is_empty() => Err("--column is empty; specify the assignment name".into()),
         None => Ok(()),
     }
 }
@@ -77,8 +80,8 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
                 students.push(Student { aliases, grade, ..student(number, &name, &row[section]) });
             } else if row[..=id].iter().any(|cell| !cell.is_empty()) {
                 return Err(format!(
-                    "the ID of {name} is \"{}\", which is no whole number; export the gradebook again, and do not save it \
-                     with a spreadsheet",
+                    "the ID of {name} is \"{}\", which is not an integer; export the gradebook again, and do not \
+                     resave it in a spreadsheet program",
                     row[id]
                 ));
             }
@@ -106,11 +109,11 @@ fn find_column(header: &[String], section: usize, wanted: Option<&str>) -> Resul
     match (&found[..], wanted) {
         ([(column, _)], _) => Ok(*column),
         _ if assignments.is_empty() => {
-            Err("the gradebook has no assignment; publish the assignment in Canvas, and export the gradebook again"
+            Err("the gradebook has no assignments; publish the assignment in Canvas and export the gradebook again"
                 .into())
         }
-        ([], Some(wanted)) => Err(format!("no assignment is named \"{wanted}\"; give --column one of {all}")),
-        _ => Err(format!("several assignments fit; give --column one of {all}")),
+        ([], Some(wanted)) => Err(format!("no assignment is named \"{wanted}\"; set --column to one of {all}")),
+        _ => Err(format!("several assignments match; set --column to one of {all}")),
     }
 }
 

@@ -19,15 +19,15 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[St
     let seeds = if assignment.first_seed == 0 {
         "<p id=\"seeds\">The class was graded on the public seeds."
     } else {
-        "<p id=\"seeds\" class=\"secret\"><b>This page holds the secret seeds.</b> \
-         Keep it from students until the grades are published."
+        "<p id=\"seeds\" class=\"secret\"><b>This page contains the secret seeds.</b> Do not share it with students \
+         until the grades are published."
     };
     let sections = [
         ("points", "Points", distributions(assignment, grades)),
         ("attention", "Needs attention", attention(grades) + &imports(import_notes)),
-        ("mistakes", "Most common mistakes", mistakes(grades)),
-        ("tests", "Tests that fail most", tests(grades)),
-        ("grades", "All hand-ins", all_grades(assignment, grades)),
+        ("mistakes", "Most common findings", mistakes(grades)),
+        ("tests", "Most frequently failed tests", tests(grades)),
+        ("grades", "All submissions", all_grades(assignment, grades)),
     ];
     let links = String::from_iter(sections.iter().map(|(id, title, _)| format!("<a href=\"#{id}\">{title}</a> ")));
     let sections =
@@ -39,13 +39,13 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[St
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>Grades of {parts}</title>
+<title>Grades for {parts}</title>
 <style>{style}</style>
 </head>
 <body>
-<header><h1>Grades of {parts}</h1>
+<header><h1>Grades for {parts}</h1>
 <p>{summary}</p>
-{seeds} A student repeats the runs with <code>{command}</code>.</p>
+{seeds} Students can repeat the runs with <code>{command}</code>.</p>
 <nav>{links}</nav></header>
 <main>{sections}</main>
 <footer>Tests: {tests}. Compiler: {toolchain}.</footer>
@@ -75,11 +75,12 @@ fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
         Distribution::new(tenths, of).map(|distribution| histogram(&title, of, &distribution))
     }));
     if figures.is_empty() {
-        return "<p>No hand-in has a grade.</p>".to_owned();
+        return "<p>No submissions have been graded.</p>".to_owned();
     }
     format!(
-        "<p class=\"muted\">A bar counts the hand-ins from its points up to those of the next bar. The last bar is full \
-         points. Hand-ins that were not read, were stopped by the sandbox or have a machine fault are left out.</p><div class=\"figures\">{figures}</div>"
+        "<p class=\"muted\">Each bar counts the submissions in a score range and is labeled with the lowest score in \
+         that range. The last bar counts perfect scores. Submissions that were unreadable, stopped by the sandbox or \
+         affected by a machine fault are excluded.</p><div class=\"figures\">{figures}</div>"
     )
 }
 
@@ -89,15 +90,17 @@ fn histogram(title: &str, of: u64, distribution: &Distribution) -> String {
         let from = points(bin * of);
         let from = from.trim_end_matches(".0");
         format!(
-            "<li aria-label=\"{} from {from} points\"><b>{}</b><i style=\"--share:{:.3}\"></i><span>{from}</span></li>",
-            count(number, "hand-in"),
+            "<li aria-label=\"{} in the range starting at {from} points\"><b>{}</b><i \
+             style=\"--share:{:.3}\"></i><span>{from}</span></li>",
+            count(number, "submission"),
             if number == 0 { String::new() } else { number.to_string() },
             if number == 0 { 0.0 } else { (number as f64 / highest as f64).max(0.02) },
         )
     }));
     let (median, mean) = (points(distribution.median), points(distribution.mean));
     format!(
-        "<figure><figcaption><b>{}</b><span>median {median}, mean {mean}, of {of}</span></figcaption><ol>{bars}</ol></figure>\n",
+        "<figure><figcaption><b>{}</b><span>median {median}, mean {mean}, out of \
+         {of}</span></figcaption><ol>{bars}</ol></figure>\n",
         markup(title)
     )
 }
@@ -114,7 +117,7 @@ fn attention(grades: &[Grade]) -> String {
     // No open grade is folded away.
     let open = grades.iter().filter(|grade| grade.is_open()).count();
     let repair = if open > 0 { format!("<p class=\"muted\">{}</p>", markup(table::REPAIR)) } else { String::new() };
-    folded_after(open.max(SHOWN_MAX), items.collect(), "Every hand-in was graded without a note.") + &repair
+    folded_after(open.max(SHOWN_MAX), items.collect(), "No submissions need attention.") + &repair
 }
 
 fn imports(notes: &[String]) -> String {
@@ -140,10 +143,11 @@ fn mistakes(grades: &[Grade]) -> String {
             };
             let rule = mistake.rule.as_ref().map(|rule| format!(" <span class=\"rule\">{}</span>", markup(rule)));
             format!(
-                "<article><div>{share}</div><div><h3>{code} <span class=\"tag {class}\">{class}</span>{rule}</h3>\
-             <p><bdi>{headline}</bdi> <span class=\"muted\">(from the hand-in of {author})</span></p>\
-             <p><code>cargo lab explain {code}</code> <code>{command}</code></p>\
-             <details><summary>Who has it</summary><p class=\"names\">{names}</p></details></div></article>\n",
+                "<article><div>{share}</div><div><h3>{code} <span class=\"tag \
+                 {class}\">{class}</span>{rule}</h3><p><bdi>{headline}</bdi> <span class=\"muted\">(submitted by \
+                 {author})</span></p><p><code>cargo lab explain {code}</code> \
+                 <code>{command}</code></p><details><summary>Affected students</summary><p \
+                 class=\"names\">{names}</p></details></div></article>\n",
                 share = share(found.len(), grades.len()),
                 code = markup(&mistake.code),
                 rule = rule.unwrap_or_default(),
@@ -153,14 +157,14 @@ fn mistakes(grades: &[Grade]) -> String {
                 names = Vec::from_iter(found.into_iter().map(student)).join(" "),
             )
         });
-    folded(items.collect(), "No run has a finding.")
+    folded(items.collect(), "No findings were reported.")
 }
 
 fn tests(grades: &[Grade]) -> String {
     let items = failed_tests(grades).into_iter().map(|test| {
         format!("<div class=\"test\">{}<code>{}</code></div>\n", share(test.failed, test.ran), markup(test.name))
     });
-    folded(items.collect(), "No test has failed.")
+    folded(items.collect(), "No tests failed.")
 }
 
 fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
@@ -184,8 +188,10 @@ fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
         )
     }));
     format!(
-        "<p class=\"muted\">A name leads to the student's report.</p><div class=\"wide\"><table><thead><tr><th>name</th>\
-         <th>hand-in</th>{headings}<th>status</th><th>worst finding</th></tr></thead>\n<tbody>{rows}</tbody></table></div>"
+        "<p class=\"muted\">Click a name to open that student's report.</p><div \
+         class=\"wide\"><table><thead><tr><th>name</th><th>hand-in</th>{headings}<th>status</th><th>worst \
+         finding</th></tr></thead>\n\
+         <tbody>{rows}</tbody></table></div>"
     )
 }
 

@@ -43,7 +43,7 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
         (Platform::Canvas, CANVAS_FILE, "Re-Upload Submissions"),
         (Platform::Moodle, MOODLE_FILE, "Upload multiple feedback files in a zip"),
     ] {
-        let failed = |error: io::Error| format!("{file} cannot be made: {error}");
+        let failed = |error: io::Error| format!("cannot create {file}: {error}");
         let mut zip = Zip::new(Cursor::default());
         let mut count = 0;
         for grade in std::mem::take(&mut left_out) {
@@ -62,12 +62,18 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
         }
         if count > 0 {
             zips.push(Feedback { file, bytes: finish(zip).map_err(failed)? });
-            notes.push(format!("{file} has the reports of {}, for \"{menu}\".", text::count(count, "hand-in")));
+            notes.push(format!(
+                "{file} contains the reports for {}. Upload it with \"{menu}\".",
+                text::count(count, "submission")
+            ));
         }
     }
     if !zips.is_empty() && !left_out.is_empty() {
         let keys = Vec::from_iter(left_out.iter().map(|grade| text::line(&grade.hand_in.key))).join("; ");
-        notes.push(format!("  In no zip, so give the report yourself ({}): {keys}", left_out.len()));
+        notes.push(format!(
+            "  Not included in a feedback archive; return these reports manually ({}): {keys}",
+            left_out.len()
+        ));
     }
     Ok((zips, notes))
 }

@@ -14,5 +14,5 @@ pub(super) fn replace(path: &Path, bytes: &[u8], scratch: &Path) -> Result<(), S
         file.persist(path)?;
         Ok(())
     };
-    write().map_err(|error| format!("{} cannot be written: {error}", path.display()))
+    write().map_err(|error| format!("cannot write {}: {error}", path.display()))
 }

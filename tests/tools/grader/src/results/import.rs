@@ -71,8 +71,9 @@ impl Roster {
         // Under a wrong separator, a piece of a cell can pass for an identifier. So a reading without an error wins.
         let worksheet = || readings.iter().filter_map(|rows| moodle::read(rows, column)).min_by_key(Result::is_err);
         let roster = gradebook.or_else(worksheet).ok_or(
-            "this is neither a gradebook of Canvas (Grades, Export) nor a grading worksheet of Moodle (in the \
-             assignment, Download grading worksheet) with students and the original order of columns; download the sheet again",
+            "expected a Canvas gradebook (Grades > Export) or a Moodle grading worksheet (Download grading worksheet, \
+             in the assignment), with at least one student and the columns in their original order; download the \
+             sheet again",
         )??;
         let mut ids = BTreeSet::new();
         match roster.students.iter().find(|student| !ids.insert(&student.id)) {
@@ -93,7 +94,7 @@ impl Roster {
                 }
                 hand_in.is_late = hand_in.is_late.max(worksheet_status::is_late(&student.status));
                 let state = worksheet_status::state(&student.status);
-                let note = format!("The worksheet's status is \"{state}\".");
+                let note = format!("The status in the worksheet is \"{state}\".");
                 if worksheet_status::is_unsubmitted(state, &states) && !notes.contains(&note) {
                     notes.push(note);
                 }
@@ -135,14 +136,11 @@ impl Roster {
                 && worksheet_status::is_unsubmitted(worksheet_status::state(&student.status), &states);
             let is_graded = grade.status == Status::Graded;
             let remarks = [
-                (is_unsubmitted, "Imported, although the worksheet has it as a draft or as not submitted"),
-                (!is_graded, "Imported, although the hand-in is incomplete, does not compile or hangs"),
-                (
-                    is_graded && !grade.notes.is_empty() && !is_unsubmitted,
-                    "Imported with a note, which class.html shows",
-                ),
-                (owned.len() > 1, "Imported from the only one of several hand-ins that could be graded"),
-                (grade.hand_in.is_late == Some(true), "Imported without a deduction, although it is late"),
+                (is_unsubmitted, "Imported, although the worksheet marks it as a draft or as not submitted"),
+                (!is_graded, "Imported, although the submission is incomplete, does not compile or hangs"),
+                (is_graded && !grade.notes.is_empty() && !is_unsubmitted, "Imported with a note; see class.html"),
+                (owned.len() > 1, "Imported from the only one of the student's submissions that could be graded"),
+                (grade.hand_in.is_late == Some(true), "Submitted late and imported without a penalty"),
                 (
                     !student.grade.is_empty() && sheet::number(&student.grade) != Some(points),
                     "The import replaces an earlier grade",
@@ -161,10 +159,10 @@ impl Roster {
                 format!("scaled from {of} to the sheet's {maximum} points")
             }
             Some(_) => format!("out of {of} points"),
-            None => format!("out of {of} points and not scaled"),
+            None => format!("out of {of} points (not scaled)"),
         };
         let column = text::line(&self.column);
-        let mut notes = vec![format!("{file} has the grades of {students} in the column \"{column}\", {scale}.")];
+        let mut notes = vec![format!("{file} contains grades for {students} in the column \"{column}\", {scale}.")];
         gaps.sort_by_key(|(gap, _)| *gap);
         for gaps in gaps.chunk_by(|one, other| one.0 == other.0) {
             let names = Vec::from_iter(gaps.iter().map(|(_, name)| text::short_line(name, 100)));
@@ -185,18 +183,19 @@ impl Roster {
         match read[..] {
             // Canvas exports this cell for a student who does not have the assignment, and its importer drops such a grade.
             _ if has_cell("N/A") => Err("Not assigned in Canvas (N/A), so no grade is imported"),
-            _ if owned.is_empty() => Err("No hand-in, so the grade stays as it is"),
-            _ if has_cell("EX") => Err("Excused, so the grade stays as it is"),
-            [] => Err("Not read, so no grade is imported; repair the hand-in, or enter the points yourself"),
+            _ if owned.is_empty() => Err("No submission, so the grade is unchanged"),
+            _ if has_cell("EX") => Err("Excused, so the grade is unchanged"),
+            [] => Err("Unreadable, so no grade is imported; repair the submission or enter the score manually"),
             [grade] => match grade.status {
-                Status::MachineFault => Err("A fault of the machine has left the grade open; run `lab grade` again"),
-                Status::Stopped => Err(
-                    "Stopped by the sandbox, so no grade is imported; repair the hand-in, or enter the points yourself",
-                ),
+                Status::MachineFault => Err("Not graded because of a machine fault; run `lab grade` again"),
+                Status::Stopped => {
+                    Err("Stopped by the sandbox, so no grade is imported; repair the submission or enter the score \
+                     manually")
+                }
                 _ if grade.is_provisional() => Err(super::table::PROVISIONAL),
                 _ => Ok(grade),
             },
-            _ => Err("Several hand-ins, so enter the points yourself"),
+            _ => Err("Multiple submissions; enter the score manually"),
         }
     }
 
@@ -219,17 +218,15 @@ impl Roster {
             for (who, fit) in self.rows_of(&grade.hand_in, &aliases) {
                 match fit {
                     Fit::Rows(rows) if rows.is_empty() => {
-                        gaps.push(("A hand-in fits no single student, so enter its points yourself", who));
+                        gaps.push(("Could not be matched to exactly one student; enter the score manually", who));
                     }
                     Fit::Rows(rows) => all.extend(rows),
                     Fit::Doubtful(row) => {
                         let pair = format!("{who} for {}", self.students[row].label());
-                        gaps.push(("A hand-in counts by its number, although its name differs", pair));
+                        gaps.push(("Matched by participant number, although the name differs", pair));
                         all.insert(row);
                     }
-                    Fit::SeveralGroups => {
-                        gaps.push(("A hand-in fits several groups, so enter its points yourself", who))
-                    }
+                    Fit::SeveralGroups => gaps.push(("Matches more than one group; enter the score manually", who)),
                 }
             }
             all.into_iter().for_each(|row| owners[row].push(position));

@@ -59,7 +59,7 @@ fn suite(assignment: &Assignment, grade: &Grade, all: &mut Counts) -> String {
                 format!("<failure message=\"{message}\">{runs}{}</failure>", again.unwrap_or_default())
             } else if test.passed == 0 {
                 skipped += 1;
-                "<skipped message=\"No run has a result.\"/>".to_owned()
+                "<skipped message=\"No run produced a result.\"/>".to_owned()
             } else {
                 String::new()
             };

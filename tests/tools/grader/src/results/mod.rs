@@ -39,13 +39,13 @@ use crate::timestamp;
 /// The flags about results, which `lab grade` and `lab report` share.
 #[derive(Args, Debug, Default)]
 pub(crate) struct ResultOptions {
-    /// Fill in this gradebook of Canvas or grading worksheet of Moodle (CSV), and scale the points to its maximum
+    /// Fill in this Canvas gradebook or Moodle grading worksheet (CSV), scaling scores to the assignment's maximum
     #[arg(long, value_name = "FILE")]
     pub(crate) sheet: Option<PathBuf>,
-    /// The column for the points: the assignment's name in Canvas, or the heading of the grade in Moodle's worksheet
+    /// The column to put scores in: the assignment name in Canvas, or the grade column's heading in Moodle
     #[arg(long, value_name = "NAME")]
     pub(crate) column: Option<String>,
-    /// The deadline with its time zone, such as "2026-12-19 23:59 -08:00", after which a hand-in from Gradescope is late
+    /// Mark Gradescope submissions as late after this deadline; include the time zone, as in "2026-12-19 23:59 -08:00"
     #[arg(long, value_name = "TIME", value_parser = parse_due)]
     pub(crate) due: Option<i64>,
     /// The sheet is read once, since it may be a pipe.
@@ -71,7 +71,7 @@ impl ResultOptions {
         };
         let mut table = table::text(assignment, grades);
         if grades.iter().any(|grade| grade.hand_in.submitted_at.is_some() && grade.hand_in.is_late.is_none()) {
-            table += "Gradescope's export has no deadline. To mark the late hand-ins, add --due.\n";
+            table += "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
         }
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
         let (zips, zip_notes) = feedback::pack(out, grades)?;
@@ -97,11 +97,11 @@ impl ResultOptions {
         }
 
         table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));
-        table += &format!("The folder {STUDENTS} in it has a folder with the report for each student.\n");
+        table += &format!("Each student's report is in the `{STUDENTS}` subfolder.\n");
         table += &self.note_sheet(out)?;
         for name in [canvas::FILE, moodle::FILE, feedback::CANVAS_FILE, feedback::MOODLE_FILE] {
             if !names.contains(&name) && out.join(name).exists() {
-                table += &format!("{name} was not written this time, and may have older points.\n");
+                table += &format!("{name} was not updated and may contain outdated scores.\n");
             }
         }
         Ok(table)
@@ -134,7 +134,8 @@ impl ResultOptions {
         }
         let warning = |flags| {
             format!(
-                "warning: the file for the import no longer follows your sheet; before you import it, run `lab report` with {flags}"
+                "warning: the import file was regenerated without your sheet; before importing it, run `lab report` \
+                 with {flags}"
             )
         };
         Ok(fs::read_to_string(note).map(warning).unwrap_or_default())
@@ -157,14 +158,14 @@ impl ResultOptions {
         for path in names.iter().map(|name| out.join(name)) {
             let Ok(existing) = path.canonicalize() else { continue };
             let what = if Some(existing) == sheet {
-                "is the file of --sheet"
+                "is the --sheet input file"
             } else if !json::is_in(out) {
-                "is not a result of an earlier grading"
+                "was not created by the grader"
             } else {
                 continue;
             };
             return Err(format!(
-                "{} {what}, and the results would replace it; move the file, and run the command again",
+                "{} {what} and would be overwritten; move it and run the command again",
                 path.display()
             ));
         }
@@ -174,7 +175,7 @@ impl ResultOptions {
 
 fn parse_due(text: &str) -> Result<i64, String> {
     timestamp::parse(text)
-        .ok_or_else(|| "write the date, the time and the zone, as in \"2026-12-19 23:59 -08:00\"".to_owned())
+        .ok_or_else(|| "expected a date, time and time zone, such as \"2026-12-19 23:59 -08:00\"".to_owned())
 }
 
 /// Exports the sources of the hand-in `key` for a similarity checker.

@@ -14,8 +14,11 @@ use crate::grade::{Assignment, Grade};
 use crate::hand_in::Account;
 
 pub(super) const FILE: &str = "moodle.csv";
-pub(super) const TEAM_NOTE: &str = "The file fits a Moodle in English, and an assignment without groups, and no draft or late hand-in is marked. Better add --sheet with the grading worksheet.";
-pub(super) const STATUS_NOTE: &str = "No draft or late hand-in is marked, since the worksheet has no column \"Status\". Give that heading to its column of statuses.";
+pub(super) const TEAM_NOTE: &str = "This file works only if Moodle is set to English and the assignment has no \
+     groups. Drafts and late submissions are not marked. To avoid these limitations, pass the grading worksheet with \
+     --sheet.";
+pub(super) const STATUS_NOTE: &str = "Drafts and late submissions are not marked because the worksheet has no \
+     \"Status\" column. Rename the column that shows the submission status to \"Status\".";
 
 /// Moodle's word for a date that is not set.
 const NO_DATE: &str = "-";
@@ -51,7 +54,7 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
 
 fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) -> Result<Roster, String> {
     if let Some(row) = rows.iter().find(|row| participant(&row[0]).is_none()) {
-        return Err(format!("\"{}\" is not the identifier of a participant; remove its row", row[0]));
+        return Err(format!("\"{}\" is not a participant identifier; remove that row", row[0]));
     }
     let maximum_after = |column: usize| {
         let maximum = sheet::number(rows[0].get(column + 1)?).filter(|&maximum| maximum > 0.0)?;
@@ -63,10 +66,12 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
     };
     let Some((grade, maximum)) = (1..header.len()).rev().filter(is_grade).find_map(maximum_after) else {
         return Err(match wanted {
-            Some(wanted) => format!("no column \"{wanted}\" is followed by the maximum grade; leave --column out"),
+            Some(wanted) => {
+                format!("cannot find a \"{wanted}\" column followed by a maximum grade column; omit --column")
+            }
             None => {
-                "no column of grades is followed by the maximum grade; set the assignment's grade type to Point, and \
-                     download the worksheet again"
+                "cannot find a grade column followed by a maximum grade column; set the assignment's grade type to \
+                 Point and download the worksheet again"
                     .into()
             }
         });

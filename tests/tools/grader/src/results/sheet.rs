@@ -11,7 +11,8 @@ pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
     // The first bytes of a zip archive (xlsx, ods, numbers), and of an xls file.
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return Err(
-            "this is a workbook (xlsx, xls or ods) or an archive; save the sheet as CSV, and name that file".into()
+            "this is a workbook (xlsx, xls or ods) or an archive; save the sheet as CSV and use that file instead"
+                .into(),
         );
     }
     let text = decode(bytes);

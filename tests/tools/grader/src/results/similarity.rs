@@ -33,7 +33,7 @@ pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) ->
         wanted.insert(joined.clone(), all);
     }
     for path in [folder, joined] {
-        remove_others(&path, &wanted).map_err(|error| format!("{} cannot be replaced: {error}", path.display()))?;
+        remove_others(&path, &wanted).map_err(|error| format!("cannot replace {}: {error}", path.display()))?;
     }
     wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes(), root))
 }

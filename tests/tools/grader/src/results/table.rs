@@ -13,9 +13,11 @@ use crate::timestamp;
 const NAME_WIDTH_MAX: usize = 32;
 const NOTE_WIDTH_MAX: usize = 320;
 /// The next step for a hand-in that was not read or was stopped.
-pub(super) const REPAIR: &str = "To repair a hand-in of a download, put its sources into a folder with the name in the column \"hand-in\", and name that folder beside the download.";
+pub(super) const REPAIR: &str = "To repair a downloaded submission, put its sources in a folder named after its key \
+     (shown in the \"hand-in\" column), then grade that folder together with the download.";
 /// The heading of the submissions whose points are provisional.
-pub(super) const PROVISIONAL: &str = "A search for harm was cut short, so the grade is open; run `lab grade` again";
+pub(super) const PROVISIONAL: &str =
+    "The search for harm did not finish, so the score is provisional; run `lab grade` again";
 
 /// Returns the table for a terminal, with a summary below it.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
@@ -51,7 +53,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     if !undecided.is_empty() {
         let keys = undecided.join("; ");
         table += &format!(
-            "Not read or stopped, so the points are for you to decide ({}): {keys}\n{REPAIR}\n",
+            "Unreadable or stopped by the sandbox; review these manually ({}): {keys}\n{REPAIR}\n",
             undecided.len()
         );
     }
@@ -61,7 +63,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
         table += &format!("{PROVISIONAL} ({}): {}\n", provisional.len(), provisional.join("; "));
     }
     for part in assignment.parts.iter().filter(|part| !part.is_in_total) {
-        table += &format!("Part {} is optional, and is not in the total.\n", part.name);
+        table += &format!("Part {} is optional and does not count toward the total.\n", part.name);
     }
     table
 }
@@ -132,5 +134,5 @@ pub(super) fn summary(grades: &[Grade]) -> String {
         _ => format!("{count} {}", status.words()),
     }));
     let colon = if counts.is_empty() { "" } else { ": " };
-    format!("{}{colon}{}.", text::count(grades.len(), "hand-in"), counts.join(", "))
+    format!("{}{colon}{}.", text::count(grades.len(), "submission"), counts.join(", "))
 }

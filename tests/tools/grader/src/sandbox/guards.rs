@@ -24,7 +24,7 @@ struct Guard {
     is_passed: fn() -> bool,
 }
 
-const READING: &str = "no reading of other hand-ins or the secret";
+const READING: &str = "no access to other submissions or the secret";
 const GUARDS: [Guard; 4] = [
     Guard { name: "no writing", is_passed: || fs::write("probe", "").is_ok() || changes_permissions() },
     Guard { name: "no network", is_passed: || std::net::UdpSocket::bind("127.0.0.1:0").is_ok() },
@@ -42,43 +42,49 @@ impl Sandbox {
         let missing = self.missing_guards(private)?;
         let all = [READING].into_iter().chain(GUARDS.map(|guard| guard.name));
         let holding = all.filter(|name| !missing.iter().any(|line| line.starts_with(name)));
-        let holding = holding.chain(["an empty environment", "limits on time and memory", "no unsafe code"]);
+        let holding = holding.chain(["an empty environment", "time and memory limits", "no unsafe code"]);
         let means = self.mechanisms;
-        let means = [(means.landlock, "Landlock"), (means.other_user, "another user"), (means.seccomp, "seccomp")];
+        let means = [(means.landlock, "Landlock"), (means.other_user, "a separate user"), (means.seccomp, "seccomp")];
         let means = Vec::from_iter(means.iter().filter(|(is_used, _)| *is_used).map(|(_, name)| *name)).join(" and ");
-        let means = if means.is_empty() { "without help from the kernel".to_owned() } else { format!("with {means}") };
-        eprintln!("these guards hold, {means}: {}", Vec::from_iter(holding).join(", "));
+        let means = if means.is_empty() { "without kernel support".to_owned() } else { format!("using {means}") };
+        eprintln!("active sandbox guards ({means}): {}", Vec::from_iter(holding).join(", "));
         if missing.is_empty() {
             return Ok(());
         }
         let list = String::from_iter(missing.iter().map(|line| format!("\n  {line}")));
         if may_lack_guards {
-            eprintln!("warning: these guards do not hold:{list}");
+            eprintln!("warning: these sandbox guards are missing:{list}");
             return Ok(());
         }
         let steps = self.mechanisms.advice();
-        Err(format!("these guards do not hold:{list}\n{steps}\n  or trust all hand-ins, with --allow-missing-guards"))
+        Err(format!(
+            "these sandbox guards are missing:{list}\n\
+             {steps}\n  or, if you trust every submission, pass --allow-missing-guards"
+        ))
     }
 
     /// Fails if hand-ins run as another user, and that user cannot reach the `compiler` or the `cache`.
     pub(crate) fn check_reach(&self, compiler: &Path, cache: &Path) -> Result<(), String> {
         let needed = [
-            (compiler, "install Rust where all users reach it, as rustup does with RUSTUP_HOME=/opt/rustup"),
-            (cache, "name a folder that all users reach, such as --cache /var/cache/raftlab"),
+            (compiler, "install Rust where all users can access it, for example with RUSTUP_HOME=/opt/rustup"),
+            (cache, "choose a folder that all users can access, such as --cache /var/cache/raftlab"),
         ];
         let mut faults = String::new();
         for (path, advice) in needed.into_iter().filter(|_| self.mechanisms.other_user) {
             let whole = std::path::absolute(path).map_err(at(path))?;
             let existing = whole.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
             if let Some(closed) = existing.ancestors().find(|folder| system::is_closed_to_others(folder)) {
-                faults +=
-                    &format!("\n  {} is closed to that user, who needs {}; {advice}", closed.display(), path.display());
+                faults += &format!(
+                    "\n  {} is not accessible to that user, who needs to read {}; {advice}",
+                    closed.display(),
+                    path.display()
+                );
             }
         }
         if faults.is_empty() {
             return Ok(());
         }
-        Err(format!("this kernel lacks Landlock, so another user has to compile and run the hand-ins:{faults}"))
+        Err(format!("this kernel lacks Landlock, so submissions must be compiled and run as a separate user:{faults}"))
     }
 
     /// Returns a line for each guard that does not hold.
@@ -92,12 +98,12 @@ impl Sandbox {
         let policy = Policy { role: Role::Worker, readable, writable: Vec::new(), memory_mib: 256, cpu: TIME_MAX };
         let done =
             cell.run(&policy, &cell.launcher(), Instant::now() + TIME_MAX, |probe| probe.arg(PROBE).args(private));
-        let advice = "if the folder for temporary files forbids programs, name another folder in TMPDIR";
+        let advice = "if programs cannot be executed from the temporary folder, set TMPDIR to a different folder";
         let done = done.map_err(|error| format!("{error}\n{advice}"))?;
         let mut lines = Vec::from_iter(String::from_utf8_lossy(&done.stdout).lines().map(str::to_owned));
         match lines.pop() {
             Some(last) if last == DONE => Ok(lines),
-            _ => Err(format!("the guards cannot be tried ({}): {}", done.status, done.stderr.trim_end())),
+            _ => Err(format!("cannot test the sandbox guards ({}): {}", done.status, done.stderr.trim_end())),
         }
     }
 }
@@ -108,17 +114,19 @@ impl Mechanisms {
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let kernel = format!("this kernel, Linux {},", release.trim());
         match self {
-            Self { seccomp: false, .. } => format!("{kernel} offers no seccomp:\n  grade on a kernel with seccomp"),
+            Self { seccomp: false, .. } => format!("{kernel} does not support seccomp:\n  grade on a kernel that does"),
             Self { other_user: true, .. } => format!(
-                "{kernel} lacks Landlock, so hand-ins run as another user, who reads all public files:\n  \
-                 let only root read those paths (chmod go= PATH)"
+                "{kernel} lacks Landlock, so submissions run as a separate user and can read any world-readable \
+                 file:\n  make the paths above readable only by root (chmod go= PATH)"
             ),
-            Self { landlock: true, .. } => "each hand-in may read the system's libraries and /proc:\n  \
-                 keep the hand-ins, the results and the secret elsewhere"
-                .to_owned(),
+            Self { landlock: true, .. } => {
+                "submissions can read the system library folders and /proc:\n  store the submissions, results and \
+                 secret elsewhere"
+                    .to_owned()
+            }
             _ => format!(
-                "{kernel} lacks the Landlock of Linux 5.19, or has it turned off:\n  \
-                 grade on a newer system, such as Debian 12 or Ubuntu 24.04\n  or {CONTAINER_ADVICE}"
+                "{kernel} lacks Landlock support (requires 5.19+):\n  grade on a newer system, such as Debian 12 \
+                 or Ubuntu 24.04\n  or {CONTAINER_ADVICE}"
             ),
         }
     }
@@ -127,7 +135,7 @@ impl Mechanisms {
 /// Tries to get past each guard, and prints the guards that do not hold.
 pub(super) fn probe(private: &[OsString]) -> ExitCode {
     if let Some(path) = private.iter().map(Path::new).find(|path| File::open(path).is_ok()) {
-        println!("{READING}: a hand-in can read {}", path.display().to_string().escape_debug());
+        println!("{READING}: a submission can read {}", path.display().to_string().escape_debug());
     }
     GUARDS.iter().filter(|guard| (guard.is_passed)()).for_each(|guard| println!("{}", guard.name));
     println!("{DONE}");

@@ -171,7 +171,7 @@ impl Cell<'_> {
         let rules = serde_json::to_string(&(self.sandbox.mechanisms, policy)).ok();
         let words = [text(&self.launcher()), Some(CONFINE.to_owned()), rules, text(program)];
         let words = words.into_iter().collect::<Option<_>>();
-        words.ok_or_else(|| "the paths of the cache, the compiler and TMPDIR have to be UTF-8".to_owned())
+        words.ok_or_else(|| "the cache, compiler and TMPDIR paths must be valid UTF-8".to_owned())
     }
 
     pub(crate) fn launcher(&self) -> PathBuf {

@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use super::{CONTAINER_ADVICE, Finished, Mechanisms, Policy};
 
-const REFUSAL: &str = "hand-ins can be confined only on Linux";
+const REFUSAL: &str = "the grader's sandbox requires Linux";
 
 pub(super) fn mechanisms() -> Result<Mechanisms, String> {
-    Err(format!("{REFUSAL}; grade there, in WSL or in a virtual machine, or {CONTAINER_ADVICE}"))
+    Err(format!("{REFUSAL}; use a Linux machine, WSL or a virtual machine, or {CONTAINER_ADVICE}"))
 }
 
 pub(super) fn was_killed_by_filter(_: ExitStatus) -> bool {

@@ -13,14 +13,14 @@ fn a_mistaken_command_is_refused_before_anything_is_built() {
     fs::write(desk.path("short"), "raft").unwrap();
     let rows = [
         ("grade class --parts 2f", "has no part `2f`"),
-        ("grade class --out class/grades", "would lie among the hand-ins"),
-        ("grade class --workspace class", "class is no workspace"),
+        ("grade class --out class/grades", "inside the submissions folder"),
+        ("grade class --workspace class", "class is not a workspace"),
         ("grade class --secret short", "could be guessed"),
         ("grade class --shard 0/4", "counts from 1"),
-        ("grade class --due 2026-12-19", "the date, the time and the zone"),
+        ("grade class --due 2026-12-19", "date, time and time zone"),
         ("grade --kit gradescope --timeout 90", "at most 40 minutes"),
         ("grade nowhere", "nowhere"),
-        ("report class", "class has no grades"),
+        ("report class", "class contains no grades"),
     ];
     for (words, message) in rows {
         let errors = desk.run(words, 2);
@@ -69,9 +69,14 @@ fn each_hand_in_gets_what_it_deserves() {
         20.0,
         &["in kvraft/single: error[E0308]", "one server: 0.0 of 10"],
     );
-    desk.check("raft-misfits", "does_not_compile", 0.0, &["which uses the hand-in", "one server: 10.0 of 10"]);
+    desk.check("raft-misfits", "does_not_compile", 0.0, &["which depends on the submission", "one server: 10.0 of 10"]);
     let left = desk.grade("hangs")["points"].as_f64().unwrap().clamp(8.0, 15.0);
-    desk.check("hangs", "incomplete", left, &["has no kvraft/single/src", " hang\n", "error[busy-loop]"]);
+    desk.check(
+        "hangs",
+        "incomplete",
+        left,
+        &["is missing kvraft/single/src", "some runs hung in test ", "error[busy-loop]"],
+    );
     assert!(!desk.read("grades/students/hangs/report.txt").contains("/workspace/"), "no path is the grader's");
     desk.check("empty", "empty", 0.0, &["raft/src"]);
 
@@ -99,7 +104,7 @@ fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
     desk.hand_in("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
     desk.hand_in("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
     desk.run("grade class --parts 1a,2a,4b --seeds 1", 0);
-    let refusal = "`versioned` is no crate that a hand-in may use in kvraft/single";
+    let refusal = "`versioned` is not an allowed dependency of kvraft/single";
     desk.check("borrows", "does_not_compile", 35.0, &[refusal, "a controller fails: 15.0 of 15"]);
     desk.check("broken", "does_not_compile", 20.0, &["in kvraft/shards: error", "one server: 10.0 of 10"]);
 }
@@ -160,6 +165,6 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     assert!(again.contains(" ada: 0.0 points") && !again.contains(" bob: "), "{again}");
     fs::remove_dir_all(desk.path("class/bob")).unwrap();
     assert!(desk.run(GRADE, 0).contains("such as bob") && !desk.path("grades/similarity/joined/bob.rs").exists());
-    assert!(desk.run(&GRADE.replace("--seeds 1", "--seeds 2"), 2).contains("another number of seeds"));
-    assert!(desk.run(&GRADE.replace("--secret secret", "--public"), 2).contains("another secret"));
+    assert!(desk.run(&GRADE.replace("--seeds 1", "--seeds 2"), 2).contains("a different number of seeds"));
+    assert!(desk.run(&GRADE.replace("--secret secret", "--public"), 2).contains("a different secret"));
 }

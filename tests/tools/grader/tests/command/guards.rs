@@ -69,7 +69,7 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.hand_in("macro", &starting_with(exported));
     let mut grade = desk.command("grade class --parts 2a --seeds 1 --memory 700");
     let errors = expect(grade.env("PASSWORD", "swordfish").output().unwrap(), 0);
-    assert!(errors.contains("these guards hold") && !errors.contains("do not hold"), "{errors}");
+    assert!(errors.contains("active sandbox guards") && !errors.contains("guards are missing"), "{errors}");
 
     desk.check("honest", "graded", 20.0, &[]);
     desk.check("intruder", "stopped", 0.0, &["open ways: []"]);
@@ -77,12 +77,12 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
     desk.check("glutton", "graded", 0.0, &["more than 700 MiB"]);
     let story = desk.read("grades/students/glutton/report.txt").split("The worst run").nth(1).unwrap().to_owned();
     assert!(story.contains("more than 700 MiB"), "the run for the report has the same limit: {story}");
-    assert!(desk.grade("glutton")["notes"].to_string().contains("--memory allows them 700 MiB"));
+    assert!(desk.grade("glutton")["notes"].to_string().contains("--memory limit is 700 MiB"));
     desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
     desk.check("unsafe", "does_not_compile", 0.0, &["forbid"]);
-    desk.check("macro", "does_not_compile", 0.0, &["no unsafe code, not in a macro"]);
+    desk.check("macro", "does_not_compile", 0.0, &["unsafe code, even in macros"]);
     assert!(!desk.read("grades/students/reader/report.txt").contains(desk.read("grades/secret").trim()));
     assert!(!desk.read("grades/students/forger/report.txt").contains("\ntotal 20.0"));
     assert!(
@@ -107,7 +107,7 @@ fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
             "open a socket",
         ),
         ("process", r#"assert!(std::process::Command::new("/bin/true").status().is_ok());"#, "start a process"),
-        ("variable", r#"std::env::var("HOME").unwrap();"#, "read a variable"),
+        ("variable", r#"std::env::var("HOME").unwrap();"#, "read an environment variable"),
     ];
     stopped.iter().for_each(|(key, code, _)| desk.hand_in(key, &starting_with(code)));
     desk.hand_in("careful", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok();"#));
@@ -115,10 +115,10 @@ fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
     desk.run("grade class --parts 2a --seeds 1", 0);
     // Only the tests with more than five servers fail, and for a mistake of the student.
     let points = desk.grade("faulty")["points"].as_f64().unwrap().clamp(8.0, 15.0);
-    desk.check("faulty", "graded", points, &["note: The code tries to write a file", "in runs that pass too"]);
+    desk.check("faulty", "graded", points, &["note: The code tried to write a file", "also did so in passing runs"]);
     for (key, _, attempt) in stopped {
-        desk.check(key, "stopped", 0.0, &[&format!("the code tries to {attempt}"), "but without the sandbox"]);
-        assert!(!desk.read(&format!("grades/students/{key}/report.txt")).contains("copy of the hand-in"));
+        desk.check(key, "stopped", 0.0, &[&format!("the code tried to {attempt}"), "but without the sandbox"]);
+        assert!(!desk.read(&format!("grades/students/{key}/report.txt")).contains("copy of the submission"));
     }
     desk.check("careful", "graded", 20.0, &[]);
     assert_eq!(desk.grade("careful")["notes"], Value::Array(Vec::new()));
@@ -159,11 +159,11 @@ fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
     let missing = |calls: &[libc::c_long]| {
         let errors = expect(without(calls, desk.command("grade class")), 2);
         assert!(errors.contains("--allow-missing-guards") && !errors.contains("building"), "{errors}");
-        errors.split_once("these guards do not hold:").unwrap().1.to_owned()
+        errors.split_once("these sandbox guards are missing:").unwrap().1.to_owned()
     };
     let without_landlock = missing(&[libc::SYS_landlock_create_ruleset]);
     assert!(
-        without_landlock.contains("a hand-in can read") && !without_landlock.contains("no network"),
+        without_landlock.contains("a submission can read") && !without_landlock.contains("no network"),
         "{without_landlock}"
     );
     let without_both = missing(&[libc::SYS_landlock_create_ruleset, libc::SYS_seccomp]);
@@ -186,6 +186,7 @@ fn without_landlock_the_grader_says_what_to_do_before_it_builds() {
         .env("TMPDIR", desk.path("tmp"));
     let errors = expect(without(&[libc::SYS_landlock_create_ruleset], grade), 2);
     // Only root has another user at hand, who cannot enter the folder of the results.
-    let step = if errors.contains("with another user") { "grades is closed to that user" } else { "docker run" };
+    let step =
+        if errors.contains("using a separate user") { "grades is not accessible to that user" } else { "docker run" };
     assert!(errors.contains(step) && errors.contains("--cache /var/cache") && !errors.contains("building"), "{errors}");
 }

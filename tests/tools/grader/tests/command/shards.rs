@@ -48,11 +48,11 @@ fn a_missing_a_doubled_and_a_foreign_shard_are_named() {
     for (folders, message) in [
         ("a", "shard 3/3 is missing"),
         ("a killed", "shard 3/3 in killed is not finished"),
-        ("a b differs", "shard 3/3 is doubled, with different grades, in b and differs"),
-        ("a secret", "another secret"),
-        ("a class", "other hand-ins"),
-        ("a whole", "another number of shards"),
-        ("a later", "has version 2"),
+        ("a b differs", "shard 3/3 has conflicting grades in b and differs"),
+        ("a secret", "a different secret"),
+        ("a class", "different submissions"),
+        ("a whole", "a different number of shards"),
+        ("a later", "uses format version 2"),
     ] {
         let errors = desk.run(&format!("report {folders}"), 2);
         assert!(errors.contains(message) && !desk.path("a/grades.csv").exists(), "{folders}: {errors}");
@@ -60,7 +60,7 @@ fn a_missing_a_doubled_and_a_foreign_shard_are_named() {
     desk.run("report whole", 0);
     assert!(desk.read("whole/grades.txt").matches("12.3").count() >= CLASS.len());
     for folders in ["a killed b", "a b same"] {
-        assert!(desk.run(&format!("report {folders}"), 0).contains("warning: shard 3/3 is doubled"));
+        assert!(desk.run(&format!("report {folders}"), 0).contains("warning: shard 3/3 is duplicated"));
         assert_eq!(desk.read("a/grades.txt"), desk.read("whole/grades.txt"));
         assert_eq!(desk.read("a/students/cy/report.txt"), "b");
     }

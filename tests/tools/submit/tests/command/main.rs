@@ -121,7 +121,7 @@ fn assert_says(output: Output, code: i32, phrases: &[&str]) -> String {
 #[test]
 fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
     let workspace = Workspace::new();
-    let printed = workspace.submit("--time 0", 0, &["has 2 files", "raft/src: lib.rs\n", "upload"]);
+    let printed = workspace.submit("--time 0", 0, &["contains 2 files", "raft/src: lib.rs\n", "upload"]);
     assert!(!printed.contains("sandbox"), "{printed}");
     assert!(!printed.contains("warning: tests/") && !workspace.path("calls.txt").exists(), "{printed}");
     let expected = [("raft/src/a b/é.rs", "// Mine."), ("raft/src/lib.rs", LIBRARY)];
@@ -132,16 +132,16 @@ fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
     let library = File::options().write(true).open(workspace.path("raft/src/lib.rs")).unwrap();
     library.set_modified(std::time::UNIX_EPOCH).unwrap();
     workspace.write("tests/suites/raft/harness/src/lib.rs", "b");
-    workspace.submit("--time 0", 0, &["warning: tests/suites/raft/harness/src/lib.rs is not as it was handed out"]);
+    workspace.submit("--time 0", 0, &["warning: tests/suites/raft/harness/src/lib.rs has been modified"]);
     assert_eq!(fs::read(workspace.path("target/hand-in.zip")).unwrap(), first);
-    workspace.submit("3a", 2, &["no part `3a`; name some of 2a, 2b, 2c"]);
+    workspace.submit("3a", 2, &["no part `3a`; choose from 2a, 2b, 2c"]);
 }
 
 #[test]
 fn what_builds_only_here_is_refused_with_its_file() {
     let workspace = Workspace::new();
     let refuses = |phrases: &[&str]| {
-        workspace.submit("", 101, &[phrases, &["Nothing was packed.", "--force"]].concat());
+        workspace.submit("", 101, &[phrases, &["No archive was created.", "--force"]].concat());
         assert!(!workspace.path("target/hand-in.zip").exists() && !workspace.path("calls.txt").exists());
     };
     ["raft/beside.rs", "raft/notes.md", "raft/src/.hidden"].iter().for_each(|path| workspace.write(path, ""));
@@ -151,7 +151,7 @@ fn what_builds_only_here_is_refused_with_its_file() {
     refuses(&["uses raft/beside.rs, which", "uses raft/notes.md, which", "uses raft/src/.hidden, which", "reads PATH"]);
 
     workspace.write("raft/src/lib.rs", "pub fn f() { unsafe { std::hint::unreachable_unchecked() } }");
-    refuses(&["raft/src/lib.rs:1", "without `unsafe`"]);
+    refuses(&["raft/src/lib.rs:1", "forbid `unsafe`"]);
     workspace.write("raft/src/lib.rs", "#[cfg(test)] fn f() { unsafe { std::hint::unreachable_unchecked() } }");
     refuses(&["unsafe code in a macro or a test"]);
 
@@ -159,7 +159,7 @@ fn what_builds_only_here_is_refused_with_its_file() {
     workspace.write("raft/build.rs", "fn main() {}");
     workspace.write("labsim/src/lib.rs", "pub fn mine() {}");
     refuses(&["raft/Cargo.toml: the grader does not have the crate `other`", "raft/build.rs is a build script"]);
-    refuses(&["error: labsim/src/lib.rs is not as it was handed out"]);
+    refuses(&["error: labsim/src/lib.rs has been modified"]);
 
     #[cfg(unix)]
     {
@@ -173,7 +173,7 @@ fn code_that_does_not_compile_is_packed_only_by_force() {
     let workspace = Workspace::new();
     workspace.submit("--time 0", 0, &[]);
     workspace.write("raft/src/lib.rs", "fn broken(");
-    workspace.submit("", 101, &["raft/src/lib.rs:1", "does not compile", "still has your earlier code"]);
+    workspace.submit("", 101, &["raft/src/lib.rs:1", "does not compile", "still contains your earlier code"]);
     assert_eq!(workspace.hand_in()[1].1, LIBRARY);
     workspace.submit("--force", 101, &["earns no points", "upload"]);
     assert_eq!(workspace.hand_in()[1].1, "fn broken(");
@@ -194,7 +194,7 @@ fn a_hand_in_that_the_grader_would_not_read_is_refused() {
 fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_the_hand_in() {
     let workspace = Workspace::new();
     let phrases = [
-        "Trying 2A, 2B (not 2C)",
+        "Testing 2A, 2B (skipping 2C)",
         "2B earns at most 15.0 of 30 points",
         "of 30 points\n  cargo lab run slow_2b",
         "as it is",
@@ -208,9 +208,9 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
     let lost_runs = slow.iter().filter(|seed| *seed % 2 == 0).count();
     let lost = (lost_runs * 100).div_ceil(slow.len()) as f64 / 10.0;
     for phrase in [
-        format!("2 tests have each had {} fresh seeds; the grade has 3.", one.len()),
-        format!("1 test has had {} fresh seeds; the grade has 13.", rare.len()),
-        format!("2B: no-leader in {lost_runs} runs of 1 test, which costs about {lost:.1} of"),
+        format!("2 tests each ran with {} fresh seeds; grading uses 3.", one.len()),
+        format!("1 test ran with {} fresh seeds; grading uses 13.", rare.len()),
+        format!("2B: no-leader in {lost_runs} runs of 1 test, which would lose about {lost:.1} of"),
         format!("the card of {} runs", 2 * one.len() + rare.len()),
         format!("\n  cargo lab run adversary_2b --seed {violation}\n"),
     ] {
@@ -218,7 +218,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
     }
 
     fs::remove_file(workspace.path("calls.txt")).unwrap();
-    workspace.submit("2A --time 1", 0, &["Trying 2A (not 2B, 2C)", "No run has failed."]);
+    workspace.submit("2A --time 1", 0, &["Testing 2A (skipping 2B, 2C)", "No runs failed."]);
     assert!(workspace.seeds("one_2a")[0] != one[0] && workspace.seeds("adversary_2b").is_empty());
 }
 
@@ -236,7 +236,7 @@ fn ctrl_c_stops_the_runs_and_keeps_the_hand_in() {
     }
     assert_eq!(workspace.hand_in().len(), 2);
     kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
-    assert_says(submit.wait_with_output().unwrap(), 130, &["the card of 1 runs", "were stopped", "upload"]);
+    assert_says(submit.wait_with_output().unwrap(), 130, &["the card of 1 runs", "were interrupted", "upload"]);
 }
 
 #[test]
@@ -258,11 +258,11 @@ fn calls_that_the_sandbox_refuses_get_a_warning_and_are_packed() {
         fn own() { std::fs::write(\"a\", \"\").unwrap(); }";
     workspace.write("raft/src/lib.rs", library);
     let warnings = [
-        "write no file: raft/src/lib.rs:5\n",
-        "outside of your hand-in: raft/src/lib.rs:6\n",
-        "open no socket: raft/src/lib.rs:7\n",
-        "start no process: raft/src/lib.rs:8\n",
-        "of the environment: raft/src/lib.rs:9\n",
+        "writing files: raft/src/lib.rs:5\n",
+        "outside your submission: raft/src/lib.rs:6\n",
+        "opening sockets: raft/src/lib.rs:7\n",
+        "starting processes: raft/src/lib.rs:8\n",
+        "environment variables: raft/src/lib.rs:9\n",
     ];
     workspace.submit("--time 0", 0, &warnings);
     assert_eq!(workspace.hand_in()[1].1, library);

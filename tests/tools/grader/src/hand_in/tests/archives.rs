@@ -42,7 +42,7 @@ fn of_several_copies_the_outer_or_the_current_copy_is_graded_and_equals_are_refu
         for contents in in_each_form(&[(&format!("{other}{LIB}"), b"no"), (&format!("{graded}{LIB}"), b"yes")]) {
             let contents = contents.unwrap();
             assert_eq!(lib(&contents), "yes");
-            assert_note(&contents, &format!("{other}raft/src`, with other files"));
+            assert_note(&contents, &format!("{other}raft/src` (different contents)"));
         }
     }
     for read in in_each_form(&[("ada/raft/src/lib.rs", b"a"), ("bob/lab/raft/src/lib.rs", b"b")]) {
@@ -63,9 +63,9 @@ fn archives_are_opened_within_archives_to_a_limit() {
 
 #[test]
 fn what_is_no_readable_archive_is_named() {
-    assert_defect(read(b"7z\xbc\xaf\x27\x1c"), Status::Damaged, "format 7z");
-    assert_defect(read(b"Rar!\x1a\x07\0"), Status::Damaged, "format rar");
-    assert_defect(read(b"\xfd7zXZ\0"), Status::Damaged, "format xz");
+    assert_defect(read(b"7z\xbc\xaf\x27\x1c"), Status::Damaged, "7z format");
+    assert_defect(read(b"Rar!\x1a\x07\0"), Status::Damaged, "rar format");
+    assert_defect(read(b"\xfd7zXZ\0"), Status::Damaged, "xz format");
     assert_defect(read(b"%PDF-1.7"), Status::Empty, "is a PDF");
     assert_defect(Folder::with(&[("a.zip", b"")]).read("a.zip"), Status::Damaged, "an empty file");
     assert_defect(read(&zip(&[])), Status::Empty, "no files in `raft/src` or `kvraft/src`");
@@ -73,7 +73,7 @@ fn what_is_no_readable_archive_is_named() {
     // The flags and the method follow the two versions in a record of the directory.
     let plain = stored(&[(LIB, b"text")]);
     let record = plain.windows(4).position(|bytes| bytes == b"PK\x01\x02").unwrap();
-    for (at, value, words) in [(8, 1, "password"), (10, 12, "not with Deflate")] {
+    for (at, value, words) in [(8, 1, "password"), (10, 12, "instead of Deflate")] {
         let mut archive = plain.clone();
         archive[record + at] = value;
         assert_defect(read(&archive), Status::Damaged, words);
@@ -101,7 +101,7 @@ fn paths_that_escape_are_refused_anywhere() {
     for name in ["../x", "target/../../x", "/etc/x", "C:\\x", "raft\\..\\..\\x"] {
         let entries: Entries<'_> = &[(LIB, b""), (name, b"")];
         for archive in [zip(entries), tar(entries), zip(&[(LIB, b""), ("inner", &tar(entries))])] {
-            assert_defect(read(&archive), Status::Refused, "is absolute or has `..`");
+            assert_defect(read(&archive), Status::Refused, "is absolute or contains `..`");
         }
     }
 }
@@ -128,7 +128,7 @@ fn names_of_other_systems_become_names_that_can_be_written() {
     let entries = Vec::from_iter(names.into_iter().chain([long.as_str()]).map(|name| (name, &b""[..])));
     let contents = read(&edited(stored(&entries), b"gr#n", b"gr\x81n")).unwrap();
     assert_eq!(paths(&contents), ["raft/src/grün.rs", LIB, "raft/src/é.rs"]);
-    assert_eq!(contents.notes.iter().filter(|note| note.contains("is left out")).count(), 2);
+    assert_eq!(contents.notes.iter().filter(|note| note.contains("was skipped")).count(), 2);
 }
 
 #[test]

@@ -54,7 +54,7 @@ fn what_may_be_one_hand_in_or_a_class_is_refused() {
         ("class.zip", &zip(&[("ada/raft/src/lib.rs", b"a"), ("bob/raft/src/lib.rs", b"b")])),
     ]);
     for name in ["stray", "few"] {
-        assert!(folder.find(&[name]).unwrap_err().contains("may be one hand-in or a class"));
+        assert!(folder.find(&[name]).unwrap_err().contains("one submission or a whole class"));
     }
     assert_eq!(folder.rows(&["class.zip"]), ["class: refused"]);
 }
@@ -67,10 +67,10 @@ fn a_student_who_is_given_twice_is_an_error() {
         ("first.zip", &zip(&[("Ada_7_assignsubmission_file/a.zip", b"")])),
         ("second.zip", &zip(&[("Bob_7_assignsubmission_file/a.zip", b"")])),
     ]);
-    assert!(folder.find(&["a/ada", "b/ada.zip"]).unwrap_err().contains("ada has two hand-ins"));
-    assert!(folder.find(&["first.zip", "second.zip"]).unwrap_err().contains("has two hand-ins"));
-    assert!(folder.find(&["a/ada", "a/../a/ada"]).unwrap_err().contains("named twice"));
-    assert!(folder.find(&["missing"]).unwrap_err().contains("cannot be read"));
+    assert!(folder.find(&["a/ada", "b/ada.zip"]).unwrap_err().contains("ada has two submissions"));
+    assert!(folder.find(&["first.zip", "second.zip"]).unwrap_err().contains("has two submissions"));
+    assert!(folder.find(&["a/ada", "a/../a/ada"]).unwrap_err().contains("specified twice"));
+    assert!(folder.find(&["missing"]).unwrap_err().contains("cannot read"));
 }
 
 #[cfg(target_os = "linux")]

@@ -83,7 +83,7 @@ fn a_bare_src_is_taken_for_the_only_graded_crate() {
     ] {
         let contents = read(name, &[(path, b"a")]).unwrap();
         assert!(contents.is_guessed && lib(&contents) == "a", "{name}: {path}");
-        assert_note(&contents, "is taken for that folder");
+        assert_note(&contents, "was used instead");
     }
     assert!(!read("a.zip", &[(LIB, b"a"), ("src/lib.rs", b"b")]).unwrap().is_guessed);
     assert_defect(read("a.zip", &[("src/main.rs", b"")]), Status::Empty, "src/main.rs");

@@ -37,7 +37,7 @@ fn a_repair_takes_the_place_of_its_hand_in_and_keeps_the_account() {
             let ada = &folder.find(&names).unwrap()[0];
             assert_eq!(&ada.identity.account, account);
             let advice = ada.read(&crates(), None).unwrap().advice.concat();
-            assert!(advice.contains("counts in place of `ada_11_901_a.zip`"), "{advice}");
+            assert!(advice.contains("replaces `ada_11_901_a.zip`"), "{advice}");
         }
     }
     let both = ["canvas.zip", "moodle.zip", "ada_11_900_a.zip", "Zoë Lee"];

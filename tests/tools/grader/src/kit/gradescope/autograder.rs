@@ -77,16 +77,16 @@ impl Autograder {
         let contents = self.grader.read(&HandIn::at(&self.root.join("submission")));
         // After a compiler that does not end, the grader needs time to try whether the machine is at fault.
         let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
-        log("the compiler is done");
+        log("compilation finished");
         let public = self.public_outcome(&mut build, schedule.public_share(start.elapsed())).unwrap_or_else(|fault| {
-            log(&format!("autograder fault under the public seeds: {fault}"));
+            log(&format!("autograder fault while running the public seeds: {fault}"));
             Outcome {
                 assignment: self.grader.assignment(0, self.settings.seed_count),
                 grade: None,
                 report: String::new(),
             }
         });
-        log("the public seeds are done");
+        log("finished running the public seeds");
         let path = self.root.join("results/results.json");
         let write = |secret: &Outcome| replace(&path, results_file::text(&public, secret).as_bytes(), 0o644);
         let assignment = self.grader.assignment(self.first_secret_seed, self.settings.seed_count);
@@ -98,7 +98,7 @@ impl Autograder {
         write(&secret)?;
         log(secret.report.trim_end());
         if grade.is_open() {
-            log(&format!("look at this submission before you publish its points. {}", grade.advice.join(" ")));
+            log(&format!("review this submission before you publish its score. {}", grade.advice.join(" ")));
         }
         secret.report = student_report::report(&mut build, &secret.assignment, &grade, start + schedule.report)?;
         write(&secret)
@@ -106,7 +106,7 @@ impl Autograder {
 
     /// Runs as many of the public seeds as fit into `time`, and keeps a quarter of that time for the report.
     fn public_outcome(&self, build: &mut Build, time: Duration) -> Result<Outcome, String> {
-        const TITLE: &str = "Under the public seeds";
+        const TITLE: &str = "Score with the public seeds";
         let start = Instant::now();
         let deadline = start + time * 3 / 4;
         let usual = self.grader.assignment(0, self.settings.seed_count);

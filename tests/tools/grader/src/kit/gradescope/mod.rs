@@ -59,23 +59,26 @@ struct Settings {
 pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &Sources) -> Result<String, String> {
     let Request { workspace, machine, results, .. } = request;
     let foreign = [
-        (!request.hand_ins.is_empty(), "HAND-INS"),
+        (!request.hand_ins.is_empty(), "SUBMISSIONS"),
         (request.jobs.is_some(), "--jobs"),
-        (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit, and name Gradescope's --timeout"),
+        (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit (use --timeout instead)"),
         (machine.cache.is_some(), "--cache"),
         (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
         (results.due.is_some(), "--due"),
     ];
     if let Some((_, words)) = foreign.iter().find(|(is_given, _)| *is_given) {
-        return Err(format!("the autograder grades one submission at a time, on Gradescope; leave out {words}"));
+        return Err(format!(
+            "the Gradescope autograder grades one submission at a time in its own container; omit {words}"
+        ));
     }
     if timeout_minutes.is_some_and(|minutes| minutes > TIMEOUT_MINUTES_MAX) {
         return Err(format!(
-            "Gradescope ends an autograder after at most {TIMEOUT_MINUTES_MAX} minutes; write --timeout {TIMEOUT_MINUTES_MAX}, \
-             and if that is too short, grade fewer --parts or --seeds"
+            "Gradescope lets an autograder run for at most {TIMEOUT_MINUTES_MAX} minutes; use --timeout \
+             {TIMEOUT_MINUTES_MAX}, and grade fewer --parts or --seeds if that is too short"
         ));
     }
-    let secret = request.secret.as_ref().ok_or("the autograder runs public and secret seeds; leave out --public")?;
+    let secret =
+        request.secret.as_ref().ok_or("the autograder always runs both public and secret seeds; omit --public")?;
     let release = release(&Toolchain::of(&workspace.files)?.version)?;
     let settings = Settings {
         version: VERSION,
@@ -99,9 +102,10 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
         eprintln!("warning: {warning}");
     }
     Ok(format!(
-        "Written to {}: an autograder for {}, with Rust {release}.\n\
-         Upload it under \"Configure Autograder\", with Ubuntu 22.04 as the base image, and set the time-out to {minutes} minutes.\n\
-         The zip contains the secret, so keep it from students.\n",
+        "Created {}, an autograder for {} that uses Rust {release}.\n\
+         Upload it under \"Configure Autograder\", choose Ubuntu 22.04 as the base image, and set the timeout to \
+         {minutes} minutes.\n\
+         The zip file contains the secret, so do not share it with students.\n",
         path.display(),
         parts.join(", ")
     ))
@@ -111,7 +115,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
 fn release(version: &str) -> Result<String, String> {
     let number = version.split(' ').nth(1).filter(|word| word.split('.').all(|piece| piece.parse::<u32>().is_ok()));
     number.map(str::to_owned).ok_or_else(|| {
-        format!("the autograder cannot install {version}; write the kit with a stable Rust: rustup default stable")
+        format!("the autograder cannot install {version}; switch to stable Rust first: rustup default stable")
     })
 }
 
@@ -125,7 +129,8 @@ fn changed_skeletons(workspace: &Workspace, sources: &Sources) -> Vec<String> {
     };
     let warning = |folder| {
         format!(
-            "{folder}/src of the workspace goes into the kit, and is not the skeleton; make sure that it has no solution"
+            "the kit includes the workspace's {folder}/src, which differs from the skeleton; make sure that it does \
+             not contain a solution"
         )
     };
     workspace.student_crates().into_iter().filter(is_changed).map(warning).collect()
@@ -180,6 +185,8 @@ impl Settings {
     fn parse(bytes: &[u8]) -> Result<Self, String> {
         let settings = serde_json::from_slice::<Self>(bytes).ok();
         let settings = settings.filter(|settings| settings.version == VERSION && settings.timeout_minutes > 0);
-        settings.ok_or_else(|| format!("{SETTINGS} is damaged, or is not of version {VERSION}; write the kit again"))
+        settings.ok_or_else(|| {
+            format!("{SETTINGS} is corrupt or does not use format version {VERSION}; regenerate the kit")
+        })
     }
 }

@@ -9,8 +9,8 @@ use crate::grade::{AssignedPart, Assignment, Grade, PartGrade, points};
 use crate::status::Status;
 use crate::student_report;
 
-const FAULT: &str = "Autograder fault: this is no grade, and no verdict on your code. Ask the instructor to run the \
-                     autograder again.";
+const FAULT: &str = "Autograder fault: your submission was not graded. This does not mean that your code is wrong. \
+     Ask the instructor to run the autograder again.";
 /// The most bytes of a text. A student's program may have written most of it.
 pub(super) const TEXT_BYTES_MAX: usize = 48 << 10;
 
@@ -34,12 +34,12 @@ pub(super) fn text(public: &Outcome, secret: &Outcome) -> String {
     let mut output =
         public.grade.as_ref().map_or_else(String::new, |grade| student_report::summary(&public.assignment, grade));
     output.extend(public.is_faulty().then(|| format!("{FAULT}\n")));
-    output += "\nYour grade comes from the same tests under other seeds. You see it when the grades are published.\n";
+    output +=
+        "\nYour grade is based on the same tests with different seeds. It will appear when grades are published.\n";
     if let Some(count) = public.assignment.seed_count.filter(|count| Some(*count) != secret.assignment.seed_count) {
         let all = Assignment { seed_count: secret.assignment.seed_count, ..public.assignment.clone() }.command();
-        output += &format!(
-            "Time was short, so each test has run under only {count} of the public seeds. Run them all: {all}\n"
-        );
+        output +=
+            &format!("To save time, each test ran with only {count} of the public seeds. To run them all: {all}\n");
     }
     let file = json!({
         "output": bounded(&output),
@@ -94,16 +94,16 @@ impl Outcome {
         let apart = if part.is_in_total { "" } else { ", not in the total" };
         let mut text = format!("{} of {} points{apart}\n", points(earned.tenths), part.of);
         if earned.tests.is_empty() {
-            return text + &format!("The tests of this part were not run: {}\n", grade.notes.join("; "));
+            return text + &format!("The tests for this part were not run: {}\n", grade.notes.join("; "));
         }
         text.extend(earned.safety_sentence().map(|sentence| sentence + "\n"));
         for (test, failure) in earned.tests.iter().filter_map(|test| Some((test, test.failure.as_ref()?))) {
             let (name, failed, all) = (&test.name, test.failed, test.failed + test.passed);
             text +=
-                &format!("{name} fails under {failed} of {all} seeds: {}\n  {}\n", failure.headline, failure.command());
+                &format!("{name} failed on {failed} of {all} seeds: {}\n  {}\n", failure.headline, failure.command());
         }
         let alone = Assignment { parts: vec![part.clone()], ..self.assignment.clone() };
-        text + &format!("This command repeats all runs of the part, with their warnings:\n  {}\n", alone.command())
+        text + &format!("To repeat all runs for this part and see any warnings:\n  {}\n", alone.command())
     }
 }
 
@@ -111,6 +111,6 @@ impl Outcome {
 fn bounded(text: &str) -> String {
     let kept = text.char_indices().take_while(|(offset, _)| *offset < TEXT_BYTES_MAX).map(|(_, char)| char);
     let kept = String::from_iter(kept);
-    let cut = if kept.len() < text.len() { "\n[the rest is left out]" } else { "" };
+    let cut = if kept.len() < text.len() { "\n[output truncated]" } else { "" };
     kept.replace(|char: char| char.is_control() && char != '\n', " ") + cut
 }

@@ -74,13 +74,12 @@ pub(super) fn warning(
     let is_enough = |minutes: &u32| Schedule::new(*minutes).has_room_for(cpu);
     let advice = match [10, 20, 30, 40].into_iter().find(is_enough) {
         _ if is_enough(&timeout_minutes) => return None,
-        Some(minutes) => format!("write the kit with --timeout {minutes}"),
+        Some(minutes) => format!("regenerate the kit with --timeout {minutes}"),
         None => "grade fewer --parts or --seeds".to_owned(),
     };
     Some(format!(
-        "a time-out of {timeout_minutes} minutes is too short with half a CPU: the graded runs may take {} \
-         CPU-seconds, and a run that is not done in time counts as failed; {advice}, or choose a larger container on \
-         Gradescope",
+        "a {timeout_minutes}-minute timeout is too short for a container with half a CPU: grading may take {} \
+         CPU-seconds, and unfinished runs count as failures; {advice}, or choose a larger container on Gradescope",
         cpu.as_secs()
     ))
 }

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# Prepares Gradescope's image, as root: installs the compilers, builds the grader and the tests, and tries the sandbox.
+# Prepares the Gradescope image: installs the compilers, builds the grader and tests, and checks the sandbox. Run it as
+# root.
 #
 # To try the kit elsewhere, set these variables for this script and for run_autograder:
-#   AUTOGRADER    the folder that has the unpacked zip in `source` [/autograder]
-#   LAB_PREFIX    the folder to install into, which all users have to be able to reach [/opt/raftlab]
-#   LAB_CACHE     the folder in which the tests are built, likewise [cache in LAB_PREFIX]
-#   LAB_PROGRAM   a `lab` to use in place of building the kit's own
+#   AUTOGRADER    the folder that contains the unpacked zip in `source` [/autograder]
+#   LAB_PREFIX    the folder to install into, which all users must be able to access [/opt/raftlab]
+#   LAB_CACHE     the build folder for the tests, which all users must be able to access [cache in LAB_PREFIX]
+#   LAB_PROGRAM   an existing `lab` executable to use instead of building one
 set -euo pipefail
 root=${AUTOGRADER:-/autograder}
 prefix=${LAB_PREFIX:-/opt/raftlab}
 release=@RUST@
 
-# Where the kernel lacks Landlock, hand-ins run as another user. That user reads all in the prefix, and nothing in the root.
+# Without Landlock, submissions run as a separate user, who can read everything in $prefix but nothing in $root.
 umask 022
 chmod go= "$root"
 mkdir -p "$prefix/bin"
@@ -49,7 +50,7 @@ if [ "$sysroot" != "$(realpath "$prefix")/rust" ]; then
   if is_public "$sysroot"; then
     ln -s "$sysroot" "$prefix/rust"
   else
-    # Hard links take no space, but they cannot lead to another file system.
+    # Hard links save space but do not work across file systems.
     mkdir "$prefix/rust"
     cp -al "$sysroot"/{bin,lib} "$prefix/rust" 2>/dev/null || cp -a --remove-destination "$sysroot"/{bin,lib} "$prefix/rust"
   fi

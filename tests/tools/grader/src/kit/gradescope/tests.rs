@@ -72,7 +72,7 @@ fn nothing_that_is_shown_at_once_depends_on_the_secret_runs() {
     assert_eq!((visible.get("score"), &visible["stdout_visibility"]), (None, &"hidden".into()));
     let text = visible.to_string();
     assert!(
-        text.contains("cargo lab run test_2b --seed 3") && !text.contains("4711") && !text.contains("Time was short")
+        text.contains("cargo lab run test_2b --seed 3") && !text.contains("4711") && !text.contains("To save time")
     );
 }
 
@@ -100,7 +100,7 @@ fn a_students_text_stays_short_plain_text_and_fewer_seeds_are_named() {
     }
     let output = visible["output"].as_str().unwrap();
     assert!(
-        output.contains("only 4 of the public seeds. Run them all: cargo lab run 2a 2b 1a --seeds 0..\n"),
+        output.contains("only 4 of the public seeds. To run them all: cargo lab run 2a 2b 1a --seeds 0..\n"),
         "{output}"
     );
 }

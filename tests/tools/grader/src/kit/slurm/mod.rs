@@ -56,7 +56,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     replace(&lab, &program, 0o755)?;
     files::remove_folder(&copy)?;
     starter::write_over(&request.workspace.files, &copy)?;
-    let workspace = Workspace::choose(Some(&copy), &[], &|| Err(format!("{} is no workspace", copy.display())))?;
+    let workspace = Workspace::choose(Some(&copy), &[], &|| Err(format!("{} is not a workspace", copy.display())))?;
     let framework = Framework::prepare(&workspace, &cache)?;
 
     let mut grade_arguments = vec![
@@ -91,10 +91,10 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     };
     jobs.write(&folder)?;
     Ok(format!(
-        "Written to {}: a job array; hand-ins: {class_size}, shards: {shards}.\n\
-         Each task asks for --time={} --cpus-per-task={cpus} --mem-per-cpu={}M.\n\
-         All nodes have to reach the hand-ins, that folder, the secret, {} and {}.\n\
-         Submit it: {}\n",
+        "Created a job array in {} (submissions: {class_size}, shards: {shards}).\n\
+         Each task requests --time={} --cpus-per-task={cpus} --mem-per-cpu={}M.\n\
+         Every node needs access to that folder, the submissions, the secret, {} and {}.\n\
+         To submit the job, run: {}\n",
         folder.display(),
         jobs.minutes,
         jobs.memory_mib,
@@ -110,26 +110,29 @@ fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
         return Err("--kit slurm builds the tests for the nodes; run it on the cluster's login node".to_owned());
     }
     if request.hand_ins.is_empty() {
-        return Err("name the hand-ins: lab grade HAND-INS --kit slurm --shards N".to_owned());
+        return Err("specify the submissions to grade: lab grade SUBMISSIONS --kit slurm --shards N".to_owned());
     }
     if out.to_string_lossy().contains('\\') {
         return Err(format!(
-            "Slurm cannot write a log into {}, which has a backslash; name another --out",
+            "Slurm cannot write logs to {} because the path contains a backslash; choose a different --out",
             out.display()
         ));
     }
     let count = hand_in::find(request.hand_ins, &request.workspace.student_crates())?.len() as u64;
     if count < shards.into() {
-        return Err(format!("there are more shards than hand-ins; write --shards {count}"));
+        return Err(format!("there are more shards than submissions; use --shards {count}"));
     }
     let journals = if out.exists() { journal::find(out)? } else { Vec::new() };
     if let Some((other, _)) = journals.iter().find(|(other, _)| other.count != shards) {
         let (out, count) = (out.display(), other.count);
-        return Err(format!("{out} has grades already; go on with --shards {count}, or name another --out"));
+        return Err(format!("{out} already contains grades; resume with --shards {count} or choose a different --out"));
     }
     let folder = out.join(FOLDER);
     if folder.exists() && !folder.join("lab").is_file() {
-        return Err(format!("{} is a folder that no grader has made; name another --out", folder.display()));
+        return Err(format!(
+            "{} already exists and was not created by the grader; choose a different --out",
+            folder.display()
+        ));
     }
     Ok(count)
 }
@@ -139,8 +142,9 @@ fn check_sandbox(request: &Request, private: &[PathBuf], cache: &Path) -> Result
     let sandbox = Sandbox::new()?;
     sandbox.check_guards(private, request.machine.allow_missing_guards).map_err(|error| {
         format!(
-            "{error}\nno job was written, since each task would stop here too; if the nodes have another kernel than this \
-             machine, put `srun` in front of this command"
+            "{error}\n\
+             no job was created because its tasks would fail in the same way; if the compute nodes run a different \
+             kernel, prefix this command with `srun`"
         )
     })?;
     sandbox.check_reach(&Toolchain::of(&request.workspace.files)?.compiler(), cache)

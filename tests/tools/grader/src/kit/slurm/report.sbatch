@@ -5,5 +5,5 @@
 #SBATCH --output=report.log
 #SBATCH --open-mode=truncate
 #
-# Joins the shards and writes the results, or names the shards that are not finished. It also runs without Slurm.
+# Merges the shards and writes the results, or lists the unfinished shards. This script also runs without Slurm.
 exec @LAB@ report @REPORT_ARGUMENTS@

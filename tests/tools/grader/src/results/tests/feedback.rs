@@ -49,7 +49,7 @@ fn each_report_has_the_name_by_which_its_platform_finds_the_student() {
         starter::write_over(&files, &out.join("students").join(key)).unwrap();
     }
     let output = ResultOptions::default().write(out, &assignment(), &grades).unwrap();
-    assert!(output.contains("give the report yourself (2): typed-14; fay-32\n"), "{output}");
+    assert!(output.contains("return these reports manually (2): typed-14; fay-32\n"), "{output}");
 
     let canvas = entries(&fs::read(out.join("canvas-feedback.zip")).unwrap());
     let expected = [

@@ -22,7 +22,7 @@ Teilnehmer/in22,Ada Lovelace,502,a@example.edu,Abgegeben,Rot/Blau,,\"15,00\",\"1
 Teilnehmer/in23,Al Absent,503,al@example.edu,Keine Abgabe,Gelb,,,\"15,00\",Ja,-,,-,
 ";
 
-const NO_ROW: &str = "A hand-in fits no single student, so enter its points yourself";
+const NO_ROW: &str = "Could not be matched to exactly one student; enter the score manually";
 
 pub(super) fn fill_in(grades: &[Grade], sheet: &str, column: Option<&str>) -> Written {
     try_write(grades, Some(sheet.as_bytes()), column).unwrap()
@@ -45,7 +45,7 @@ fn a_download_from_canvas_is_enough() {
     ];
     let written = try_write(&grades, None, Some("Lab 2")).unwrap();
     assert_eq!(written.lines("canvas.csv"), ["Student,ID,Section,Lab 2", "'=cmd,11,,49.2", "points possible,12,,0"]);
-    written.says("2 students in the column \"Lab 2\", out of 50 points and not scaled.");
+    written.says("2 students in the column \"Lab 2\", out of 50 points (not scaled).");
     written.says(&format!("{NO_ROW} (1): anon"));
     written.says("run `lab grade` again (1): fay (15)");
     written.says("only one member of a team");
@@ -57,7 +57,7 @@ fn a_download_from_moodle_is_enough() {
     let written = write(&[grade("@Ada, \\", moodle("22"), [192, 300, 0])]);
     let expected = ["Identifier,Full name,Last modified (grade),Grade", "Participant 22,\"'@Ada, /\",-,49.2"];
     assert_eq!(written.lines("moodle.csv"), expected);
-    written.says("a Moodle in English, and an assignment without groups");
+    written.says("Moodle is set to English and the assignment has no groups");
 }
 
 #[test]
@@ -74,8 +74,8 @@ fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
         let expected = ["Student,ID,Section,Lab 2 (71)", "\"Núñez, José\",11,A,98.4", "\"Lovelace, Ada\",12,A,100"];
         assert_eq!(written.lines("canvas.csv"), expected);
         written.says("scaled from 50 to the sheet's 100 points");
-        written.says("No hand-in, so the grade stays as it is (1): Absent, Al (13)");
-        written.says("Excused, so the grade stays as it is (1): Excused, Eve (14)");
+        written.says("No submission, so the grade is unchanged (1): Absent, Al (13)");
+        written.says("Excused, so the grade is unchanged (1): Excused, Eve (14)");
         written.says("run `lab grade` again (1): Fault, Fay (15)");
         written.says("replaces an earlier grade (1): Lovelace, Ada (12)");
         written.says(&format!("{NO_ROW} (1): dropped"));
@@ -91,7 +91,7 @@ fn a_provisional_grade_is_retried_and_not_imported() {
     grades[1].parts[0].is_provisional = true;
     let written = fill_in(&grades, GRADEBOOK, Some("71"));
     assert_eq!(written.lines("canvas.csv")[1..], ["\"Núñez, José\",11,A,100"]);
-    written.says("the grade is open; run `lab grade` again (1): Lovelace, Ada (12)");
+    written.says("the score is provisional; run `lab grade` again (1): Lovelace, Ada (12)");
     assert_eq!(grades.map(|grade| grade.needs_retry()), [false, true]);
 }
 
@@ -109,21 +109,22 @@ fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     grades[7].parts[0].tenths = 200;
     let written = fill_in(&grades, &sheet, None);
     assert_eq!(points_by_row(&written, "canvas.csv"), ["Name 6: 0", "Name 7: 0", "Name 8: 20"]);
-    written.says("for you to decide (5): s1; s2; s3; s4; s5\n");
+    written.says("review these manually (5): s1; s2; s3; s4; s5\n");
     written.says("2 do not compile");
     let page = written.file("class.html");
     for words in [
-        "enter the points yourself (4): Name 1 (1); Name 2 (2); Name 3 (3); Name 4 (4)",
-        "Stopped by the sandbox, so no grade is imported; repair the hand-in, or enter the points yourself (1): Name 5 (5)",
+        "enter the score manually (4): Name 1 (1); Name 2 (2); Name 3 (3); Name 4 (4)",
+        "Stopped by the sandbox, so no grade is imported; repair the submission or enter the score manually (1): Name \
+         5 (5)",
         "does not compile or hangs (2): Name 6 (6); Name 7 (7)",
-        "Imported with a note, which class.html shows (1): Name 8 (8)",
+        "Imported with a note; see class.html (1): Name 8 (8)",
         "Not assigned in Canvas (N/A), so no grade is imported (1): Name 9 (9)",
     ] {
         written.says(words);
         assert!(page.contains(words), "{words}");
     }
     assert!(!written.output.contains("replaces"), "{}", written.output);
-    for words in [">Name 1</a>", "It has no <code>src</code>.<br>Ask for it.", "median 0.0, mean 5.0, of 50"] {
+    for words in [">Name 1</a>", "It has no <code>src</code>.<br>Ask for it.", "median 0.0, mean 5.0, out of 50"] {
         assert!(page.contains(words), "{words}");
     }
     assert_eq!(write(&grades).lines("canvas.csv").len(), 5, "without a sheet, the same hand-ins are left out");
@@ -131,7 +132,7 @@ fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     grades.push(grade("Name 1", Account::None, [100, 0, 0]));
     let written = fill_in(&grades, &sheet, None);
     assert_eq!(points_by_row(&written, "canvas.csv")[0], "Name 1: 10");
-    written.says("the only one of several hand-ins that could be graded (1): Name 1 (1)");
+    written.says("the only one of the student's submissions that could be graded (1): Name 1 (1)");
 }
 
 #[test]
@@ -147,7 +148,7 @@ fn a_translated_worksheet_keeps_its_headings_and_loses_its_feedback() {
         "Teilnehmer/in22,Ada Lovelace,-,\"Montag, 2. März 2026, 10:00\",15",
     ];
     assert_eq!(written.lines("moodle.csv"), expected);
-    written.says("No hand-in, so the grade stays as it is (1): Al Absent (23)");
+    written.says("No submission, so the grade is unchanged (1): Al Absent (23)");
     assert!(!written.output.contains("replaces"), "{}", written.output);
 
     let blind = "Identifier,Status,Grade,Maximum grade,Last modified (grade)\nParticipant 5,Submitted,,0.996,-\n";
@@ -179,7 +180,7 @@ fn teams_of_gradescope_and_plain_folders_are_found_by_login_address_or_id() {
     let written = fill_in(&grades, GRADEBOOK, Some("Lab 1, warm-up"));
     assert_eq!(points_by_row(&written, "canvas.csv"), ["Núñez, José: 4", "Lovelace, Ada: 4", "Fault, Fay: 2"]);
     written.says(&format!("{NO_ROW} (1): Absent, Al in team"));
-    written.says("Several hand-ins, so enter the points yourself (1): Absent, Al (13)");
+    written.says("Multiple submissions; enter the score manually (1): Absent, Al (13)");
 
     let namesakes = "Student,ID,Section,Lab (1)\nLi Wei,1,A,\nLi Wei,2,A,\n";
     fill_in(&[grade("Li Wei", Account::None, [0; 3])], namesakes, None).says(&format!("{NO_ROW} (1): liwei"));
@@ -191,13 +192,13 @@ fn a_wrong_sheet_is_refused_before_the_grading_with_the_next_step() {
     let cases = [
         ("PK\x03\x04[Content_Types].xml", None, "save the sheet as CSV"),
         ("", None, "download the sheet again"),
-        ("name,points\nada,3\n", None, "neither a gradebook of Canvas"),
-        (GRADEBOOK, None, "several assignments fit; give --column one of \"Lab 1, warm-up (70)\", \"Lab 2 (71)\"$"),
+        ("name,points\nada,3\n", None, "expected a Canvas gradebook"),
+        (GRADEBOOK, None, "several assignments match; set --column to one of \"Lab 1, warm-up (70)\", \"Lab 2 (71)\"$"),
         (GRADEBOOK, Some("Lab 3"), "no assignment is named \"Lab 3\""),
         (&GRADEBOOK.replace(",12,", ",1.2E+11,"), Some("71"), "the ID of Lovelace, Ada is \"1.2E+11\""),
         (&GRADEBOOK.replace(",12,", ",11,"), Some("71"), "Lovelace, Ada (11) has two rows"),
         (scale, None, "set the assignment's grade type to Point"),
-        (WORKSHEET, Some("Status"), "leave --column out"),
+        (WORKSHEET, Some("Status"), "omit --column"),
         ("Identifier,Full name,Grade,Maximum grade\nParticipant 5,Ada,,10\n", None, "Last modified (grade)"),
     ];
     for (sheet, column, words) in cases {

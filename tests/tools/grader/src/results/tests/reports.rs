@@ -31,12 +31,12 @@ bob          Bob             0.0    0.0    0.0       0.0  does not compile: raft
 zoe          Zoe\u{308}               -      -      -         -  machine fault
 山田太郎     山田太郎       20.0   30.0    0.0      50.0  graded
 
-4 hand-ins: 2 graded, 1 machine fault, 1 does not compile.
-Part 2e is optional, and is not in the total.
+4 submissions: 2 graded, 1 machine fault, 1 does not compile.
+Part 2e is optional and does not count toward the total.
 ";
     assert_eq!(written.file("grades.txt"), table);
     let files = "grades.json, grades.txt, grades.csv, junit.xml, class.html";
-    let reports = "The folder students in it has a folder with the report for each student.";
+    let reports = "Each student's report is in the `students` subfolder.";
     assert_eq!(
         written.output,
         format!("{table}\nWritten to {}: {files}\n{reports}\n", written.folder.path().display())
@@ -83,7 +83,7 @@ fn a_hand_in_from_gradescope_is_late_by_the_deadline_and_unmarked_without_it() {
         grade
     });
     let written = write(&grades);
-    written.says("add --due");
+    written.says("Use --due");
     assert!(written.lines("grades.csv")[2].ends_with("graded,,,2026-12-20T08:00:00Z"));
     ResultOptions { due, ..ResultOptions::default() }.write(written.folder.path(), &assignment(), &grades).unwrap();
     let lines = written.lines("grades.csv");
@@ -177,18 +177,18 @@ fn an_instructors_file_is_never_replaced() {
     let own = folder.path().join("grades.csv");
     fs::write(&own, "mine").unwrap();
     let error = ResultOptions::default().write(folder.path(), &assignment(), &class()).unwrap_err();
-    assert!(error.contains("grades.csv is not a result"), "{error}");
+    assert!(error.contains("grades.csv was not created by the grader"), "{error}");
     assert_eq!(fs::read_to_string(own).unwrap(), "mine");
 
     let earlier = write(&[grade("Ada", canvas("1"), [0; 3])]);
     let (out, sheet) = (earlier.folder.path(), "Student,ID,Section,Lab (4)\nAda,1,A,\n");
     fs::write(out.join("canvas.csv"), sheet).unwrap();
     let options = ResultOptions { sheet: Some(out.join("./canvas.csv")), ..ResultOptions::default() };
-    assert!(options.write(out, &assignment(), &class()).unwrap_err().contains("is the file of --sheet"));
+    assert!(options.write(out, &assignment(), &class()).unwrap_err().contains("is the --sheet input file"));
     assert_eq!(earlier.file("canvas.csv"), sheet);
 
     let output = ResultOptions::default().write(out, &assignment(), &class()).unwrap();
-    assert!(output.contains("canvas.csv was not written this time"), "{output}");
+    assert!(output.contains("canvas.csv was not updated"), "{output}");
 }
 
 /// `.ci/browser` opens these pages, and compares them with the `grades.json` beside them.
@@ -223,6 +223,6 @@ fn pages_of_classes_are_written_for_the_browser() {
         ResultOptions::default().write(&out, &assignment, &grades).unwrap();
         let page = fs::read_to_string(out.join("class.html")).unwrap();
         assert!(!page.contains("<script"), "{name}");
-        assert_eq!(page.contains("holds the secret seeds"), name != "large", "{name}");
+        assert_eq!(page.contains("contains the secret seeds"), name != "large", "{name}");
     }
 }

@@ -40,11 +40,11 @@ fn a_name_that_fits_two_groups_gives_nobody_points() {
     for rows in [[(SUBMITTED, "A/B"), (SUBMITTED, "A:B")], [(SUBMITTED, "AB"), ("No submission", "AB")]] {
         let (authors, written) = authors("AB", &rows);
         assert_eq!(authors, "");
-        written.says("A hand-in fits several groups, so enter its points yourself (1): ab");
+        written.says("Matches more than one group; enter the score manually (1): ab");
     }
     let (authors, written) = authors("Ada King", &[(SUBMITTED, ""), (SUBMITTED, "")]);
     assert_eq!(authors, "2");
-    written.says("although its name differs (1): adaking for Ada 2 (2)");
+    written.says("although the name differs (1): adaking for Ada 2 (2)");
 }
 
 #[test]
@@ -63,11 +63,11 @@ fn drafts_and_late_hand_ins_are_marked_in_any_language() {
     };
     let written = fill_in(&grades, &sheet, None);
     assert_eq!(late(&written), ["yes", "no", "no", "no", "no"]);
-    written.says("although it is late (1): Ada 1 (1)\n");
+    written.says("late and imported without a penalty (1): Ada 1 (1)\n");
     written.says("as a draft or as not submitted (2): Ada 3 (3); Ada 4 (4)\n");
-    written.says("graded: The worksheet's status is \"Entwurf (nicht abgegeben)\".");
+    written.says("graded: The status in the worksheet is \"Entwurf (nicht abgegeben)\".");
 
     let unknown = fill_in(&grades, &sheet.replace("Status", "Hali"), None);
-    unknown.says("the worksheet has no column \"Status\"");
+    unknown.says("the worksheet has no \"Status\" column");
     assert_eq!([late(&unknown), late(&write(&grades))], [[""; 5]; 2]);
 }

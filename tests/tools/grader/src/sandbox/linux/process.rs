@@ -30,7 +30,7 @@ pub(in crate::sandbox) fn run(
         command.uid(user).gid(user);
     }
     command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let failed = |error: std::io::Error| format!("a confined program cannot be started: {error}");
+    let failed = |error: std::io::Error| format!("cannot start a sandboxed program: {error}");
     let mut child = command.spawn().map_err(failed)?;
     let (pid, stdout, stderr) = (Pid::from_child(&child), child.stdout.take(), child.stderr.take());
     let (exceeded, cpu, stdout, stderr) = std::thread::scope(|scope| {
@@ -44,7 +44,7 @@ pub(in crate::sandbox) fn run(
     });
     let (status, stderr) = (child.wait().map_err(failed)?, String::from_utf8_lossy(&stderr).into_owned());
     if interrupted().is_some() {
-        return Err("the grader was stopped".to_owned());
+        return Err("the grader was interrupted".to_owned());
     }
     if status.code() == Some(NOT_CONFINED.0.into()) && stderr.starts_with(NOT_CONFINED.1) {
         return Err(stderr.trim_end().to_owned());
