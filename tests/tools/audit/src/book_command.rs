@@ -7,10 +7,10 @@ use course::book::{Edition, PicturedRuns};
 use starter::Sources;
 use tests::cli::print;
 
-/// Build the manual with mdBook, into target/book/students, which has no solution in it, and target/book/instructors
+/// Build the manual with mdBook into target/book/students (without solutions) and target/book/instructors
 #[derive(Args)]
 pub(crate) struct Book {
-    /// The parts whose handouts the students' edition has, such as 2a,2b [default: all parts of the course]
+    /// The parts to include in the student edition, such as 2a,2b [default: all parts of the course]
     #[arg(long, value_delimiter = ',')]
     parts: Vec<String>,
 }

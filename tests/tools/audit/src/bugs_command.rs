@@ -16,51 +16,51 @@ use course::bank::{
     block_line, block_seeds, first_finding, run_block,
 };
 
-/// Plant known bugs in a copy of the solution, one at a time, and show which tests detect each
+/// Inject known bugs into a copy of the solution, one at a time, and show which tests detect them
 #[derive(Args)]
 pub(crate) struct Bugs {
-    /// The bugs to plant, each given by its number, its name or a piece of its name [default: all]
+    /// The bugs to test, selected by number, lab part or a substring of the name [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
-    /// Take the bugs from the labs' folders bugs/hard, which are modelled on real projects, and not from the bank
+    /// Test the bugs in the bugs/hard folders, which are modeled on real projects, instead of the bug catalog
     #[arg(long)]
     hard: bool,
     /// Run only the swarm tests of each bug's part
     #[arg(long)]
     swarm: bool,
-    /// Run the steps of the handouts instead, up to each bug's part, and show the first step that finds the bug
+    /// Run the handout steps instead of the tests, and show the first step that detects each bug
     #[arg(long, conflicts_with_all = ["swarm", "blocks", "from", "shrink", "harm", "search_harm"])]
     steps: bool,
-    /// Run each test of a bug's part under these seeds, 0..N or A..B, and show how many bugs each test finds for its CPU time
+    /// Compare the tests by bugs found and CPU time used, running each with seeds 0..N or A..B
     #[arg(long, value_name = "N or A..B", conflicts_with_all = ["steps", "blocks", "from", "shrink", "harm", "search_harm"])]
     by_test: Option<SeedRange>,
-    /// How many times to test each bug, each time with a new block of as many seeds as grading uses
+    /// Grade each bug N times, using a new block of seeds each time
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     blocks: u32,
-    /// The seed at which testing starts, in decimal or in hexadecimal with 0x
+    /// The first seed, in decimal or in hexadecimal with a 0x prefix
     #[arg(long, value_name = "SEED", default_value = "0", value_parser = parse_seed)]
     from: u64,
     /// Keep the solution's own assertions, which a student's Raft does not have
     #[arg(long)]
     assertions: bool,
-    /// Turn off the view that the solution publishes, so that only messages and disks reveal the bug
+    /// Disable the solution's published view, so that the tests see only messages and disk contents
     #[arg(long)]
     no_view: bool,
-    /// Also shrink each failed run to a minimal one, and replay that 100 times to check that it fails reliably
+    /// Also shrink each failing run and replay the result 100 times to check that it fails reliably
     #[arg(long)]
     shrink: bool,
-    /// Also compute the points that each bug earns in grading; if grading finds no safety violation, search for one in
+    /// Also compute the score that each bug receives; if grading finds no safety violation, search for one in
     /// 500 more adversary runs
     #[arg(long)]
     harm: bool,
     /// Measure `cargo lab run PART --harm` instead: for each bug whose first finding is a safety violation, show which
-    /// harm the search finds, and what it costs
+    /// harm the search finds and how long it takes
     #[arg(long, conflicts_with_all = ["blocks", "from", "shrink", "harm"])]
     search_harm: bool,
-    /// How many test runs to execute in parallel [default: one for each processor]
+    /// How many test runs to execute in parallel [default: one per CPU]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// Print JSON instead of the table: one line for each bug and block of seeds, or with --by-test for each bug and test
+    /// Print JSON instead of the table: one line per bug and block of seeds (per bug and test with --by-test)
     #[arg(long)]
     json: bool,
 }
@@ -88,27 +88,27 @@ impl Bugs {
         if !self.json {
             let all = Vec::from_iter(rows.iter().filter_map(Row::accuracy));
             let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_safety_bug()).filter_map(Row::accuracy));
-            print(&format!("locations of all bugs: {}\n", Accuracy::summary(&all)));
-            print(&format!("locations of safety bugs: {}\n", Accuracy::summary(&of_safety)));
-            print(&format!("{} of {} bugs are found\n", rows.len() - missed.len(), rows.len()));
+            print(&format!("report locations for all bugs: {}\n", Accuracy::summary(&all)));
+            print(&format!("report locations for safety bugs: {}\n", Accuracy::summary(&of_safety)));
+            print(&format!("{} of {} bugs found\n", rows.len() - missed.len(), rows.len()));
         }
         if !missed.is_empty() {
-            eprintln!("not found in 95 of 100 blocks: {}", missed.join(", "));
+            eprintln!("these bugs were found in fewer than 95% of the seed blocks: {}", missed.join(", "));
         }
         let is_untrue = |row: &&Row<'_>| row.blocks.iter().flat_map(|block| &block.harm).any(|harm| !harm.holds());
         let untrue: Vec<&str> = rows.iter().filter(is_untrue).map(|row| row.bug.name.as_str()).collect();
         if !untrue.is_empty() {
-            eprintln!("the points do not follow the harm: {}", untrue.join(", "));
+            eprintln!("these bugs scored too high for their severity: {}", untrue.join(", "));
         }
         let mut are_stories_true = true;
         for row in &rows {
             for line in row.blocks.iter().flat_map(|block| &block.report).flat_map(|report| &report.false_lines) {
-                eprintln!("the story of {} contains a false line: {line}", row.bug.name);
+                eprintln!("the story for {} contradicts the recorded run: {line}", row.bug.name);
                 are_stories_true = false;
             }
         }
         if rows.len() < bugs.len() {
-            return Err(format!("{} bugs could not be tried", bugs.len() - rows.len()));
+            return Err(format!("{} bugs could not be tested; see the errors above", bugs.len() - rows.len()));
         }
         Ok(if missed.is_empty() && untrue.is_empty() && are_stories_true {
             ExitCode::SUCCESS
@@ -120,7 +120,7 @@ impl Bugs {
     fn choose<'a>(&self, bank: &'a [Bug]) -> Result<Vec<&'a Bug>, String> {
         if let Some(word) = self.words.iter().find(|word| !bank.iter().any(|bug| bug.matches(word))) {
             let names: Vec<&str> = bank.iter().map(|bug| bug.name.as_str()).collect();
-            return Err(format!("no bug is called `{word}`; there are {}", names.join(", ")));
+            return Err(format!("no bug matches `{word}`; available bugs: {}", names.join(", ")));
         }
         let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.matches(word));
         Ok(bank.iter().filter(is_wanted).collect())
@@ -143,7 +143,7 @@ impl Bugs {
             (searched, shown) = (searched + 1, shown + usize::from(row.harm.is_some()));
         }
         if !self.json {
-            print(&format!("the harm of {shown} of {searched} bugs with a safety violation is shown\n"));
+            print(&format!("found harm for {shown} of the {searched} bugs that violate a safety rule\n"));
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -194,15 +194,13 @@ impl Bugs {
             let line = if self.json {
                 serde_json::json!({ "bug": bug.name, "step": step, "code": code, "is_red": is_red }).to_string()
             } else {
-                let verdict = if is_red { "red" } else { step.map_or("-", |_| "warning") };
+                let verdict = if is_red { "failed" } else { step.map_or("-", |_| "warning") };
                 format!("{:<36}{verdict:<9}{:<26}{}", bug.name, step.unwrap_or_default(), code.unwrap_or_default())
             };
             print(&format!("{}\n", line.trim_end()));
         }
         if !self.json {
-            print(&format!(
-                "of {tried} bugs in parts with steps, {red} make a step red, and {warned} more get a warning\n"
-            ));
+            print(&format!("tested {tried} bugs: {red} failed a step, and {warned} more produced a warning\n"));
         }
         Ok(ExitCode::SUCCESS)
     }
@@ -262,11 +260,11 @@ impl Bugs {
         let first_seed = |nth: u32| u64::from(nth).checked_mul(width).and_then(|seeds| self.from.checked_add(seeds));
         if first_seed(self.blocks).is_none() {
             return Err(format!(
-                "{} blocks of {width} seeds from {} on pass the greatest seed",
+                "{} blocks of {width} seeds starting at {} exceed the maximum seed; lower --from or --blocks",
                 self.blocks, self.from
             ));
         }
-        bar.set_message(format!("{}: builds", bug.name));
+        bar.set_message(format!("{}: building", bug.name));
         let program = copy.build(bug, self.assertions())?;
         bar.set_message(bug.name.clone());
         let workers = self.workers();

@@ -10,10 +10,10 @@ use tests::cli::{print, processors, workspace};
 use course::bank::ScratchCopy;
 use course::habits::{self, Case, Grader, Program};
 
-/// Grade sample student programs with harmless coding habits switched on, and check how many points each habit costs
+/// Grade sample student programs with harmless coding habits, and check the penalty for each habit
 #[derive(Args)]
 pub(crate) struct Habits {
-    /// The habits and mistakes to test, each by its name or a piece of it; `together` tests all compatible habits at
+    /// The habits and bugs to test, selected by a substring of the name; `together` tests all compatible habits at
     /// once [default: all]
     #[arg(value_name = "NAME")]
     words: Vec<String>,
@@ -21,13 +21,13 @@ pub(crate) struct Habits {
     /// failure has not appeared [default: as many as grading uses]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
-    /// Run only the swarm tests, of all lab parts, to look for false alarms
+    /// Run only the swarm tests for every part, to look for false positives
     #[arg(long)]
     swarm: bool,
-    /// Run only the steps of the handouts, which no harmless habit may fail
+    /// Run only the handout steps, which programs with harmless habits must pass
     #[arg(long, conflicts_with = "swarm")]
     steps: bool,
-    /// How many test runs to execute in parallel [default: one for each processor]
+    /// How many test runs to execute in parallel [default: one per CPU]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 }
@@ -40,7 +40,7 @@ impl Habits {
             Vec::from_iter(habits::programs().iter().map(|program| (*program, Case::all(*program, &habits))));
         let names: Vec<&str> = programs.iter().flat_map(|(_, cases)| cases).map(|case| case.name.as_str()).collect();
         if let Some(word) = self.words.iter().find(|word| !names.iter().any(|name| name.contains(*word))) {
-            return Err(format!("no habit is called `{word}`; there are {}", names.join(", ")));
+            return Err(format!("no habit matches `{word}`; available habits: {}", names.join(", ")));
         }
         for (program, cases) in &mut programs {
             let has_swarm = program.parts.iter().all(|part| ::tests::suites::find(&format!("swarm_{part}")).is_some());
@@ -60,7 +60,7 @@ impl Habits {
                 held += usize::from(self.try_case(*program, case, &grader)?);
             }
         }
-        print(&format!("{held} of {tried} cases are as expected\n"));
+        print(&format!("{held} of {tried} cases gave the expected result\n"));
         Ok(if held == tried { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
     }
 
@@ -79,7 +79,7 @@ impl Habits {
         }
         objections.iter().for_each(|objection| print(&format!("  error: {objection}\n")));
         if !objections.is_empty() {
-            print(&format!("  to see a run: {}\n", grader.command_line(&case.habits)));
+            print(&format!("  to replay a run: {}\n", grader.command_line(&case.habits)));
         }
         Ok(objections.is_empty())
     }

@@ -10,22 +10,22 @@ use runner::cli::{print, processors, with_own_code, workspace};
 use course::bank::{Accuracy, ScratchCopy};
 use course::mutants::{FILE, Grader, Mutant, MutantList, Verdict};
 
-/// Grade a random sample of mutants of a correct Raft with the tests of 2A to 2D, each up to its first failure
+/// Run the 2A to 2D tests on randomly sampled mutants of a correct Raft, stopping at each mutant's first failure
 #[derive(Args)]
 pub(crate) struct Mutants {
-    /// The mutants to grade, by their numbers in tests/suites/raft/solutions/handout.mutants [default: all that compile]
+    /// The mutants to grade, as numbered in tests/suites/raft/solutions/handout.mutants [default: all that compile]
     #[arg(value_name = "NUMBER")]
     numbers: Vec<usize>,
     /// Grade only the mutants that have survived so far
     #[arg(long, conflicts_with = "numbers")]
     survivors: bool,
-    /// Give each test at most this many seeds, for a quick look [default: as many as grading uses]
+    /// Use at most N seeds per test, for a quick check [default: as many as grading uses]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
-    /// Write the results into the list
+    /// Save the results in the mutant list
     #[arg(long)]
     record: bool,
-    /// How many test runs to execute in parallel [default: one for each processor]
+    /// How many test runs to execute in parallel [default: one per CPU]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
 }
@@ -36,7 +36,7 @@ impl Mutants {
         let list = MutantList::load(&root)?;
         let count = list.mutants.len();
         if let Some(number) = self.numbers.iter().find(|number| !(1..=count).contains(*number)) {
-            return Err(format!("there is no mutant {number}; {FILE} has the numbers 1 to {count}"));
+            return Err(format!("there is no mutant {number}; {FILE} lists mutants 1 to {count}"));
         }
         with_own_code()?;
         let workers = self.jobs.map_or_else(processors, usize::from);
@@ -60,7 +60,7 @@ impl Mutants {
             }
             verdicts.push(verdict);
         }
-        print(&format!("locations: {}\n", Accuracy::summary(&accuracies)));
+        print(&format!("report locations: {}\n", Accuracy::summary(&accuracies)));
         for verdict in Verdict::ALL {
             let count = verdicts.iter().filter(|other| **other == verdict).count();
             print(&format!("{}: {count} of {}\n", verdict.words(), verdicts.len()));
@@ -82,9 +82,9 @@ impl Mutants {
         if self.seeds.is_some() && !self.record && verdict != Verdict::Fails {
             None
         } else if verdict == Verdict::Survives && mutant.harmless.is_none() {
-            Some(format!("change the tests so that they find it, or add a line `# Harmless: WHY` to {FILE}"))
+            Some(format!("the mutant survived; improve the tests or add a `# Harmless: WHY` line to {FILE}"))
         } else if verdict != mutant.verdict && !self.record {
-            Some(format!("the list says that it {}; if the new result is right, use --record", mutant.verdict.words()))
+            Some(format!("the recorded verdict is `{}`; use --record to accept the new one", mutant.verdict.words()))
         } else {
             None
         }

@@ -53,7 +53,7 @@ impl Bug {
         let named_by: Vec<String> = named_by.split(',').map(|id| id.trim().to_owned()).collect();
         let is_unknown = |id: &&String| RuleId::find(id).is_none();
         if let Some(id) = named_by.iter().find(is_unknown) {
-            return Err(format!("`{id}` is no id of a rule or a promise"));
+            return Err(format!("`{id}` is not a known rule id"));
         }
         let edits = Edit::parse(text, 1)?;
         Ok(Self { name: name.to_owned(), title, part, breaks, leads_to, named_by, edits })
@@ -80,8 +80,8 @@ impl Bug {
 pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
     let bugs = header_parser::read_all(workspace, BUGS, "bug", Bug::parse);
     let bugs =
-        bugs.and_then(|bugs| if bugs.is_empty() { Err(format!("no lab has a file in `{BUGS}`")) } else { Ok(bugs) });
-    bugs.map_err(|error| format!("this workspace has no bug bank that can be read: {error}"))
+        bugs.and_then(|bugs| if bugs.is_empty() { Err(format!("no files in any `{BUGS}` folder")) } else { Ok(bugs) });
+    bugs.map_err(|error| format!("cannot read the bug catalog: {error}"))
 }
 
 /// Reads the mistakes that are modelled on real projects. They are beside the bank, and no scenario aims at them.
@@ -123,12 +123,12 @@ with     two
     #[test]
     fn a_malformed_bug_is_refused() {
         for (from, to, error) in [
-            ("# 07:", "# 08:", "the first line is not `# 07: what is wrong`"),
-            ("# Part:     2b\n", "", "is not `Part:`"),
-            ("# Named by: StaleReply, Figure3.StateMachineSafety\n", "", "lacks `Named by:`"),
-            ("StaleReply, Fig", "Stale, Fig", "`Stale` is no id"),
-            ("with     two\n", "", "`with` is due"),
-            ("replace  one", "exchange one", "line 9: begins with none"),
+            ("# 07:", "# 08:", "the first line must have the form `# 07: what is wrong`"),
+            ("# Part:     2b\n", "", "expected `Part:`"),
+            ("# Named by: StaleReply, Figure3.StateMachineSafety\n", "", "missing `Named by:`"),
+            ("StaleReply, Fig", "Stale, Fig", "`Stale` is not a known rule id"),
+            ("with     two\n", "", "expected `with`"),
+            ("replace  one", "exchange one", "line 9: expected `in`, `replace` or `with`"),
         ] {
             let found = Bug::parse("07-stale-reply", &TEXT.replacen(from, to, 1)).unwrap_err();
             assert!(found.contains(error), "{from:?}: {found}");

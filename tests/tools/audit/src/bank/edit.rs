@@ -37,7 +37,7 @@ impl Edit {
                 if line.trim().is_empty() {
                     continue;
                 }
-                return Err(at("begins with none of `in`, `replace` and `with`"));
+                return Err(at("expected `in`, `replace` or `with`"));
             };
             // A block: the following lines, unchanged.
             let mut block = Vec::new();
@@ -49,23 +49,23 @@ impl Edit {
             }
             let text = if rest.is_empty() { block.join("\n") } else { rest.to_owned() };
             match keyword {
-                _ if keyword != "with" && replace.is_some() => return Err(at("`with` is due: it says by what")),
-                "in" if rest.is_empty() => return Err(at("`in` without a file")),
+                _ if keyword != "with" && replace.is_some() => return Err(at("expected `with` after `replace`")),
+                "in" if rest.is_empty() => return Err(at("`in` requires a file name")),
                 "in" => file = Some(course_config::present_path(&text)),
-                "replace" if text.trim().is_empty() => return Err(at("`replace` without what")),
+                "replace" if text.trim().is_empty() => return Err(at("`replace` requires the text to replace")),
                 "replace" => replace = Some(text),
                 _ => {
-                    let file = file.clone().ok_or_else(|| at("no `in` before it: which file?"))?;
-                    let replace = replace.take().ok_or_else(|| at("no `replace` before it: what?"))?;
+                    let file = file.clone().ok_or_else(|| at("no `in` line specifies the file to edit"))?;
+                    let replace = replace.take().ok_or_else(|| at("no `replace` precedes this `with`"))?;
                     if replace == text {
-                        return Err(at("replaces a text by itself"));
+                        return Err(at("the replacement is identical to the original text"));
                     }
                     edits.push(Self { file, replace, with: text });
                 }
             }
         }
         if replace.is_some() || edits.is_empty() {
-            return Err("the file ends where `with` is due".to_owned());
+            return Err("expected `with`, found the end of the file".to_owned());
         }
         Ok(edits)
     }
@@ -79,7 +79,7 @@ impl Edit {
         match text.matches(&self.replace).count() {
             1 => Ok(text.replacen(&self.replace, &self.with, 1)),
             count => Err(format!(
-                "{} has {count} times what the edit replaces, and must have it once:\n{}",
+                "{} contains {count} matches for the text to replace; expected exactly one:\n{}",
                 self.file, self.replace
             )),
         }
@@ -114,15 +114,15 @@ mod tests {
     #[test]
     fn a_malformed_edit_is_refused_with_its_line() {
         for (text, error) in [
-            ("", "ends where `with` is due"),
+            ("", "expected `with`, found the end"),
             ("replace a\nwith b", "line 8: no `in`"),
             ("in a.rs\nwith b", "line 8: no `replace`"),
-            ("in a.rs\nreplace a\nreplace b\nwith c", "line 9: `with` is due"),
-            ("in a.rs\nreplace a", "ends where `with` is due"),
-            ("in a.rs\nreplace\nwith b", "line 8: `replace` without what"),
-            ("in\nreplace a\nwith b", "line 7: `in` without a file"),
-            ("in a.rs\nreplace a\nwith a", "line 9: replaces a text by itself"),
-            ("inside a.rs\n", "line 7: begins with none"),
+            ("in a.rs\nreplace a\nreplace b\nwith c", "line 9: expected `with`"),
+            ("in a.rs\nreplace a", "expected `with`, found the end"),
+            ("in a.rs\nreplace\nwith b", "line 8: `replace` requires the text to replace"),
+            ("in\nreplace a\nwith b", "line 7: `in` requires a file name"),
+            ("in a.rs\nreplace a\nwith a", "line 9: the replacement is identical to the original text"),
+            ("inside a.rs\n", "line 7: expected `in`, `replace` or `with`"),
         ] {
             let found = Edit::parse(&format!("#\n#\n{text}"), 5).unwrap_err();
             assert!(found.contains(error), "{text:?}: {found}");
@@ -133,7 +133,7 @@ mod tests {
     fn what_is_replaced_is_there_once() {
         let edit = edit("a.rs", "b", "x");
         assert_eq!(edit.apply("abc"), Ok("axc".to_owned()));
-        assert!(edit.apply("ac").unwrap_err().contains("a.rs has 0 times"));
-        assert!(edit.apply("abcb").unwrap_err().contains("a.rs has 2 times"));
+        assert!(edit.apply("ac").unwrap_err().contains("a.rs contains 0 matches"));
+        assert!(edit.apply("abcb").unwrap_err().contains("a.rs contains 2 matches"));
     }
 }

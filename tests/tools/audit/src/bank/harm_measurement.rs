@@ -28,7 +28,7 @@ pub struct ShownHarm {
 impl ShownHarm {
     /// The first two lines of the table.
     pub const HEADING: &str =
-        "| mistake | violation | harm | shown by | runs | panics | CPU s |\n|---|---|---|---|---|---|---|";
+        "| bug | violation | harm | shown by | runs | panics | CPU s |\n|---|---|---|---|---|---|---|";
 
     /// Searches with the default budget for the harm of the bug named `bug`, which the `lab` binary `program` has. The
     /// search begins with a graded run of `tests`.
@@ -51,7 +51,7 @@ impl ShownHarm {
 }
 
 fn name_of(case: TestCase) -> String {
-    if case.file.is_some() { format!("{}, with aimed faults", case.test.name) } else { case.to_string() }
+    if case.file.is_some() { format!("{}, with targeted faults", case.test.name) } else { case.to_string() }
 }
 
 impl fmt::Display for ShownHarm {

@@ -16,7 +16,7 @@ use std::path::Path;
 pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
     let mut output = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
     let title = output.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));
-    let title = title.ok_or_else(|| format!("the first line is not `# {label}: what is wrong`"))?;
+    let title = title.ok_or_else(|| format!("the first line must have the form `# {label}: what is wrong`"))?;
 
     let mut values: Vec<String> = Vec::new();
     for line in output.filter(|line| !line.is_empty()) {
@@ -25,10 +25,10 @@ pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) ->
         } else if let Some(value) = values.last_mut() {
             *value = format!("{value} {line}");
         } else {
-            return Err(format!("`{line}` is not `{}`", keys[0]));
+            return Err(format!("expected `{}`, found `{line}`", keys[0]));
         }
     }
-    let values = values.try_into().map_err(|found: Vec<_>| format!("the header lacks `{}`", keys[found.len()]))?;
+    let values = values.try_into().map_err(|found: Vec<_>| format!("the header is missing `{}`", keys[found.len()]))?;
     Ok((title.to_owned(), values))
 }
 

@@ -76,15 +76,15 @@ fn grade(
     let mut command = Command::new(program);
     command.current_dir(root).env_remove("LAB_STRICT").arg("run").args(tests.iter().map(|test| test.name));
     command.args(["--json", &format!("--seeds={first_seed}.."), &format!("--jobs={workers}")]);
-    let output = command.output().map_err(|error| format!("{} cannot be started: {error}", program.display()))?;
+    let output = command.output().map_err(|error| format!("cannot start {}: {error}", program.display()))?;
     let mut codes = BTreeSet::new();
     for line in String::from_utf8_lossy(&output.stdout).lines() {
-        match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
+        match serde_json::from_str(line).map_err(|_| format!("expected a run or a summary, found: {line}"))? {
             Line::Run { code, warnings } => codes.extend(warnings.iter().map(|warning| warning.code).chain(code)),
-            Line::Summary { mut parts } => return Ok((parts.pop().ok_or("no run was made")?, codes)),
+            Line::Summary { mut parts } => return Ok((parts.pop().ok_or("no tests were run")?, codes)),
         }
     }
-    Err(format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr)))
+    Err(format!("`lab run` did not print a summary: {}", String::from_utf8_lossy(&output.stderr)))
 }
 
 impl Harm {
@@ -157,18 +157,18 @@ impl fmt::Display for Harm {
         let class = self.class.map_or("nothing", Class::name);
         write!(f, "{:.1} of {} points; {class}: {}", self.points, self.of, codes.join(", "))?;
         if self.class == Some(Class::Safety) {
-            f.write_str(if self.is_limited { "; limited" } else { "; no harm" })?;
+            f.write_str(if self.is_limited { "; score capped" } else { "; no harm" })?;
         }
         if let Some(runs) = self.search_runs {
             write!(f, " after a search of {runs} runs")?;
         }
         match &self.refuted_by {
-            Some(violation) => write!(f, "; BUT FURTHER RUNS FIND {violation}"),
+            Some(violation) => write!(f, "; BUT ADDITIONAL RUNS FOUND {violation}"),
             None if self.adversary_runs > 0 => {
-                write!(f, "; no safety violation in {} further runs", self.adversary_runs)
+                write!(f, "; no safety violation in {} additional runs", self.adversary_runs)
             }
             None if self.holds() => Ok(()),
-            None => f.write_str("; TOO MANY POINTS"),
+            None => f.write_str("; SCORE TOO HIGH"),
         }
     }
 }

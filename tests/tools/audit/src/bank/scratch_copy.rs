@@ -51,7 +51,7 @@ impl ScratchCopy {
         match lock.try_lock() {
             Ok(()) => Ok(Self { workspace: workspace.to_owned(), cargo_config: &[], _lock: lock }),
             Err(TryLockError::WouldBlock) => Err(
-                "another `cargo lab bugs`, `habits` or `mutants` is at work in this workspace; wait until it is done"
+                "another `cargo lab bugs`, `habits` or `mutants` is running in this workspace; wait for it to finish"
                     .to_owned(),
             ),
             Err(TryLockError::Error(error)) => Err(format!("{}: {error}", folder.display())),
@@ -73,7 +73,7 @@ impl ScratchCopy {
             edits.extend(Edit::parse(&text, 1).map_err(|error| format!("{ASSERTIONS}: {error}"))?);
         }
         let made = self.copy_with(&edits);
-        made.map_err(|error| format!("{} does not fit, for the bank is made for the solution: {error}", bug.name))?;
+        made.map_err(|error| format!("cannot apply {}, which expects the reference solution: {error}", bug.name))?;
         self.compile().map_err(|output| format!("{} does not compile:\n{output}", bug.name))
     }
 
@@ -122,7 +122,7 @@ impl ScratchCopy {
             let lines: Vec<&str> = output.lines().skip_while(|line| !line.starts_with("error")).collect();
             return Err(lines[..lines.len().min(ERROR_LINES_SHOWN)].join("\n"));
         }
-        program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo has built no program".to_owned())
+        program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo built no executable".to_owned())
     }
 
     /// Measures the report of `lab run ARGUMENTS`, where `lab` is the last build and contains `edits`.
@@ -139,8 +139,8 @@ impl ScratchCopy {
 /// Applies `edits` in order to the file contents in `files`.
 pub fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
     for edit in edits {
-        let known = files.get_mut(Path::new(&edit.file)).ok_or_else(|| format!("{} is not there", edit.file))?;
-        let text = std::str::from_utf8(known).map_err(|_| format!("{} is no text", edit.file))?;
+        let known = files.get_mut(Path::new(&edit.file)).ok_or_else(|| format!("{} does not exist", edit.file))?;
+        let text = std::str::from_utf8(known).map_err(|_| format!("{} is not a UTF-8 text file", edit.file))?;
         *known = edit.apply(text)?.into_bytes();
     }
     Ok(())
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(fs::read_to_string(root.join("raft/src/lib.rs")).unwrap(), "this is raft", "the workspace stays");
 
         let missing = Edit::parse("in raft/src/old.rs\nreplace  a\nwith  b", 1).unwrap();
-        assert!(copy.copy_with(&missing).unwrap_err().contains("raft/src/old.rs is not there"));
+        assert!(copy.copy_with(&missing).unwrap_err().contains("raft/src/old.rs does not exist"));
         assert!(ScratchCopy::open(&root).unwrap_err().contains("another `cargo lab bugs`"));
         drop(copy);
         // A process that another test starts has all open files for a moment.

@@ -73,7 +73,7 @@ impl fmt::Display for Shrunk {
         let [before, after, cpu] = [self.virtual_us[0], self.virtual_us[1], self.cpu_us].map(|us| us as f64 / 1e6);
         write!(f, "faults {} to {}, preemptions {} to {}, ", faults[0], faults[1], preemptions[0], preemptions[1])?;
         write!(f, "{before:.3}s to {after:.3}s, in {cpu:.2}s of CPU; {replays} of {REPLAYS} replays")?;
-        f.write_str(if self.same_place { "" } else { "; ANOTHER PLACE" })?;
+        f.write_str(if self.same_place { "" } else { "; FAILS AT A DIFFERENT LOCATION" })?;
         f.write_str(if self.solution_passes { "" } else { "; THE SOLUTION FAILS TOO" })
     }
 }

@@ -70,7 +70,7 @@ pub struct TestYield {
 
 impl TestYield {
     /// The first two lines of the table.
-    pub const HEADING: &str = "| test | bugs found | by no other test | runs that find | CPU ms of a run | \
+    pub const HEADING: &str = "| test | bugs found | unique bugs | runs with findings | CPU ms per run | \
                                findings per CPU-second |\n|---|---|---|---|---|---|";
 
     /// Sums the trials of each test. The tests keep the order of their first trials.

@@ -29,7 +29,7 @@ impl<'a> Chapters<'a> {
     pub(super) fn of(edition: &'a Edition, runs: &'a PicturedRuns) -> Result<Self, String> {
         let mut chapters = Self { edition, runs, pages: Files::new(), attachments: Files::new() };
         for (page, bytes) in edition.pages() {
-            let text = str::from_utf8(bytes).map_err(|_| format!("{} is not UTF-8; save it so", page.display()))?;
+            let text = str::from_utf8(bytes).map_err(|_| format!("{} must be saved as UTF-8", page.display()))?;
             let (mut chapter, mut copied) = (String::new(), 0);
             for link in local_links(text) {
                 let replacement = chapters.follow(page, text, &link)?;
@@ -69,7 +69,7 @@ impl<'a> Chapters<'a> {
                 self.attachments.extend(source_pages::of_folder(&path, files));
                 Ok(Some(format!("[{label}](<{target}/{}>)", source_pages::LISTING)))
             }
-            None => Err(format!("{} links to {target}, which is not there; correct the link", page.display())),
+            None => Err(format!("{} links to {target}, which does not exist; fix the link", page.display())),
         }
     }
 }
@@ -123,7 +123,7 @@ mod tests {
     fn a_dead_link_is_refused_with_its_page() {
         assert_eq!(
             chapter("[a](gone.md)").unwrap_err(),
-            "docs/a.md links to gone.md, which is not there; correct the link"
+            "docs/a.md links to gone.md, which does not exist; fix the link"
         );
     }
 }

@@ -95,7 +95,7 @@ impl Edition {
 
     /// Returns mdBook's table of contents, which has the sections and the pages of the index.
     fn summary(&self) -> Result<String, String> {
-        let index = self.files.get(Path::new(INDEX)).ok_or(format!("the book needs {INDEX}; hand that file out"))?;
+        let index = self.files.get(Path::new(INDEX)).ok_or(format!("the book needs {INDEX}; add it to the starter"))?;
         let mut summary = "# Summary\n".to_owned();
         for line in String::from_utf8_lossy(index).lines() {
             if let Some(section) = line.strip_prefix("## ") {
@@ -117,6 +117,6 @@ fn run_mdbook(input: &Path, output: &Path) -> Result<(), String> {
     const ADVICE: &str = "install mdBook 0.5 with `cargo install --locked mdbook`";
     let mut mdbook = Command::new("mdbook");
     mdbook.arg("build").arg(input).arg("--dest-dir").arg(output).env("MDBOOK_LOG", "warn");
-    let status = mdbook.status().map_err(|error| format!("mdbook cannot be started: {error}; {ADVICE}"))?;
-    if status.success() { Ok(()) } else { Err(format!("mdbook has failed; mend what it names, or {ADVICE}")) }
+    let status = mdbook.status().map_err(|error| format!("cannot start mdbook: {error}; {ADVICE}"))?;
+    if status.success() { Ok(()) } else { Err(format!("mdbook failed; fix the errors above, or {ADVICE}")) }
 }

@@ -32,10 +32,10 @@ impl PicturedRuns {
             for line in String::from_utf8_lossy(bytes).lines() {
                 let words = Vec::from_iter(line.split(' '));
                 let [name, view, _, "cargo", "lab", arguments @ .., "--open"] = &words[..] else {
-                    return Err(format!("{} is damaged; `make pictures` writes it again", path.display()));
+                    return Err(format!("{} is corrupt; regenerate it with `make pictures`", path.display()));
                 };
                 let page = page_of(arguments, root, scratch).map_err(|error| {
-                    format!("the book needs a green run of `cargo lab {}`: {error}", arguments.join(" "))
+                    format!("the book needs a passing run of `cargo lab {}`: {error}", arguments.join(" "))
                 })?;
                 runs.insert(path.with_file_name(format!("{name}.png")), PicturedRun { page, view: (*view).to_owned() });
             }

@@ -154,8 +154,8 @@ impl<'a> Case<'a> {
         }
         let grade = grader.grade(&self.habits, &steps, seeds.map(|seeds| 0..seeds))?;
         let warnings = grade.reports.iter().filter(|_| self.claim == Claim::Plain && grade.failures.is_empty());
-        let warnings = warnings.map(|(report, run)| format!("{report} is not expected, and comes in {run}"));
-        Ok(grade.failures.values().map(|run| format!("a step fails: {run}")).chain(warnings).collect())
+        let warnings = warnings.map(|(report, run)| format!("unexpected finding {report} (run: {run})"));
+        Ok(grade.failures.values().map(|run| format!("a step failed: {run}")).chain(warnings).collect())
     }
 
     /// Returns a message for each way in which `grade` differs from what this case expects.
@@ -177,19 +177,19 @@ impl<'a> Case<'a> {
         };
         let mut objections = Vec::new();
         if grade.points * 100.0 < grade.of * percent_min {
-            objections.push(format!("it has less than {percent_min} % of the points"));
+            objections.push(format!("the score is below {percent_min}%"));
         }
         if self.claim == Claim::Slip && !grade.limited.is_empty() {
-            objections.push(format!("it is limited for harm in {}", grade.limited.join(", ")));
+            objections.push(format!("the score was capped because of harm in {}", grade.limited.join(", ")));
         }
         if self.needs_harm && grade.limited.is_empty() {
-            objections.push("its harm is not found".to_owned());
+            objections.push("the expected harm was not found".to_owned());
         }
         objections.extend(self.missing(grade).map(|Expectation { code, function, .. }| {
-            format!("no run has reported {}", Report { code: *code, function: function.clone() })
+            format!("no run reported {}", Report { code: *code, function: function.clone() })
         }));
         let unexpected = grade.reports.iter().filter(|(report, _)| !is_allowed(report));
-        objections.extend(unexpected.map(|(report, run)| format!("{report} is not expected, and comes in {run}")));
+        objections.extend(unexpected.map(|(report, run)| format!("unexpected finding {report} (run: {run})")));
         objections
     }
 
@@ -261,17 +261,17 @@ mod tests {
         let warning = (Code::FirstHeartbeatLate, "ask");
         for (case, points, reports, objection) in [
             (plain, 20.0, vec![], ""),
-            (plain, 19.9, vec![], "less than 100 %"),
+            (plain, 19.9, vec![], "below 100%"),
             (late, 19.0, vec![warning, (Code::Thrift, "any")], ""),
-            (late, 18.9, vec![warning], "less than 95 %"),
-            (late, 20.0, vec![], "no run has reported first-heartbeat-late in ask"),
-            (late, 20.0, vec![warning, (warning.0, "tick")], "first-heartbeat-late in tick is not expected"),
-            (late, 19.5, vec![warning, (Code::NoLeader, "any")], "no-leader in any is not expected"),
+            (late, 18.9, vec![warning], "below 95%"),
+            (late, 20.0, vec![], "no run reported first-heartbeat-late in ask"),
+            (late, 20.0, vec![warning, (warning.0, "tick")], "unexpected finding first-heartbeat-late in tick"),
+            (late, 19.5, vec![warning, (Code::NoLeader, "any")], "unexpected finding no-leader in any"),
             (together, 17.0, vec![warning, (Code::NoLeader, "any")], ""),
-            (together, 16.9, vec![], "less than 85 %"),
-            (together, 20.0, vec![(Code::SecondVote, "any")], "second-vote in any is not expected"),
+            (together, 16.9, vec![], "below 85%"),
+            (together, 20.0, vec![(Code::SecondVote, "any")], "unexpected finding second-vote in any"),
             (twice, 0.0, vec![warning, (Code::SecondVote, "any")], ""),
-            (twice, 0.0, vec![warning], "no run has reported second-vote"),
+            (twice, 0.0, vec![warning], "no run reported second-vote"),
         ] {
             let report = |(code, function): (Code, &str)| {
                 (Report { code: code.into(), function: Some(function.into()) }, "x".into())

@@ -108,11 +108,11 @@ impl Grader {
         command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
         command.arg(format!("--search-steps={search_steps}"));
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
-        let output = command.output().map_err(|error| format!("{} cannot be started: {error}", self.lab.display()))?;
+        let output = command.output().map_err(|error| format!("cannot start {}: {error}", self.lab.display()))?;
 
         let (mut reports, mut failures, mut summary) = (BTreeMap::new(), BTreeMap::new(), None);
         for line in String::from_utf8_lossy(&output.stdout).lines() {
-            match serde_json::from_str(line).map_err(|_| format!("this is neither a run nor a summary: {line}"))? {
+            match serde_json::from_str(line).map_err(|_| format!("expected a run or a summary, found: {line}"))? {
                 Line::Summary { points, of, parts } => summary = Some((points, of, parts)),
                 Line::Run { test, seed, end, warnings } => {
                     if let Some(code) = end.code {
@@ -126,7 +126,7 @@ impl Grader {
                 }
             }
         }
-        let no_summary = || format!("`lab run` has printed no summary: {}", String::from_utf8_lossy(&output.stderr));
+        let no_summary = || format!("`lab run` did not print a summary: {}", String::from_utf8_lossy(&output.stderr));
         let (points, of, parts) = summary.ok_or_else(no_summary)?;
         let limited = parts.into_iter().filter(|part| part.limited).map(|part| part.part).collect();
         Ok(Grade { points, of, reports, failures, limited })

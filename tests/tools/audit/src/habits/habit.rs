@@ -89,9 +89,9 @@ impl Habit {
             header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
         let mut edits = Edit::parse(text, 1)?;
         let program = programs().iter().copied().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
-        let program = program.ok_or_else(|| format!("{} is not of a program that has habits", edits[0].file))?;
+        let program = program.ok_or_else(|| format!("{} is not in a solution that supports habits", edits[0].file))?;
         if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
-            return Err("no edit asks for `HABIT`, so it could not be switched off".to_owned());
+            return Err("no edit checks `HABIT`, so the habit cannot be disabled".to_owned());
         }
         for edit in &mut edits {
             edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
@@ -99,7 +99,7 @@ impl Habit {
 
         let parts: Vec<String> = parts.split_whitespace().map(str::to_owned).collect();
         if parts.is_empty() || parts.iter().any(|part| !program.parts.contains(&part.as_str())) {
-            return Err(format!("`Parts:` has to name some of {}", program.parts.join(" ")));
+            return Err(format!("`Parts:` must list one or more of {}", program.parts.join(" ")));
         }
         let needs_harm = findings.split(", ").any(|finding| finding == "harm");
         let findings = findings.split(", ").filter(|finding| !["none", "harm"].contains(finding));
@@ -113,11 +113,11 @@ impl Habit {
             return Err(format!("the class of `{}` is not {}", other.code, class.name()));
         }
         if is_mistake && !findings.iter().any(|finding| finding.is_required) {
-            return Err("a mistake needs a finding that names it".to_owned());
+            return Err("a `.mistake` file must list at least one required finding".to_owned());
         }
         let is_compatible = together == "yes";
         if !is_compatible && !together.starts_with("no, since ") {
-            return Err("`Together:` is neither `yes` nor `no, since` and a reason".to_owned());
+            return Err("`Together:` must be `yes` or `no, since REASON`".to_owned());
         }
         Ok(Self {
             name: name.to_owned(),
@@ -138,7 +138,7 @@ impl Expectation {
         let optional = text.strip_prefix("maybe ");
         let rest = optional.unwrap_or(text);
         let (code, function) = rest.split_once(" in ").map_or((rest, None), |(code, function)| (code, Some(function)));
-        let code = CodeDefinition::find(code).ok_or_else(|| format!("`{code}` is no code of a finding"))?;
+        let code = CodeDefinition::find(code).ok_or_else(|| format!("`{code}` is not a known finding code"))?;
         Ok(Self { code, function: function.map(str::to_owned), is_required: optional.is_none() })
     }
 }
@@ -187,13 +187,13 @@ with     if HABIT { later } else { now }
     #[test]
     fn a_wrong_header_is_refused() {
         for (from, to, error) in [
-            ("2a 2b", "2a 3a", "has to name some of 2a"),
-            ("maybe heartbeat-late", "maybe late", "`late` is no code"),
+            ("2a 2b", "2a 3a", "must list one or more of 2a"),
+            ("maybe heartbeat-late", "maybe late", "`late` is not a known finding code"),
             ("maybe heartbeat-late", "two-leaders", "the class of `two-leaders` is not warning"),
             ("maybe heartbeat-late", "no-leader", "the class of `no-leader` is not warning"),
-            ("Together: yes", "Together: no", "neither `yes` nor"),
-            ("HABIT", "true", "could not be switched off"),
-            ("tests/suites/raft/solutions/handout", "raft/src", "not of a program that has habits"),
+            ("Together: yes", "Together: no", "must be `yes` or"),
+            ("HABIT", "true", "cannot be disabled"),
+            ("tests/suites/raft/solutions/handout", "raft/src", "not in a solution that supports habits"),
         ] {
             let found = Habit::parse("late", &TEXT.replacen(from, to, 1), Effect::Quirk).unwrap_err();
             assert!(found.contains(error), "{to:?}: {found}");

@@ -46,7 +46,7 @@ impl Program {
     /// First applies the source edits of all `habits` that belong to this program.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
-            make_edits(files, &habit.edits).map_err(|error| format!("{} does not fit: {error}", habit.name))?;
+            make_edits(files, &habit.edits).map_err(|error| format!("cannot apply {}: {error}", habit.name))?;
         }
         let moved = |(path, bytes): (&std::path::PathBuf, &Vec<u8>)| {
             Some((Path::new(self.replaces).join(path.strip_prefix(self.folder).ok()?), bytes.clone()))
@@ -55,7 +55,7 @@ impl Program {
         files.retain(|path, _| !path.starts_with(self.replaces));
         files.extend(sources);
         let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
-        lib.ok_or_else(|| format!("{}/lib.rs is not there", self.folder))?.extend(switch().bytes());
+        lib.ok_or_else(|| format!("{}/lib.rs does not exist", self.folder))?.extend(switch().bytes());
         Ok(())
     }
 }

@@ -90,7 +90,7 @@ impl MutantList {
         // A list of an earlier release names the folder in which the Raft lay then.
         let present = |line: &&str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
         if lines.first().map(present).as_deref() != Some(FIRST_LINE) {
-            return Err(format!("{FILE} has to begin with the line: {FIRST_LINE}"));
+            return Err(format!("{FILE} must begin with the line: {FIRST_LINE}"));
         }
         let starts: Vec<usize> = (0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)).collect();
         let read = |(number, start): (usize, &usize)| {
@@ -107,7 +107,7 @@ impl MutantList {
         let text = fs::read_to_string(&self.path).map_err(|error| format!("{FILE}: {error}"))?;
         let (mut lines, new_line) = (Vec::from_iter(text.lines()), format!("{RESULT}{result}"));
         let line = lines.iter_mut().filter(|line| line.starts_with(RESULT)).nth(number - 1);
-        *line.ok_or_else(|| format!("{FILE} has no result of mutant {number}"))? = &new_line;
+        *line.ok_or_else(|| format!("{FILE} contains no result for mutant {number}"))? = &new_line;
         fs::write(&self.path, lines.join("\n") + "\n").map_err(|error| format!("{FILE}: {error}"))
     }
 }
@@ -120,7 +120,7 @@ impl Mutant {
             Err(_) => header_parser::parse(text, &label, ["Result:"]).map(|(title, [result])| (title, result, None))?,
         };
         let verdict = Verdict::ALL.into_iter().find(|verdict| result.starts_with(verdict.words()));
-        let unknown = || format!("a result begins with one of: {}", Verdict::ALL.map(Verdict::words).join(", "));
+        let unknown = || format!("a result must begin with one of: {}", Verdict::ALL.map(Verdict::words).join(", "));
         Ok(Self {
             number,
             title,
@@ -134,7 +134,9 @@ impl Mutant {
         self.edits.iter().try_for_each(|edit| {
             let source = fs::read_to_string(workspace.join(&edit.file));
             let changed = edit.apply(&source.map_err(|error| format!("{}: {error}", edit.file))?);
-            changed.map(drop).map_err(|error| format!("{error}\nadapt the edit to the source, or draw a new list"))
+            changed
+                .map(drop)
+                .map_err(|error| format!("{error}\nupdate the edit to match the source, or draw a new sample"))
         })
     }
 }
@@ -184,11 +186,11 @@ with     a <= b
     fn a_list_that_is_malformed_or_does_not_fit_is_refused() {
         let text = format!("{FIRST_LINE}\n{TWO_MUTANTS}");
         for (list, source, expected) in [
-            (text.clone(), "if b > a {}", ":3: mutant 1: f.rs has 0 times"),
-            (text.clone(), "a < b && a < b", "adapt the edit"),
-            (text.replace("Version 1", "Version 2"), "a < b", "has to begin with"),
-            (text.replace("survives", "lives"), "a < b", ":9: mutant 2: a result begins with"),
-            (text.replace("Mutant 2", "Mutant 3"), "a < b", "is not `# Mutant 2"),
+            (text.clone(), "if b > a {}", ":3: mutant 1: f.rs contains 0 matches"),
+            (text.clone(), "a < b && a < b", "update the edit"),
+            (text.replace("Version 1", "Version 2"), "a < b", "must begin with the line"),
+            (text.replace("survives", "lives"), "a < b", ":9: mutant 2: a result must begin with"),
+            (text.replace("Mutant 2", "Mutant 3"), "a < b", "must have the form `# Mutant 2"),
         ] {
             let error = MutantList::load(workspace(&list, source).path()).unwrap_err();
             assert!(error.contains(expected), "{error}");
