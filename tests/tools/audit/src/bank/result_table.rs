@@ -17,7 +17,8 @@ use ::tests::check::{Class, RuleId};
 const ENOUGH_PERCENT: usize = 95;
 
 /// The column headings of the table that `lab bugs` prints.
-pub const HEADING: &str = "bug                            part    found  seeds: median, worst   CPU to find    named  location   usual finding";
+pub const HEADING: &str =
+    "bug                            part    found  seeds: median, worst   CPU to find    named  location   top finding";
 
 /// A row of the `lab bugs` table: a planted bug, and its result for each block of seeds.
 #[derive(Clone, Debug)]
