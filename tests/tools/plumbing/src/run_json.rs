@@ -1,4 +1,4 @@
-//! Has the types into which a line of `lab run --json` is read. `tests/docs/sweeps.md` describes all keys.
+//! Has the types into which a line of `lab run --json` is read. `tests/docs/commands.md` describes all keys.
 
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};

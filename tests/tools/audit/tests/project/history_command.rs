@@ -17,7 +17,8 @@ const RIGHT: &str = r#"{:process 0, :type :invoke, :f :append, :key "a", :value 
 {:process 1, :type :ok, :f :get, :key "a", :value "x 0 0 y"}
 {:process 1, :type :invoke, :f :put, :key "b", :value ""}"#;
 
-const MESSAGE: &str = "client 1's Read() at lines 3..4 returned nil, but client 0's Write(4) at lines 1..2 had returned before, and is newer";
+const MESSAGE: &str = "client 1's Read() at lines 3..4 returned nil, but a newer operation, \
+    client 0's Write(4) at lines 1..2, had already returned";
 
 /// Formats `operations` as the lines of a Jepsen log.
 fn log<T: AsRef<str>>(operations: impl IntoIterator<Item = T>) -> String {
@@ -87,8 +88,7 @@ fn of_several_files_the_worst_decides() {
     {
         assert_eq!(judge(&format!("{files} --json")).exits(code).json().len(), lines, "{files}");
     }
-    judge("hard")
-        .prints(&["hard: unknown, 32 operations in ", "\n  the time was up before the search was at its end\n"]);
+    judge("hard").prints(&["hard: unknown, 32 operations in ", "\n  the search did not finish before the deadline\n"]);
 }
 
 #[test]
@@ -192,12 +192,12 @@ fn an_error_names_its_file_and_line() {
         ("--model register no/such/file", "error: no/such/file cannot be read: "),
         ("--model register raft", "error: raft cannot be read: "),
         ("--model register empty", "empty is empty: expected a history"),
-        ("--model register half", "half, line 2: process 0 returns, but has called nothing"),
-        ("--model register twice", "twice, line 2: process 0 calls, but its Write(4) of line 1 has not"),
-        ("--model register garbage", "garbage, line 1: expected an operation, as a map of EDN or as"),
+        ("--model register half", "half, line 2: process 0 returns without a matching call"),
+        ("--model register twice", "twice, line 2: process 0 starts a new call, but its Write(4) on line 1 has not"),
+        ("--model register garbage", "garbage, line 1: expected an operation (an EDN map or"),
         ("--model register txn", "txn, line 1: a :txn reads and writes several keys at once"),
-        ("--model mutex --initial 1 wrong.log", "error: a mutex is free at first"),
-        ("--model register bytes", "bytes, line 2: expected text in UTF-8"),
+        ("--model mutex --initial 1 wrong.log", "error: --initial applies only to registers and keys"),
+        ("--model register bytes", "bytes, line 2: expected UTF-8 text"),
         ("--model kv wrong.log", "wrong.log, line 1: Write(4) is not an operation on keys; use --model register"),
         ("--model kvs wrong.log", "'kv'"),
         ("--model kv --deadline 0 wrong.log", "seconds greater than 0"),

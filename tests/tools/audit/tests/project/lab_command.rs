@@ -166,9 +166,9 @@ fn the_card_sums_each_part_and_shows_the_figures() {
 #[test]
 fn a_bug_that_is_not_in_the_bank_is_answered_with_the_list() {
     let mut cli = solution();
-    cli.run("bugs").refuses("has no bug bank");
+    cli.run("bugs").refuses("cannot read the bug catalog");
     cli.folder = root().to_owned();
-    cli.run("bugs 02 nope").refuses("no bug is called `nope`").warns(&["02-commit-old-term"]);
+    cli.run("bugs 02 nope").refuses("no bug matches `nope`").warns(&["02-commit-old-term"]);
 }
 
 #[test]
