@@ -200,8 +200,8 @@ impl GradeArguments {
         let gone = Vec::from_iter(before.class.iter().filter(|key| header.class.binary_search(key).is_err()));
         if let Some(first) = gone.first() {
             eprintln!(
-                "note: this command omits {} of the previously graded submissions, such as {first}; their reports are \
-                 kept, but they will be missing from the class results unless you include them again",
+                "note: this command omits {} of the previously graded submissions, such as {first}; omitted \
+                 submissions keep their reports but do not appear in the class results until you include them again",
                 gone.len()
             );
         }

@@ -346,7 +346,8 @@ impl Grader {
         {
             problems.push((if refusal.has_stopped { Status::Stopped } else { Status::Graded }, refusal.note));
             advice.push(
-                "To see how the blocked call affects the score, grade a copy of the submission with that call removed."
+                "To see how the blocked call affects the score, remove it from a copy of the submission and grade the \
+                 copy."
                     .to_owned(),
             );
         }

@@ -99,8 +99,8 @@ pub(crate) fn find(
                 return Ok(Some(Refusal { has_stopped, note }));
             }
             let note = format!(
-                "The code tried to {attempt}, which the grader's sandbox does not allow. It also did so in passing \
-                 runs, so the failures may have a different cause."
+                "The code tried to {attempt}, which the grader's sandbox does not allow. The same attempt also \
+                 occurred in passing runs, so the failures may have a different cause."
             );
             harmless = Some(Refusal { has_stopped: false, note });
         }

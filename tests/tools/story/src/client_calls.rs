@@ -117,7 +117,7 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
              duplicate must not overwrite the service's record of newer calls",
         ),
         Some(Verdict::TwiceBesideSnapshot) => Some(
-            "the server that executed the call twice restored a snapshot taken between the call's two entries; a \
+            "a server restored a snapshot taken between the call's two entries, then executed the call again; a \
              snapshot must record which calls were executed",
         ),
         Some(Verdict::Twice) => {
@@ -130,7 +130,7 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
         _ => None,
     };
     let headline = match verdict {
-        Some(Verdict::Replaced) => "A call is answered although its entry was replaced",
+        Some(Verdict::Replaced) => "A call is answered even though its entry was replaced",
         _ if is_doubled => "A client call is executed twice",
         _ if finding.code == Code::NotLinearizable => "The clients' calls are not linearizable",
         _ => "",
@@ -237,7 +237,7 @@ fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Optio
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
     write.result.filter(|result| result.number < read.invoke.number)?;
-    story.headline = format!("{server} answers a read without entry {entry}, which was already acknowledged");
+    story.headline = format!("{server} answers a read before applying entry {entry}, an acknowledged write");
     story.hint = read.tries.iter().all(|one| one.entry.is_none()).then(|| {
         "the read bypassed the log; before answering such a read, a leader must confirm its leadership with a \
          majority and apply all committed entries"

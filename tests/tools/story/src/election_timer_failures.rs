@@ -62,7 +62,7 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
         facts = Some([format!("{server} {does}"), "its election timer is not reset".to_owned()]);
     } else if postponed.is_some_and(|request| request.is_of_leader()) {
         hint = Some(format!(
-            "{server} resets its election timer for a leader of an earlier term; only the current term's leader \
+            "{server} resets its election timer on hearing from an old leader; only the current term's leader \
              should delay an election"
         ));
         facts =

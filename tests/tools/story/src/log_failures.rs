@@ -31,7 +31,7 @@ pub(super) fn changed(failed: &FailedRun<'_>) -> Option<Story> {
         (Some(_), _) => had.map(|had| {
             let ends = fact(change, Field::Message, format!("the snapshot ends with {}", entry(now.log.base)));
             let does = if removal.is_some() { "removes" } else { "keeps" };
-            (ends, format!("{server} had {had} and {does} the entries after it"))
+            (ends, format!("{server}, which had {had}, {does} the later entries"))
         }),
         (None, Some(_)) if failed.finding.code == Code::EntriesRemoved => had.map(|had| {
             (fact(change, Field::Message, format!("no request conflicts with {had}")), format!("{server} removes it"))

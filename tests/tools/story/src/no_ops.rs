@@ -60,9 +60,9 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
         };
         if let Some((index, term)) = added.filter(|(_, term)| unasked.contains(&(server, *term))) {
             return Some(format!(
-                "{server} wins term {term} and has entry {index} of that term at {}s, but no client submitted it. \
-                 These labs do not allow no-op entries, even hidden ones, because indexes must count only commands \
-                 (raft/docs/2b.md)",
+                "{server} wins term {term} and holds entry {index} of that term at {}s, but no client submitted that \
+                 entry. These labs do not allow no-op entries, even hidden ones, because indexes must count only \
+                 commands (raft/docs/2b.md)",
                 seconds(event.at)
             ));
         }

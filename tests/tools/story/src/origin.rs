@@ -76,14 +76,14 @@ fn from_explainer(record: &Record, servers: usize, finding: &Finding) -> Option<
     let trace = Trace::new(&group.record);
     let failed = FailedRun::new(&trace, &group.layout, finding)?;
     if matches!(finding.code, Code::TwoLeaders | Code::TooFewVotes | Code::StaleVotesCounted) && !failed.has_views() {
-        return Some(Origin::unknown("look at the code that makes a server the leader, or publish a `View`"));
+        return Some(Origin::unknown("check the code that makes a server the leader, or publish a `View`"));
     }
     explainers::explain(&failed);
     failed.origin.take().or_else(|| {
         // Any critical section may be the first one to show what a server has read from its disk.
         let boot = failed.restart_shown_by(failed.end)?;
         let is_marked = boot.raw.text_of("place")? == finding.place.as_deref()?;
-        is_marked.then(|| Origin::unknown("look at the code that saves and restores the state"))
+        is_marked.then(|| Origin::unknown("check the code that saves and restores the state"))
     })
 }
 
@@ -94,7 +94,7 @@ fn reply_before_sync(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
         let mut later = trace.events.iter().filter(|event| event.node == reply.node && event.number > arrival);
         let write = later.find(|event| matches!(event.what, Write { .. }) && event.raw.thread == reply.raw.thread)?;
         later.find(is!(Sync { .. } | Crash)).filter(is!(Crash)).filter(|_| write.number < reply.number)?;
-        Origin::at(write, "place", "the reply leaves before this write is synced, and a crash undoes the write")
+        Origin::at(write, "place", "the reply is sent before this write is synced, and a crash undoes the write")
     })
 }
 
@@ -109,5 +109,5 @@ fn last_request(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
         return None;
     }
     Origin::at(send, "waker_section", "the last critical section before the request is sent")
-        .or_else(|| Some(Origin::unknown("look at the code that builds this request")))
+        .or_else(|| Some(Origin::unknown("check the code that builds this request")))
 }

@@ -229,7 +229,7 @@ fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
         [
             "S0 becomes the leader of term 2",
             "S0 sends S2 its last message",
-            "S0 calls AppendEntries on S1 and has no reply yet",
+            "S0 calls AppendEntries on S1; no reply has arrived yet",
             "S0 has sent S2 nothing for 3 ms",
         ]
     );

@@ -55,7 +55,7 @@ pub(super) fn silent(failed: &FailedRun<'_>) -> Option<Story> {
         failed.described(won),
         last.map(|sent| step(sent, format!("{leader} sends {peer} its last message"))),
         open.map(|(event, sent)| {
-            step(event, format!("{leader} calls {} on {} and has no reply yet", sent.method, sent.to))
+            step(event, format!("{leader} calls {} on {}; no reply has arrived yet", sent.method, sent.to))
         }),
     ];
     Some(Story {

@@ -68,7 +68,7 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
         print("The runs were interrupted.\n");
     } else if is_overdue {
         print(&format!(
-            "Testing took longer than {} s so that every test could run more seeds than grading uses.\n",
+            "Testing continued past {} s so that every test could run with more seeds than the grader uses.\n",
             time.as_secs()
         ));
     }
@@ -205,7 +205,7 @@ fn failures(tallies: &[Tally], weights: course_config::Weights) -> String {
             )
         } else {
             let tenths: u64 = tests.iter().map(|(tally, _, count)| tally.lost_tenths(*count)).sum();
-            format!("which would lose about {:.1} of {points} points", tenths as f64 / 10.0)
+            format!("which would cost you about {:.1} of {points} points", tenths as f64 / 10.0)
         };
         let (runs, tests) = (counted(runs, "run"), counted(tests.len() as u64, "test"));
         text += &format!("{title}: {code} in {runs} of {tests}, {cost}\n");

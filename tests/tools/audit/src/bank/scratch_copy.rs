@@ -73,7 +73,7 @@ impl ScratchCopy {
             edits.extend(Edit::parse(&text, 1).map_err(|error| format!("{ASSERTIONS}: {error}"))?);
         }
         let made = self.copy_with(&edits);
-        made.map_err(|error| format!("cannot apply {}, which expects the reference solution: {error}", bug.name))?;
+        made.map_err(|error| format!("cannot apply {} (its edits require the reference solution): {error}", bug.name))?;
         self.compile().map_err(|output| format!("{} does not compile:\n{output}", bug.name))
     }
 

@@ -118,7 +118,7 @@ fn of_thread_local(_: &Lab) {
 /// Panics in the fourth run within one process.
 fn of_panicking(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
-    assert!(RUNS.fetch_add(1, Ordering::Relaxed) != 3, "three runs before have left too much");
+    assert!(RUNS.fetch_add(1, Ordering::Relaxed) != 3, "three earlier runs left state behind");
 }
 
 /// Exits the process when it is run for the fourth time in that process.

@@ -14,7 +14,7 @@ use tests::suites::Part;
 
 use super::{Program, good};
 
-pub(super) const PART: Part = Part { name: "harmless", title: "programs that look bad and are right" };
+pub(super) const PART: Part = Part { name: "harmless", title: "correct programs that look suspicious" };
 
 pub(super) const PROGRAMS: &[Program] = &[
     good(PART, "disk_write_harmless", disk_write),

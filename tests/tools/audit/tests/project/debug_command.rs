@@ -30,5 +30,5 @@ fn a_saved_run_says_that_it_no_longer_fits() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("other.run");
     std::fs::write(&file, include_str!("../records/crash.run").replace("erased_and_panics_2c", "persist1_2c")).unwrap();
-    rejects(&format!("{} --prepare", file.display()), "no longer fits the code");
+    rejects(&format!("{} --prepare", file.display()), "no longer matches the code");
 }

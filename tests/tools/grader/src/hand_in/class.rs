@@ -197,8 +197,8 @@ fn ambiguity(folder: &Upload, what: &str, holders: &[&Upload]) -> String {
     let (path, holders) = (folder.path.display(), listed(holders.iter().map(|holder| holder.shown())));
     format!(
         "cannot tell whether {path} is one submission or a whole class: it {what} {holders}. For a class, pass the \
-         individual submissions, as in `{path}/*`. For one submission, pack it into an archive or pass the class \
-         folder that contains it."
+         individual submissions, as in `{path}/*`. If it is one submission, pack it into an archive or pass the \
+         enclosing class folder."
     )
 }
 

@@ -139,7 +139,7 @@ impl Roster {
                 (is_unsubmitted, "Imported, although the worksheet marks it as a draft or as not submitted"),
                 (!is_graded, "Imported, although the submission is incomplete, does not compile or hangs"),
                 (is_graded && !grade.notes.is_empty() && !is_unsubmitted, "Imported with a note; see class.html"),
-                (owned.len() > 1, "Imported from the only one of the student's submissions that could be graded"),
+                (owned.len() > 1, "Imported from the student's only gradable submission"),
                 (grade.hand_in.is_late == Some(true), "Submitted late and imported without a penalty"),
                 (
                     !student.grade.is_empty() && sheet::number(&student.grade) != Some(points),

@@ -13,8 +13,9 @@ use crate::timestamp;
 const NAME_WIDTH_MAX: usize = 32;
 const NOTE_WIDTH_MAX: usize = 320;
 /// The next step for a hand-in that was not read or was stopped.
-pub(super) const REPAIR: &str = "To repair a downloaded submission, put its sources in a folder named after its key \
-     (shown in the \"hand-in\" column), then grade that folder together with the download.";
+pub(super) const REPAIR: &str = "To repair a downloaded submission, put the sources in a folder named after the \
+                                 submission's key (shown in the \"hand-in\" column), then grade that folder together \
+                                 with the download.";
 /// The heading of the submissions whose points are provisional.
 pub(super) const PROVISIONAL: &str =
     "The search for harm did not finish, so the score is provisional; run `lab grade` again";

@@ -115,7 +115,7 @@ fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
     desk.run("grade class --parts 2a --seeds 1", 0);
     // Only the tests with more than five servers fail, and for a mistake of the student.
     let points = desk.grade("faulty")["points"].as_f64().unwrap().clamp(8.0, 15.0);
-    desk.check("faulty", "graded", points, &["note: The code tried to write a file", "also did so in passing runs"]);
+    desk.check("faulty", "graded", points, &["note: The code tried to write a file", "also occurred in passing runs"]);
     for (key, _, attempt) in stopped {
         desk.check(key, "stopped", 0.0, &[&format!("the code tried to {attempt}"), "but without the sandbox"]);
         assert!(!desk.read(&format!("grades/students/{key}/report.txt")).contains("copy of the submission"));

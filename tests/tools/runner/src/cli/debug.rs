@@ -58,14 +58,14 @@ impl Debug {
         let ((report, record), visits) = moments::collect(None, || run.recorded());
         if let Some(difference) = misfit(&report) {
             eprintln!(
-                "warning: {} no longer fits the code: {difference}; run its test again for a new file",
+                "warning: {} no longer matches the code: {difference}; rerun the test to save a new file",
                 self.run.what
             );
         }
         let stops = match &record {
             Some(record) => Timeline { report: &report, record, visits: &visits }.stops(self.at)?,
             None if self.at.is_some() => {
-                return Err("this run hangs or crashes, so it has no record; omit --at".to_owned());
+                return Err("this run hangs or crashes, so it cannot be recorded; omit --at".to_owned());
             }
             None => Stops::default(),
         };

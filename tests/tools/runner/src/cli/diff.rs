@@ -71,8 +71,8 @@ impl Diff {
         }
         if a.record.dropped + b.record.dropped > 0 {
             eprintln!(
-                "note: the run is too long to record in full; in its early part, only elections and replies are \
-                 compared"
+                "note: the run is too long to record in full, so the comparison of the early part covers only \
+                 elections and replies"
             );
         }
         let difference = diff([&a.record, &b.record]);
@@ -96,7 +96,7 @@ fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result
         .as_ref()
         .and_then(|saved| Some((saved.neighbour()?, saved.file.neighbour_of(saved.file.hash, &saved.file.story)?)));
     let (neighbour, decision) =
-        found.ok_or_else(|| format!("{file} does not pass with any single decision removed; {USAGE}"))?;
+        found.ok_or_else(|| format!("there is no single decision whose removal makes {file} pass; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
     Ok([Side::made(&own, "")?, Side::made(&SelectedRun { saved: Some(neighbour), ..own }, &without)?])
 }

@@ -59,7 +59,7 @@ pub(super) fn search_parts(
             store(&search);
         } else if let Some(reason) = &search.cut_short {
             crate::report::to_stderr(&format!(
-                "warning: a run in the harm search for {part} was cut short: {reason}\n"
+                "warning: while searching for harm in {part}, a run was cut short: {reason}\n"
             ));
         }
         card.add_search(search);

@@ -276,7 +276,7 @@ impl RunCommand {
         let plan = file.plan.ok_or_else(|| format!("{} does not list the sweep's planned runs", path.display()))?;
         if plan.sources != digest(registry) {
             return Err(format!(
-                "the program has changed since the last run, so its seeds now produce different runs; start over \
+                "the program has changed since the last run, so the same seeds now produce different runs; start over \
                  without --resume\nto see the results so far: cargo lab report {}",
                 path.display()
             ));

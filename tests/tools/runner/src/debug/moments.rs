@@ -58,7 +58,7 @@ extern "C" fn lab_debug_stop() {
 extern "C" fn lab_debug_threads() -> *const c_char {
     let text = match labsim::moments::threads() {
         Some(threads) => format!("at {}\n{}", labsim::moments::position().unwrap_or_default(), threads.join("\n")),
-        None => "the threads cannot be listed here; stop in your own code first".to_owned(),
+        None => "cannot list the threads here; continue to a breakpoint in your own code first".to_owned(),
     };
     CString::new(text.replace('\0', "")).unwrap_or_default().into_raw()
 }

@@ -82,7 +82,7 @@ impl Timeline<'_> {
                 line.ok_or_else(|| format!("the story has no line {number}; choose one from 1 to {}", lines.len()))?
             }
             Some(At::Event(number)) => self.record.event(number).and_then(requested).ok_or_else(|| {
-                format!("the record has no event {number}; `cargo lab replay RUN --log short` lists the events")
+                format!("this run has no recorded event {number}; `cargo lab replay RUN --log short` lists the events")
             })?,
             Some(At::Time(time)) => {
                 let stop = self.record.events.iter().filter(|event| event.at >= time).find_map(requested);
@@ -102,8 +102,8 @@ impl Timeline<'_> {
         let end = self.record.events.iter().rfind(|event| event.kind == "fail")?;
         let mut title = format!("{}: {}", finding.definition(), story.headline);
         if let Some(Origin { place, event: None, .. }) = &self.report.origin {
-            title += "\nThis is where the failure was noticed.";
-            title.extend(place.as_ref().map(|place| format!(" Its origin ran in a trial restart, at {place}.")));
+            title += "\nThis is where the failure was detected.";
+            title.extend(place.as_ref().map(|place| format!(" It originated at {place} during a trial restart.")));
         }
         let is_blocked = finding.waited_since.is_some()
             || matches!(finding.code, Code::Deadlock | Code::ThreadStuck | Code::TimeLimit);

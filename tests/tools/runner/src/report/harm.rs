@@ -39,7 +39,8 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     {
         let rule = rule_of(violation);
         summary += &format!(
-            " The search began with a violation of {rule} in {job}, which may or may not come from the same bug."
+            " The search began with a violation of {rule} in {job}. That violation may or may not come from the same \
+             bug."
         );
     }
     let of_harm =
@@ -85,8 +86,8 @@ fn without_harm(search: &HarmSearch, violation: &Finding, longer: &str) -> Strin
             run.finding().and_then(|panic| panic.place.as_ref()).map_or(String::new(), |at| format!(" at {at}"));
         text += &paragraph(&format!(
             "  panics: {count} of the runs ended in a panic after the violation. A panic does not count as harm if \
-             the violation was detected only through your view, but it may have ended the run before harm \
-             occurred. The first run ended{place} with: {}",
+             the violation was detected only through your view. However, the panic may have ended the run before harm \
+             could occur. The first such run ended{place} with: {}",
             run.ending()
         ));
         text += &format!("  to replay the panic: cargo lab replay {} --harm\n", run.job);

@@ -72,7 +72,7 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
         return Some("in the critical section that begins here");
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
-        return Some("where the thread last locked or began; the bug may be elsewhere");
+        return Some("the thread's last lock call or its start; the bug may be elsewhere");
     }
     is_of_restart(finding).then_some("the last sync before the crash")
 }
@@ -136,7 +136,7 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
             || finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
     };
     if has_added_steps && report.run.finding().is_some_and(is_expectation) {
-        lines.push("the test does not expect the added statements, so a correct Raft may fail it too".to_owned());
+        lines.push("the test does not expect the added statements, so even a correct Raft may fail".to_owned());
     }
     if let Some(ending) = &report.isolated_ending {
         lines.push(format!("the seed alone does not reproduce this failure: in a fresh process, {ending}"));
@@ -176,6 +176,6 @@ mod tests {
         let run = Run::sample("reelection_2a", 0, Some(finding.clone()));
         assert_eq!(label(&run, &finding), None);
         finding.thread = Some("Write".to_owned());
-        assert_eq!(label(&run, &finding), Some("where the thread last locked or began; the bug may be elsewhere"));
+        assert_eq!(label(&run, &finding), Some("the thread's last lock call or its start; the bug may be elsewhere"));
     }
 }

@@ -111,7 +111,7 @@ pub(crate) fn file_verdict(report: &Report) -> String {
     {
         let (file, code) = (report.arguments(), warning.definition());
         return format!(
-            "note: {file} is not fixed: the rule that it originally violated still triggers a warning\n  full \
+            "note: {file} is not fixed: the run still produces a warning about the same rule\n  full \
              report: cargo lab run {file} --strict={code}\n"
         );
     }

@@ -78,7 +78,8 @@ fn wording(kind: Kind) -> Wording {
             title: "std's clock measures real time",
             effect: Effect::BySystem {
                 on_linux: "the clock returns virtual time instead",
-                elsewhere: "it barely advances during a run, so timeouts fire late and a correct program may fail",
+                elsewhere: "real time barely advances during a run, so timeouts fire late and a correct program may \
+                            fail",
             },
             instead: "labsim::time::Instant",
         },

@@ -140,7 +140,7 @@ fn only_a_read_without_an_entry_has_the_hint_about_reads_3a() {
         run.story(Code::NotLinearizable)
     };
     let local = story(None);
-    assert_eq!(local.headline, "S1 answers a read without entry 1, which was already acknowledged");
+    assert_eq!(local.headline, "S1 answers a read before applying entry 1, an acknowledged write");
     let steps = [
         "client 7 calls Append; S0 appends it as entry 1 of term 1",
         "S0 has applied up to 1 and answers Ok",

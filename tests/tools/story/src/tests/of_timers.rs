@@ -98,6 +98,6 @@ fn a_late_election_has_the_request_of_an_outdated_leader() {
         }
         let story = end(written, 2, 0, &finding(Code::NoElection, 0).by_omission());
         assert!(lead_up(&story).last().is_some_and(|text| text.contains("of term 2, and rejects it")), "{story:?}");
-        assert_eq!(story.hint.is_some_and(|hint| hint.contains("a leader of an earlier term")), shows_timer);
+        assert_eq!(story.hint.is_some_and(|hint| hint.contains("hearing from an old leader")), shows_timer);
     }
 }

@@ -210,7 +210,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
     for phrase in [
         format!("2 tests each ran with {} fresh seeds; grading uses 3.", one.len()),
         format!("1 test ran with {} fresh seeds; grading uses 13.", rare.len()),
-        format!("2B: no-leader in {lost_runs} runs of 1 test, which would lose about {lost:.1} of"),
+        format!("2B: no-leader in {lost_runs} runs of 1 test, which would cost you about {lost:.1} of"),
         format!("the card of {} runs", 2 * one.len() + rare.len()),
         format!("\n  cargo lab run adversary_2b --seed {violation}\n"),
     ] {

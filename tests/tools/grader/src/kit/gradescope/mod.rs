@@ -74,7 +74,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
     if timeout_minutes.is_some_and(|minutes| minutes > TIMEOUT_MINUTES_MAX) {
         return Err(format!(
             "Gradescope lets an autograder run for at most {TIMEOUT_MINUTES_MAX} minutes; use --timeout \
-             {TIMEOUT_MINUTES_MAX}, and grade fewer --parts or --seeds if that is too short"
+             {TIMEOUT_MINUTES_MAX} and, if grading needs more time, reduce --parts or --seeds"
         ));
     }
     let secret =

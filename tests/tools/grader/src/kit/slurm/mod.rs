@@ -107,7 +107,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
 /// Finds now what would stop each task, and returns the number of hand-ins.
 fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
     if cfg!(not(target_os = "linux")) {
-        return Err("--kit slurm builds the tests for the nodes; run it on the cluster's login node".to_owned());
+        return Err("--kit slurm builds the tests for the compute nodes; run it on the cluster's login node".to_owned());
     }
     if request.hand_ins.is_empty() {
         return Err("specify the submissions to grade: lab grade SUBMISSIONS --kit slurm --shards N".to_owned());

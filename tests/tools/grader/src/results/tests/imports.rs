@@ -132,7 +132,7 @@ fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     grades.push(grade("Name 1", Account::None, [100, 0, 0]));
     let written = fill_in(&grades, &sheet, None);
     assert_eq!(points_by_row(&written, "canvas.csv")[0], "Name 1: 10");
-    written.says("the only one of the student's submissions that could be graded (1): Name 1 (1)");
+    written.says("the student's only gradable submission (1): Name 1 (1)");
 }
 
 #[test]

@@ -16,7 +16,8 @@ impl Card {
             let rows =
                 self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
             let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
-            let cost = format!("{tests}: each measurement with an efficiency warning deducts 10% of the test's points");
+            let cost =
+                format!("{tests}: a test loses 10% of its points for each measurement with an efficiency warning");
             return Vec::from_iter((!tests.is_empty()).then_some(cost));
         };
         let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
@@ -46,7 +47,7 @@ impl Card {
     fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let mut lines = Vec::new();
         if self.rows(registry).iter().any(|(case, row)| row.safety.kept_runs > 0 && case.points() > 0) {
-            lines.push("Safety violations are deducted from the part's total, not from each test.".to_owned());
+            lines.push("Safety penalties are deducted from the part's total, not from each test.".to_owned());
         }
         let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
         for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {

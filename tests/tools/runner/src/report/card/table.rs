@@ -124,7 +124,10 @@ impl Card {
             let test = case.test;
             let advice = if tally.runs < test.seeds() { "try more seeds" } else { "this does not affect your score" };
             for what in test.must_see.iter().filter(|goal| !goals.contains(goal)).map(|goal| goal.describe()) {
-                lines.push(format!("note: {} should test {what}, but no seed reached that case; {advice}", test.name));
+                lines.push(format!(
+                    "note: {} is meant to test {what}, but no seed reached that case; {advice}",
+                    test.name
+                ));
             }
         }
         lines.extend(waste);
