@@ -152,7 +152,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         }
         if writers.iter().all(|writer| evidence.is_to_come(*writer)) {
             let writer = *writers.iter().min_by_key(|writer| evidence.operation(**writer).called_at)?;
-            let sentence = format!("{claim}, but it was only {written} later, by {}", evidence.describe(writer));
+            let sentence = format!("{claim}, but it was not {written} until later, by {}", evidence.describe(writer));
             return Some((BreachKind::FromTheFuture, Some(writer), sentence));
         }
     }
@@ -196,7 +196,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
     let first = others().filter(sees).map(|index| evidence.operation(index).end()).min().filter(|_| !is_initial)?;
     let (between, _) = readers().find(|(index, _)| first < evidence.operation(*index).called_at)?;
     let sentence = format!(
-        "{claim}, which was written only once, by {}, and had been read and overwritten by the time {} {}",
+        "{claim}, which was written only once, by {}; that value had already been read and overwritten when {} {}",
         evidence.describe(writer),
         evidence.describe(between),
         self::claim(evidence.operation(between)),

@@ -68,7 +68,7 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
         if writers.len() < read.places(piece).len() + late.len() {
             let first = late.into_iter().min_by_key(|writer| evidence.operation(*writer).called_at)?;
             let what = if read.pieces.len() == 1 { "which".to_owned() } else { format!("but {}", quoted(piece.text)) };
-            let sentence = format!("{what} was only written later, by {}", evidence.describe(first));
+            let sentence = format!("{what} was not written until later, by {}", evidence.describe(first));
             return Some((BreachKind::FromTheFuture, Some(first), sentence));
         }
     }

@@ -173,7 +173,11 @@ impl KeyHistory<'_> {
             let (at_least, at_most) = match (&operation.call, operation.answer()) {
                 (_, Some(Answer::Found(_, 0))) => return Some(self.breach(index, None, "but versions begin at 1")),
                 (Call::Put { version: 0, .. }, Some(Answer::NoKey)) => {
-                    return Some(self.breach(index, None, "but version 0 creates a missing key"));
+                    return Some(self.breach(
+                        index,
+                        None,
+                        "but a put with version 0 must create the key if it is missing",
+                    ));
                 }
                 (_, Some(Answer::Found(_, version))) => (*version, *version),
                 (_, Some(Answer::Missing | Answer::NoKey)) => (0, 0),
@@ -250,8 +254,9 @@ impl KeyHistory<'_> {
                 self.breach(get, None, format!("but no put could have stored that value as version {version}"))
             }
             None => {
-                let reason =
-                    format!("so the key had reached version {version}, which no put could have written by then");
+                let reason = format!(
+                    "so the key had reached version {version}, but no put could have written that version by then"
+                );
                 self.breach(witness, source.filter(|source| *source != witness), reason)
             }
         };

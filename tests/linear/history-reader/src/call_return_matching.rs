@@ -182,7 +182,7 @@ impl Operations {
             (Some(Keys::Pairs), Value::Nil, _) => (None, &Value::Nil),
             (Some(Keys::Pairs), _, Some((key, value))) => (Some(key), value),
             (Some(Keys::Pairs), value, None) => {
-                return Err(expected("a [key value] pair as in the calls", value));
+                return Err(expected("a [key value] pair like those in the calls", value));
             }
             (_, value, _) => (Some(&event.key).filter(|key| **key != Value::Nil), value),
         };

@@ -115,9 +115,11 @@ impl<'a> Reader<'a> {
             '#' => self.dispatch(),
             '\\' => self.character(),
             // Quotes may have been replaced as well, which would change the text in them.
-            NO_BREAK_SPACE => Err("expected a space, found a no-break space (common in text copied from web pages); \
-                replace them all with ordinary spaces"
-                .to_owned()),
+            NO_BREAK_SPACE => {
+                Err("expected a space, found a no-break space (common in text copied from web pages); replace all \
+                 no-break spaces with ordinary spaces"
+                    .to_owned())
+            }
             '\u{201c}' | '\u{201d}' | '\u{201e}' | '\u{ab}' | '\u{bb}' => {
                 Err(format!("expected \", found {next}; replace all typographic quotes with straight quotes"))
             }

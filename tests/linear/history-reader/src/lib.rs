@@ -254,7 +254,7 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
                 ));
             }
             if is_map(line) {
-                return Err(format!("expected PROCESS :TYPE :F VALUE as in other lines, found {}", quoted(line)));
+                return Err(format!("expected PROCESS :TYPE :F VALUE, as on the other lines, found {}", quoted(line)));
             }
             // An error may have several lines. A log has lines of other writers too.
             if is_log == Some(false) && !(has_error && may_go_on(line)) {

@@ -119,7 +119,7 @@ impl Run {
     fn complete(&mut self, fields: &Value<'_>, at: u64) -> Result<(), String> {
         let invoke = number(fields, "invoke")?;
         let index = self.calls.remove(&invoke);
-        let index = index.ok_or_else(|| format!("expected the call of event {invoke} before its result"))?;
+        let index = index.ok_or_else(|| format!("expected the call (event {invoke}) to appear before its result"))?;
         let operation = &mut self.history[index];
         if at < operation.called_at {
             return Err("the result has an earlier timestamp than its call".to_owned());

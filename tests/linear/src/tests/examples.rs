@@ -138,8 +138,8 @@ fn a_mutex_has_one_holder() {
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 0's Release() at 0.000s..0.001s found the mutex held, but it was only acquired later, by client 0's \
-         Acquire() at 0.002s..0.003s",
+        "client 0's Release() at 0.000s..0.001s found the mutex held, but it was not acquired until later, by \
+         client 0's Acquire() at 0.002s..0.003s",
     );
     assert_eq!(breach(&["0 0..9 acquire", "1 0..9 acquire"]).kind, BreachKind::Other);
 }
@@ -238,23 +238,23 @@ fn from_the_future() {
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 3's Get(\"0\") at 1.204s..1.209s returned \"x 0 1 y\", which was only written later, by client 1's \
-         Append(\"0\", \"x 0 1 y\") at 1.310s..1.312s",
+        "client 3's Get(\"0\") at 1.204s..1.209s returned \"x 0 1 y\", which was not written until later, by client \
+         1's Append(\"0\", \"x 0 1 y\") at 1.310s..1.312s",
     );
     says(
         &["0 0..1 append 0 a", "3 1204..1209 get 0 -> ab", "1 1310..? append 0 b"],
         BreachKind::FromTheFuture,
         1,
         Some(2),
-        "client 3's Get(\"0\") at 1.204s..1.209s returned \"ab\", but \"b\" was only written later, by client 1's \
-         Append(\"0\", \"b\") at 1.310s..?",
+        "client 3's Get(\"0\") at 1.204s..1.209s returned \"ab\", but \"b\" was not written until later, by client \
+         1's Append(\"0\", \"b\") at 1.310s..?",
     );
     says(
         &["3 4..9 cas 7 8", "1 10..12 write 7"],
         BreachKind::FromTheFuture,
         0,
         Some(1),
-        "client 3's CompareAndSet(7, 8) at 0.004s..0.009s found 7, but it was only written later, by client 1's \
+        "client 3's CompareAndSet(7, 8) at 0.004s..0.009s found 7, but it was not written until later, by client 1's \
          Write(7) at 0.010s..0.012s",
     );
 }
@@ -426,8 +426,8 @@ fn order() {
         4,
         Some(3),
         "client 2's Read() at 0.005s..0.006s returned 1, which was written only once, by client 0's Write(1) at \
-         0.000s..0.009s, and had been read and overwritten by the time client 2's Read() at 0.003s..0.004s returned \
-         2",
+         0.000s..0.009s; that value had already been read and overwritten when client 2's Read() at 0.003s..0.004s \
+         returned 2",
     );
 }
 

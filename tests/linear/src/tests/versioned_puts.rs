@@ -41,9 +41,7 @@ fn a_breach_names_its_operations() {
         message(&[put([0, 1], "a", 0, Stored), get([2, 3], Missing)]),
         r#"C0's get("k") returned None, but the key had already reached version 1: C1's put("k", "a", 0) returned Ok"#
     );
-    assert!(
-        message(&[get([0, 1], found("a", u64::MAX))]).contains("reached version 1, which no put could have written")
-    );
+    assert!(message(&[get([0, 1], found("a", u64::MAX))]).contains("reached version 1, but no put could have written"));
     let denied = [put([0, 2], "a", 0, WrongVersion), put([1, 3], "b", 0, WrongVersion), get([4, 5], found("b", 1))];
     assert_eq!(check(&denied).expect("it is broken").refused_writers, [1]);
 }

@@ -78,7 +78,10 @@ fn a_wrong_line_is_named_with_what_was_expected() {
             &[put, r#"{:process 1, :type :ok, :f :put, :key "0", :value "b"}"#],
             "line 1: process 1 returns \"b\", but its call on line 1 was Put(\"0\", \"a\")",
         ),
-        (&["0 :invoke :read [1 nil]\n0 :ok :read 7"], "line 2: expected a [key value] pair as in the calls, found 7"),
+        (
+            &["0 :invoke :read [1 nil]\n0 :ok :read 7"],
+            "line 2: expected a [key value] pair like those in the calls, found 7",
+        ),
         (&[get, "{:process 2, :type :invoke, :f :read}"], "line 1: expected a :key, as in the earlier calls"),
         (&["{:process 2, :type :invoke, :f :read}", get], "line 1: unexpected :key; the earlier calls do not have one"),
     ];

@@ -11,10 +11,10 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("a leader is elected and remains leader if nothing fails")
         .must_see(&[Goal::Election]),
     test(PART_2A, "reelection_2a", Setup::reliable(3).volatile(), reelection)
-        .shows("a lost leader is replaced, but only by a majority")
+        .shows("a lost leader is replaced only if a majority is connected")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
     test(PART_2A, "many_elections_2a", Setup::reliable(7).volatile().flexible(7), many_elections)
-        .shows("elections succeed as servers disconnect and reconnect")
+        .shows("elections succeed while servers disconnect and reconnect")
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];
 

@@ -176,7 +176,8 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     // Nothing has failed, and yet no leader lasts.
     let all: Vec<usize> = (0..lab.count()).collect();
     let message = format!(
-        "in all {TRIES} attempts, the term changed soon after `start` or `status` reported it, although nothing failed"
+        "although nothing failed, all {TRIES} attempts were interrupted by a term change soon after a call to `start` \
+         or `status`"
     );
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }

@@ -23,7 +23,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2C, "persist1_2c", Setup::reliable(3), persist1)
         .shows("committed commands survive when one or all servers crash"),
     test(PART_2C, "persist2_2c", Setup::reliable(5).flexible(5), persist2)
-        .shows("the log survives as different servers crash and restart")
+        .shows("the log survives crashes and restarts of different servers")
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_2C, "persist3_2c", Setup::reliable(3).flexible(3), persist3)
         .shows("a leader and a follower crash while the third is cut off"),
@@ -34,10 +34,10 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("leaders are cut off while messages are lost and delayed")
         .must_see(&[Goal::Conflict]),
     test(PART_2C, "reliable_churn_2c", Setup::reliable(5).flexible(3), churn)
-        .shows("no committed command is lost as servers fail and recover")
+        .shows("no committed command is lost when servers fail and recover")
         .must_see(&[Goal::LeaderDeposed]),
     test(PART_2C, "unreliable_churn_2c", Setup::unreliable(5).flexible(3), churn)
-        .shows("no committed command is lost as servers fail on a lossy network")
+        .shows("no committed command is lost when servers fail on a lossy network")
         .must_see(&[Goal::LeaderDeposed]),
 ];
 

@@ -132,7 +132,7 @@ impl Script {
             let version = words.number(0, u64::MAX)?;
             if version != Self::VERSION {
                 return Err(format!(
-                    "these tests support scenario version {}, not {version}; update them",
+                    "these tests support scenario version {}, not {version}; update the tests",
                     Self::VERSION
                 ));
             }

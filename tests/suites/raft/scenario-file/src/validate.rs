@@ -158,8 +158,8 @@ impl Script {
                 Err("a name must refer to a single server, as in `name a follower B`".to_owned())
             }
             Action::Heal | Action::Network(_) if self.test.is_some() => {
-                Err("`network` and `heal` cannot be added to a test, which manages its own network; use `for` to \
-                     give each fault a duration"
+                Err("`network` and `heal` cannot be added to a test, because the test manages its own network; use \
+                     `for` to give each fault a duration"
                     .to_owned())
             }
             Action::ExpectLeader if self.test.is_some() => {

@@ -166,8 +166,7 @@ impl<'a> Words<'a> {
 
     /// Reads the name that a step gives to a server.
     pub(crate) fn name(&mut self) -> Result<String, String> {
-        let error =
-            self.unexpected("a name that is not reserved and begins with a capital letter, such as `A` or `Old`", []);
+        let error = self.unexpected("an unreserved name that begins with a capital letter, such as `A` or `Old`", []);
         match self.optional_target() {
             Some(Target::Named(name)) => Ok(name),
             _ => Err(error),

@@ -330,7 +330,7 @@ impl Cluster<'_> {
             let route = (!self.leads(*server)).then_some(appends(ANY, *server));
             self.expect(&what, route, || (self.lab.applied(*server) >= index).then_some(()));
         }
-        let what = format!("the command to be applied at index {index}, which `start` returned");
+        let what = format!("the command to be applied at the index that `start` returned ({index})");
         check(self.lab, self.lab.is_agreed(index, &offer.command), &what, "the services received a different command");
     }
 }

@@ -54,8 +54,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("grants its vote and adopts the candidate's term")
         .situation("S0 times out first, and its RequestVotes reach only S1. Every AppendEntries is lost.")
         .hints(&[
-            "The candidate's term is higher than the voter's. Which of Figure 2's rules for all servers applies \
-             before the rules in the \"RequestVote RPC\" box?",
+            "The candidate's term is higher than the voter's. Figure 2 lists rules for all servers. Which one must \
+             the voter apply before it follows the \"RequestVote RPC\" box?",
             "A vote is valid for only one term. Write a method that adopts a higher term, clears the vote and makes \
              the server a follower. You will call it for every request and every reply.",
             "In the handler, adopt the term first. Then, if you have not voted in this term, grant the vote, record \
@@ -71,7 +71,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Any two majorities have at least one server in common. What must that server do to ensure that a term \
              has only one leader?",
             "Record the candidate in `voted_for` when you grant a vote. Clear the field whenever the term increases, \
-             but not when a request arrives from the current term.",
+             but not when a request carries your current term.",
         ]),
     step(PART_2A, 3, "step_old_candidate_2a", THREE, old_candidate)
         .shows("rejects a RequestVote from an earlier term")
@@ -87,14 +87,14 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "How many votes does a candidate need in a three-server cluster, and whose vote does it start with?",
             "Do not wait for all the replies, because one server never answers. Each thread that sends a request \
-             should count its own reply.",
+             should count the vote in the reply that it receives.",
             "When the call returns, reacquire the lock and add the vote to this election's count. Once more than \
              half of all servers have voted for you, become the leader and stop the election timer.",
         ]),
     step(PART_2A, 4, "step_needs_majority_2a", Setup::reliable(4).volatile(), needs_majority)
         .shows("does not win with only half of the votes")
         .situation(
-            "Two of four servers, S2 and S3, are cut off. S0 asks for S1's vote in several elections. Then S2 \
+            "Two of the four servers, S2 and S3, are cut off. S0 asks for S1's vote in several elections. Then S2 \
              reconnects.",
         )
         .hints(&[
@@ -118,17 +118,17 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "The first rule for leaders in Figure 2 says what a leader sends, and when.",
             "Use a heartbeat thread that waits until this server is the leader and then wakes once per interval. \
-             Notify it when the server wins an election.",
-            "The heartbeat thread should not make calls itself. In each round, it builds the request while holding \
-             the lock and spawns one thread per peer to send it.",
+             Notify the thread when the server wins an election.",
+            "The heartbeat thread should not make calls itself. In each round, it should build the request while \
+             holding the lock and then spawn one sending thread per peer.",
         ]),
     step(PART_2A, 5, "step_follows_2a", THREE, follows)
         .shows("follows a leader without starting an election")
         .situation("Three servers run on a reliable network.")
         .hints(&[
             "What keeps a follower from starting an election, according to the rules for followers in Figure 2?",
-            "A server becomes a follower when a heartbeat carries a higher term. So does a candidate that receives a \
-             heartbeat from its own term. Remember that a leader has no election timer.",
+            "A server becomes a follower when a heartbeat carries a higher term. A candidate also becomes a follower \
+             when the heartbeat's term equals its own. Remember that a leader has no election timer.",
             "In `answer_append_entries`, adopt the term if it is higher, become a follower, set a new deadline, and \
              reply with success and your term.",
         ]),
@@ -157,7 +157,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2A, 6, "step_candidate_learns_2a", THREE, candidate_learns)
         .shows("abandons an election when a reply has a higher term")
         .situation(
-            "S2 is cut off while the others reach a later term. It reconnects and asks for votes, but they refuse.",
+            "S2 is cut off while the others reach a later term. It reconnects and asks for their votes, but they \
+             refuse.",
         )
         .hints(&[
             "Even a reply that denies the vote carries a term. What can the candidate learn from that term?",
@@ -169,7 +170,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "`kill` only sets `State::killed`. Which of your threads run in a loop, and do they all check that flag?",
             "Every loop should exit once the flag is set. If a thread waits on a Condvar, include the flag in its \
-             wait condition and make sure that `kill` notifies it.",
+             wait condition and make sure that `kill` notifies that Condvar.",
         ]),
 ];
 

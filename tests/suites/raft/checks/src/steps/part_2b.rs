@@ -34,8 +34,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("rejects a candidate whose log is shorter")
         .situation("S0 accepts a command but cannot replicate it. Then S1 asks for S0's vote in a later term.")
         .hints(&[
-            "A leader never fetches entries from its followers. Section 5.4.1 explains why it is still guaranteed to \
-             have every committed entry.",
+            "A leader never fetches entries from its followers. Section 5.4.1 explains why the leader is still \
+             guaranteed to have every committed entry.",
             "Rule 2 in the \"RequestVote RPC\" box has two conditions, and 2A needed only the first. Adopt the \
              higher term even if you deny the vote.",
         ]),
@@ -77,7 +77,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2B, 4, "step_conflict_2b", THREE, conflict)
         .shows("replaces an entry that conflicts with the leader's")
-        .situation("S0 accepts two commands while cut off. S1 is elected and accepts another. Then S0 reconnects.")
+        .situation(
+            "S0 accepts two commands while cut off. S1 is elected and accepts a different command. Then S0 reconnects.",
+        )
         .hints(&[
             "Read rule 3 in the \"AppendEntries RPC\" box, and look at Figure 7.",
             "Compare each entry in the request with your own entry at the same index. At the first one whose term \
@@ -103,13 +105,13 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 5, "step_backs_up_2b", THREE, |lab| drop(repair(lab, 2, 4)))
         .shows("backs up until a follower's log matches")
         .situation(
-            "S0 has two unreplicated entries and lacks four others. S2 is elected, and S0 rejects its AppendEntries.",
+            "S0 has two unreplicated entries and lacks four others. S2 is elected, and S0 rejects S2's AppendEntries.",
         )
         .hints(&[
             "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
              when that assumption is wrong.",
             "When a peer rejects a request in your current term, decrease its next index and wake the thread that \
-             sends to it.",
+             sends requests to that peer.",
             "The follower must check the term of `prev` as well as its index. Otherwise it accepts a request too \
              early and keeps its conflicting entries.",
         ]),
@@ -125,8 +127,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 6, "step_commits_2b", Setup::reliable(4).volatile(), commits)
         .shows("commits an entry once a majority stores it")
         .situation(
-            "Two of four servers, S2 and S3, are cut off while S0 accepts a command. S2 reconnects, and S0 accepts \
-             another.",
+            "Two of the four servers, S2 and S3, are cut off while S0 accepts a command. S2 reconnects, and S0 \
+             accepts a second command.",
         )
         .hints(&[
             "The last rule for leaders in Figure 2 gives the condition for advancing the commit index. Which events \
@@ -152,10 +154,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "The first rule for all servers in Figure 2 also applies to followers. They learn the commit index \
              through rule 5 in the \"AppendEntries RPC\" box.",
-            "In `new`, spawn a single applier thread that owns `apply`. Notify it whenever the commit index \
+            "In `new`, spawn a single applier thread that owns `apply`. Notify that thread whenever the commit index \
              advances, on both leaders and followers.",
-            "The applier thread should copy the committed entries while holding the lock, release the lock, and then \
-             send them.",
+            "The applier thread should copy the committed entries while holding the lock, then release the lock and \
+             send the copies.",
         ]),
     step(PART_2B, 7, "step_catches_up_2b", Setup { batches: &[2], ..THREE }, catches_up)
         .shows("catches up after being cut off")
@@ -262,7 +264,7 @@ fn gap(lab: &Lab) {
     let what = format!("S2 to reject the request, since it lacks entry {}", missed.id.index);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
     let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S2) > call.term).then_some(()));
-    let what = "S2 to reset its election timer on every request from its leader and not start an election";
+    let what = "S2 to reset its election timer on every request from its leader instead of starting an election";
     cluster.check_call(&call, has_timed_out.is_none(), what);
 }
 
@@ -345,10 +347,8 @@ fn commits_new_entry(cluster: &Cluster<'_>) {
     cluster.elect(S0);
     let offer = cluster.offer(S0);
     cluster.peers(S0).into_iter().for_each(|peer| drop(cluster.stores(S0, peer, &offer)));
-    let what = format!(
-        "S0 to commit entry {}, which a majority has stored, and announce it in `leader_commit`",
-        offer.id.index
-    );
+    let what =
+        format!("S0 to commit entry {}, which a majority has stored, and update `leader_commit`", offer.id.index);
     cluster.expect_call(&what, appends(S0, S1), |call| call.leader_commit >= offer.id.index);
 }
 

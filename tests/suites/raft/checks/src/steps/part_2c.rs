@@ -32,15 +32,15 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "A server that forgets its vote can vote twice in one term. Which two messages reveal a server's vote to \
              its peers?",
-            "Save once you have updated both the term and the vote. A voter must save before its handler returns, \
+            "Save after you have updated both the term and the vote. A voter must save before its handler returns, \
              and a candidate must save before it spawns the threads that request votes.",
         ]),
     step(PART_2C, 2, "step_keeps_log_2c", THREE, keeps_log)
         .shows("keeps committed commands when all servers crash")
         .situation("S2 is cut off while a command is committed. All servers crash and restart. Then S1 is elected.")
         .hints(&[
-            "An entry is committed because a majority of the servers store it. Where must they store it if they can \
-             all crash?",
+            "An entry is committed because a majority of the servers store it. Where must they store the entry so \
+             that it survives even if they all crash?",
             "A follower must save before it replies with success. A leader must save an entry before it counts its \
              own copy toward a majority.",
             "The commit index and `last_applied` are 0 after a restart, so the service receives every command again.",
@@ -48,7 +48,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2C, 3, "step_skips_2c", Setup { batches: &[1000], ..THREE }, skips)
         .shows("backs up by more than one entry per rejection")
         .situation(
-            "S0 has 40 unreplicated entries and lacks 80 others. S2 is elected, and S0 rejects its AppendEntries.",
+            "S0 has 40 unreplicated entries and lacks 80 others. S2 is elected, and S0 rejects S2's AppendEntries.",
         )
         .hints(&[
             "The follower knows why it rejected the request, but the leader does not. The end of section 5.3 \
@@ -56,7 +56,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "There are two cases: either the follower's log ends before `prev`, or its entry at that index has a \
              different term.",
             "If the follower's log is too short, set `retry_at` to its last index plus one. If the terms differ, set \
-             it to the index of the follower's first entry with the conflicting term.",
+             `retry_at` to the index of the follower's first entry with the conflicting term.",
         ]),
 ];
 

@@ -37,7 +37,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2D, 1, "step_before_snapshot_2d", THREE.volatile(), before_snapshot)
         .shows("handles a request that overlaps its snapshot")
-        .situation("S1 discards its first entry and then receives a duplicate request that contains it.")
+        .situation("S1 discards its first entry and then receives a duplicate request that contains that entry.")
         .hints(&[
             "You cannot check the term of an entry that you have discarded. What do you know about every discarded \
              entry?",
@@ -57,7 +57,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2D, 2, "step_from_snapshot_2d", THREE, from_snapshot)
         .shows("restarts from its snapshot")
         .situation(
-            "The services take snapshots. Then all servers crash, restart, and commit more commands, twice in a row.",
+            "The services take snapshots. Then all servers crash, restart, and commit more commands. They do this \
+             twice.",
         )
         .hints(&[
             "After a restart, the service has no state, and the start of the log has been discarded. What does the \
@@ -82,8 +83,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "Follow rules 1 and 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
              AppendEntries.",
-            "The handler should update the log, the snapshot and the commit index, and then save. Instead of sending \
-             the snapshot to the service itself, it should wake the applier thread.",
+            "The handler should update the log, the snapshot and the commit index, and then save. Finally, it should \
+             wake the applier thread, which sends the snapshot to the service. The handler must not send it directly.",
             "If the snapshot is installed but no more commands arrive, check the leader: it must advance the peer's \
              next index when it receives the reply.",
         ]),

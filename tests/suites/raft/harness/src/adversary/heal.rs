@@ -145,7 +145,7 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
         director.sleep(5);
     }
     let message = format!(
-        "a majority ({}) has been connected since {:.3}s, but in {} s no leader lasted for {} s: terms and roles \
+        "a majority ({}) has been connected since {:.3}s, but in the next {} s no leader lasted {} s: terms and roles \
          changed {changes} times",
         names(group),
         begun.as_secs_f64(),
@@ -244,7 +244,7 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
     let leaders = if led.len() == 1 { "1 leader".to_owned() } else { format!("{} leaders", led.len()) };
     let missing = match offers.len() {
         0 => "the servers have not agreed on a leader".to_owned(),
-        count => format!("none of {count} commands is committed on all of these servers"),
+        count => format!("none of the {count} commands is committed on all of these servers"),
     };
     let message = format!(
         "{name} ({}) has been connected since {:.3}s, but {} s later {missing} ({leaders} seen)",

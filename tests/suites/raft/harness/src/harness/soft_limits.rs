@@ -42,11 +42,11 @@ pub fn advice(what: &str) -> Option<String> {
                  heartbeats"
             ));
         }
-        EXCESS => "limit each request to that many entries, and send the rest when the reply arrives",
+        EXCESS => "limit each request to `batch_entries` entries, and send the rest when the reply arrives",
         measurement_labels::CALL_MS => "wake the handler whose command was applied, not an arbitrary waiting handler",
         measurement_labels::SNAPSHOTS => {
-            "count the command bytes applied since your last snapshot, and take the next one when they reach the \
-             limit; Raft's files also hold unapplied entries, so they may stay above the limit"
+            "count the command bytes applied since your last snapshot, and take another snapshot when that count \
+             reaches the limit; Raft's files also hold unapplied entries, so their size may stay above the limit"
         }
         measurement_labels::DISK_BYTES => {
             "each snapshot writes the whole state, so keep the state small and take a snapshot only when the log \

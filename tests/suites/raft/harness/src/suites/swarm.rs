@@ -24,7 +24,7 @@ pub(super) const TESTS: &[LabTest] = &[
     swarm!(PART_2A, "swarm_2a", "elections under random faults"),
     swarm!(PART_2B, "swarm_2b", "log replication under random faults, with very small batches"),
     swarm!(PART_2C, "swarm_2c", "persistence under random faults, including crashes"),
-    swarm!(PART_2D, "swarm_2d", "snapshots as often as every entry, under random faults"),
+    swarm!(PART_2D, "swarm_2d", "frequent snapshots (up to one per entry) under random faults"),
     swarm!(PART_2E, "swarm_2e", "membership changes under random faults"),
     swarm!(PART_2E, SERVICE_2E, "the key-value service during membership changes"),
     swarm!(PART_3A, "swarm_3a", "clients under random faults, with a low session limit"),

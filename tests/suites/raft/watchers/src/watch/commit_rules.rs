@@ -49,7 +49,8 @@ impl Watcher for Committed {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
         judge_right(event.at, model, event.from, commit_index).map_err(|finding| {
-            finding.detail(format!("; it sent this commit index to {} before its view showed it", event.to))
+            finding
+                .detail(format!("; it sent this commit index to {} before reporting the index in its view", event.to))
         })
     }
 }
@@ -178,7 +179,10 @@ fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index)
     if would_do(&otherwise) {
         (Code::CommitByStaleReplies, "; it may have counted replies from another term")
     } else if would_do(&|progress| progress.next > index) {
-        (Code::CommitByNextIndex, "; it may have counted by next index, which is only a guess, instead of match index")
+        (
+            Code::CommitByNextIndex,
+            "; it may have counted replicas using the next index (only a guess) instead of the match index",
+        )
     } else {
         (Code::CommitWithoutMajority, "")
     }
@@ -284,7 +288,7 @@ mod tests {
             let judged = Committed.hear(&cluster.model, &event(&cluster, true));
             assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
             let says_why = |broken: &Violation| {
-                broken.message.ends_with("; it sent this commit index to S1 before its view showed it")
+                broken.message.ends_with("; it sent this commit index to S1 before reporting the index in its view")
             };
             assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {

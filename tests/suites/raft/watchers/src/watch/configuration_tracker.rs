@@ -144,7 +144,7 @@ impl ClusterModel {
         let (rule, why) = match configuration {
             Configuration::Joint { .. } => (Rule::Membership3, format!("{configuration} needs a majority of each set")),
             Configuration::CatchingUp { old, .. } if count >= majority_of(old.len()) => {
-                (Rule::Membership2, format!("in {configuration} only the old servers count"))
+                (Rule::Membership2, format!("only the old servers count in {configuration}"))
             }
             Configuration::Stable(servers) if !own.is_voter(me) && count + 1 >= majority_of(servers.len()) => {
                 (Rule::Membership5, format!("{me} is not in {configuration}, so it does not count"))

@@ -312,7 +312,9 @@ impl ServerState {
             (None, Some(due)) if is_late && due + LATE < moment => {
                 (format!("; its timer expired at {}, but no thread reacted in time", at(due)), candidacy)
             }
-            (None, Some(_)) if !is_late && !was_set => ("; it did not reset its timer then".to_owned(), section),
+            (None, Some(_)) if !is_late && !was_set => {
+                ("; it did not reset its timer at that point".to_owned(), section)
+            }
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
             (None, None) if is_late => self.suspected_reset(until + EARLY, moment),
             (None, None) => (String::new(), section),

@@ -59,14 +59,18 @@ impl Watcher for MatchIndex {
             let (code, why) = match elsewhere {
                 _ if leads_on && at_election.is_some_and(|elected| elected.matched == matched) => (
                     Code::MatchIndexTooHigh,
-                    "this value dates from its election, when every match index should be reset to 0".to_owned(),
+                    "it has had this value since it was elected, but a new leader must reset every match index to 0"
+                        .to_owned(),
                 ),
                 _ if !leads_on => {
                     (Code::MatchIndexTooHigh, "it had just been elected, so every match index should be 0".to_owned())
                 }
                 Some((term, index)) if last_answer.is_some_and(|(asked, _)| asked == term) => (
                     Code::StaleMatchIndex,
-                    format!("{peer} had acknowledged {has} in this term; it acknowledged index {index} in term {term}"),
+                    format!(
+                        "{peer} had acknowledged {has} in this term; the acknowledgment of index {index} was from \
+                         term {term}"
+                    ),
                 ),
                 _ => {
                     let refused =

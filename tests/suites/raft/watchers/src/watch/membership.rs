@@ -143,7 +143,7 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
     let finding = Finding::of(Code::SnapshotHasOtherConfiguration, me, moment).term(view.term).index(base);
     let due = &due.configuration;
     Err(finding
-        .detail(format!(": {me} read {read} from it at {}, but the log had {due} at that index", at(moment)))
+        .detail(format!(": {me} read {read} from the snapshot at {}, but the log had {due} at that index", at(moment)))
         .evidence([moment]))
 }
 

@@ -227,7 +227,7 @@ impl SendDeadline {
             let open =
                 sent.open.back().filter(|_| has_begun && !self.has_overlapped).map_or(String::new(), |(_, when)| {
                     format!(
-                        "; it sent heartbeats to other servers, while its call to {peer} at {} was still pending",
+                        "; it sent heartbeats to other servers, but its call to {peer} at {} was still pending",
                         at(*when)
                     )
                 });

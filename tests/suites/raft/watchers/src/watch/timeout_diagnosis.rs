@@ -235,8 +235,8 @@ impl Liveness {
                 )
             } else {
                 format!(
-                    "a majority has stored entry {majority} from term {of}, but no entry from term {term} \
-                     (Leaders.4)"
+                    "a majority has stored entry {majority} from term {of}, but no entry from term {term} has reached \
+                     a majority (Leaders.4)"
                 )
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
@@ -336,14 +336,14 @@ impl CatchUp {
         }
         if times == 1 {
             let last = of_term(last);
-            return format!("{peer} rejected an AppendEntries at {since} whose prev was entry {last}");
+            return format!("{peer} rejected an AppendEntries at {since} (prev was entry {last})");
         }
         let back = if first.index.saturating_sub(last.index) + 1 == Index::from(times) {
             // By the logs that both servers have shown.
             let is_common = |index: &Index| log.term_at(*index).is_some_and(|term| other.term_at(*index) == Some(term));
             let common = (0..last.index).rev().find(is_common);
             let left = common.map_or(String::new(), |common| format!(", with {} more to go", last.index - common));
-            format!("each one entry further back, from {} to {}{left}", first.index, last.index)
+            format!("as prev moved back entry by entry from {} to {}{left}", first.index, last.index)
         } else if first == last {
             format!("each with entry {} as prev", of_term(last))
         } else {
@@ -507,11 +507,11 @@ mod tests {
         [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 1, id(0, 0)));
         run.replicates(10, id(1, 8), &[1], false);
         let [leads, other] = ["S0 leads term 1", "S1 has acknowledged 0 of S0's 9 entries"];
-        let once = "S2 rejected an AppendEntries at 0.205s whose prev was entry 8 of term 1";
+        let once = "S2 rejected an AppendEntries at 0.205s (prev was entry 8 of term 1)";
         run.expect_reason("NoProgress", &[leads, other, once]);
         (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
-        let back = "S2 has rejected 4 AppendEntries since 0.205s, each one entry further back, from 8 to 5, with 3 \
-             more to go: the leader waited up to 50 ms after each reply (Leaders.3)";
+        let back = "S2 has rejected 4 AppendEntries since 0.205s, as prev moved back entry by entry from 8 to 5, \
+             with 3 more to go: the leader waited up to 50 ms after each reply (Leaders.3)";
         run.expect_reason("NoProgress", &[leads, other, back]);
         run.replicates(20, id(1, 5), &[1], false);
         assert!(run.why().1.contains("with prev going from entry 8 of term 1 to entry 5 of"));

@@ -52,7 +52,7 @@ fn replace_values(view: &View, owner: Option<ServerId>, servers: usize) -> Repai
 
     let mut reset = |name: &str, value: &mut u64, max: u64| {
         if *value > max {
-            mistakes.push(format!("`{name}` is {value}; terms and indexes start at 0, which means none"));
+            mistakes.push(format!("`{name}` is {value}; use 0 if there is no such term or index yet"));
             *value = 0;
         }
     };
