@@ -73,7 +73,7 @@ impl Clerk {
     ///
     /// Panics if there are no servers.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
-        assert!(!servers.is_empty(), "there is nobody to ask");
+        assert!(!servers.is_empty(), "a clerk needs at least one server");
         Self { servers, leader: 0, patience: None, session: None }
     }
 

@@ -75,9 +75,9 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NotLeader => "this server does not lead; ask another",
-            Self::Lost => "the leader was deposed, or this exceeds its limits; it was not executed",
-            Self::TimedOut => "not committed in time; it may have been executed, or may yet be",
+            Self::NotLeader => "this server is not the leader; try another server",
+            Self::Lost => "the command was not executed because the leader changed or a limit was exceeded",
+            Self::TimedOut => "the command was not committed in time, but it may have run or may still run",
         })
     }
 }

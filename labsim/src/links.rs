@@ -167,7 +167,7 @@ pub fn travel(duration: Duration) {
 /// Sleeps for a message's travel time, as [`travel`] does, and returns true. If a simulated thread is killed meanwhile,
 /// this may return false, which is much faster than unwinding it. The caller must then return from the thread's body at
 /// once: it may drop its values, and do nothing else. Joining the thread gives the value that its body has returned.
-#[must_use = "a thread that was killed has to return"]
+#[must_use = "the thread must return if it was killed"]
 #[track_caller]
 pub fn travel_unless_killed(duration: Duration) -> bool {
     let place = Location::caller();

@@ -140,8 +140,7 @@ fn a_panic_that_the_hook_does_not_see_fails_the_run() {
         let quiet = thread::spawn("quiet", || resume_unwind(Box::new("boom")));
         let _ = quiet.join();
     }
-    let spawned =
-        format!("panicked: boom; the panic bypassed the panic hook, in a thread that was spawned at {}", file!());
+    let spawned = format!("panicked: boom; the panic hook was bypassed; the thread was spawned at {}", file!());
     for result in [simulate(Config::seed(1), quiet).result, run_real(Config::seed(1), quiet).result] {
         let failure = result.unwrap_err();
         assert!(failure.message.starts_with(&spawned), "{failure}");

@@ -100,7 +100,7 @@ impl State {
 
     /// Begins an election with this server as its candidate.
     pub(crate) fn begin_election(&mut self) {
-        assert!(!self.is_leader(), "{} leads term {} and begins an election", self.me, self.current_term);
+        assert!(!self.is_leader(), "{} started an election while leading term {}", self.me, self.current_term);
         // Candidates.1: a new term, a vote for itself, a new timeout (after which
         // the next election begins: Candidates.4).
         self.current_term += 1;

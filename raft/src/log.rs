@@ -67,7 +67,7 @@ impl Log {
     /// any.
     pub(crate) fn merge(&mut self, prev: Index, entries: &[Entry]) -> Option<Index> {
         let end = self.last().index;
-        assert!(prev <= end, "entries after {prev} leave a gap: the log ends at {end}");
+        assert!(prev <= end, "cannot append after index {prev}: the log ends at {end}");
         // The entries that are in the snapshot or in the log already are skipped.
         let is_here =
             |(index, entry): &(Index, &Entry)| *index <= self.base.index || self.term_at(*index) == Some(entry.term);

@@ -48,7 +48,7 @@ impl Tuning {
     /// Builds a server's tuning from its `Settings`, and from the timeouts and limits that the program has stored in
     /// `labsim::environment`. Where none are stored, it uses the defaults of the labs.
     pub(crate) fn from_environment(Settings { batch_entries }: Settings) -> Self {
-        assert!(batch_entries >= 1, "a batch has at least one entry");
+        assert!(batch_entries >= 1, "batch_entries must be at least 1");
         let of_labs = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };
         Self {
             batch_entries,

@@ -28,7 +28,7 @@ const BASE_FILE: &str = "base";
 const SNAPSHOT_FILE: &str = "snapshot";
 
 /// The panic message for a stored file that does not decode. It says why that cannot happen.
-const WHOLE: &str = "a synced file is whole, and only this program writes it";
+const WHOLE: &str = "a synced file should be intact, since only this program writes to it";
 
 /// The type of the length prefix of each entry in the log file.
 type EntryLen = u32;

@@ -90,7 +90,7 @@ impl State {
     /// Replaces the log up to `index` by the service's snapshot.
     pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Garbage> {
         let Self { me, last_applied, .. } = self;
-        assert!(index <= *last_applied, "{me} has a snapshot up to {index}, and has applied {last_applied}");
+        assert!(index <= *last_applied, "{me} took a snapshot at {index} but only applied up to {last_applied}");
         if index <= self.log.base().index {
             return None;
         }

@@ -141,7 +141,7 @@ impl State {
         // AllServers.2: a higher term makes any server a follower.
         if term > self.current_term {
             if self.is_leader() {
-                note!("election", "{} gives up term {}: it heard of term {term}", self.me, self.current_term);
+                note!("election", "{} steps down in term {}: it saw term {term}", self.me, self.current_term);
             }
             self.current_term = term;
             self.voted_for = None;
@@ -209,13 +209,13 @@ impl State {
             Role::Candidate { votes } => {
                 assert!(
                     *voted_for == Some(*me),
-                    "{me} is a candidate in term {current_term} and voted for {voted_for:?}"
+                    "{me} is a candidate in term {current_term} but voted for {voted_for:?}"
                 );
                 let has_won = self.is_majority(|server| votes.contains(&server));
-                assert!(!has_won, "{me} has {} votes and does not lead", votes.len());
+                assert!(!has_won, "{me} has {} votes but is not the leader", votes.len());
             }
             Role::Leader { progress } => {
-                assert!(*voted_for == Some(*me), "{me} leads term {current_term} and voted for {voted_for:?}");
+                assert!(*voted_for == Some(*me), "{me} leads term {current_term} but voted for {voted_for:?}");
                 for (peer, Progress { next, matched, .. }) in progress {
                     assert!(matched < next && *matched <= last.index, "{me} has {peer} at {matched}, next {next}");
                 }
@@ -226,14 +226,14 @@ impl State {
         }
         assert!(
             self.is_leader() == self.election_deadline.is_none(),
-            "{me} leads: {}, and waits for a leader: {}",
+            "{me} is in an inconsistent state (is leader: {}, waiting for a leader: {})",
             self.is_leader(),
             self.election_deadline.is_some()
         );
-        assert!(last.term <= *current_term, "{me} is in term {current_term} and has an entry of term {}", last.term);
+        assert!(last.term <= *current_term, "{me} is in term {current_term} but has an entry from term {}", last.term);
         assert!(
             (base.index..=last.index).contains(commit_index) && last_applied <= commit_index,
-            "{me} has applied {last_applied} and committed {commit_index} of a log from {base:?} to {last:?}"
+            "{me} has inconsistent indexes: applied {last_applied}, committed {commit_index}, log {base:?} to {last:?}"
         );
     }
 }

@@ -112,7 +112,7 @@ impl ServerGate {
         let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
         if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
             let _ = self.verdict.set(format!(
-                "S{peer} remembers S{id} with a different data folder, so this folder is missing votes and log \
+                "S{peer} reports that S{id} used to have another data folder, so the current one lacks votes and log \
                  entries. If the original folder is lost: {REPLACE}"
             ));
         }
@@ -131,8 +131,8 @@ impl ServerGate {
                 format!("S{id} cannot save the identity tokens from S{peer}: its disk is full or slow")
             }
             LearnError::Differs(own) if own.first == other.first && own.disputed(other).contains(&peer) => format!(
-                "S{peer} is not using the data folder that S{id} remembers. If S{peer} lost its data, replace it; if \
-                 you recreated the cluster, give S{id} a new folder too"
+                "S{peer} is not using the data folder that S{id} expects. If S{peer} lost its data, replace S{peer}; \
+                 if you recreated the cluster, give S{id} a new folder too"
             ),
             LearnError::Differs(own) => {
                 format!("S{id} and S{peer} belong to different clusters: {}", own.difference(other).unwrap_or_default())

@@ -51,7 +51,7 @@ impl ClusterId {
         // A restored cluster may have no server of that number, so the address names it.
         let address = &self.first[*self.disputed(other).first()? as usize];
         Some(format!(
-            "they remember different data folders for the server at {address}, which was wiped, restored or recreated"
+            "they disagree about the identity of {address}: that server's data folder was wiped, restored or recreated"
         ))
     }
 

@@ -55,7 +55,7 @@ impl Sessions {
     ///
     /// Panics if `max` is 0.
     pub fn new(max: usize) -> Self {
-        assert!(max >= 1, "a service without sessions serves nobody");
+        assert!(max >= 1, "the session limit must be at least 1");
         Self { max, sessions: BTreeMap::new(), by_use: BTreeSet::new() }
     }
 

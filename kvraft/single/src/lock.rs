@@ -35,7 +35,7 @@ impl Lock {
     ///
     /// If this handle holds the lock already.
     pub fn acquire(&mut self) {
-        assert!(self.held_at.is_none(), "lock {} is acquired twice", self.name);
+        assert!(self.held_at.is_none(), "lock {} was acquired twice", self.name);
         while self.held_at.is_none() {
             self.held_at = match self.clerk.get(&self.name) {
                 None => self.claim(0),
@@ -65,7 +65,7 @@ impl Lock {
     ///
     /// If this handle does not hold the lock, or if another client has changed the lock's key meanwhile.
     pub fn release(&mut self) {
-        let version = self.held_at.take().unwrap_or_else(|| panic!("lock {} is released, and not held", self.name));
+        let version = self.held_at.take().unwrap_or_else(|| panic!("cannot release unheld lock {}", self.name));
         match self.clerk.put(&self.name, FREE, version) {
             // Nobody else changes a held lock, so it was an earlier try of this put that has raised the version. Another
             // put could free the lock of the next holder.

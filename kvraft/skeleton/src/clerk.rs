@@ -20,7 +20,7 @@ impl Clerk {
     ///
     /// Panics if there are no servers.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
-        assert!(!servers.is_empty(), "a clerk needs a server to call");
+        assert!(!servers.is_empty(), "a clerk needs at least one server");
         Self { servers, patience: None }
     }
 

@@ -184,7 +184,7 @@ impl Admission {
         let (now, mut last_note) = (Instant::now(), self.last_note.lock());
         if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {
             *last_note = Some(now);
-            note!("limits", "a command is refused: {cause}");
+            note!("limits", "rejected a command: {cause}");
         }
     }
 }

@@ -51,14 +51,14 @@ impl From<CallFailure> for ClerkError {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OutOfPatience => write!(f, "no server has answered in time"),
+            Self::OutOfPatience => write!(f, "no server responded in time"),
             Self::Overloaded => write!(f, "the leader has too many uncommitted commands"),
-            Self::SessionExpired => write!(f, "the service has forgotten this session"),
+            Self::SessionExpired => write!(f, "the session has expired"),
             Self::TooLarge { bytes, limit_bytes: Some(limit) } => {
-                write!(f, "key and value have {bytes} bytes, and the server's limit is {limit}")
+                write!(f, "the key and value total {bytes} bytes, but the server's limit is {limit}")
             }
             Self::TooLarge { bytes, limit_bytes: None } => {
-                write!(f, "key and value have {bytes} bytes, which is more than the server accepts")
+                write!(f, "the key and value total {bytes} bytes, which is more than the server accepts")
             }
         }
     }
@@ -67,9 +67,9 @@ impl fmt::Display for Cause {
 impl fmt::Display for CallFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let advice = match (self.maybe_executed, self.cause) {
-            (true, _) => "may have been executed, so read before you call again",
+            (true, _) => "may have been executed, so check the value before retrying",
             (false, Cause::TooLarge { .. }) => "was not executed, so append the value in parts",
-            (false, _) => "was not executed, so call again",
+            (false, _) => "was not executed, so it is safe to retry",
         };
         write!(f, "{}; the command {advice}", self.cause)
     }

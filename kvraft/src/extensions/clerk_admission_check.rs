@@ -100,10 +100,10 @@ impl Preflight {
         let limit_bytes = match self.last_verdict {
             Some(Verdict::TooLarge { limit_bytes }) => Some(limit_bytes),
             _ if self.command.is_large() => None,
-            _ => panic!("there is no method {method}: this is another service"),
+            _ => panic!("the server has no method {method}; it is running a different service"),
         };
         let cause = Cause::TooLarge { bytes: self.command.bytes, limit_bytes };
-        note!("limits", "a {method} is given up: {cause}"); // A `ClerkError` cannot name this cause.
+        note!("limits", "gave up on {method}: {cause}"); // A `ClerkError` cannot name this cause.
         cause
     }
 }

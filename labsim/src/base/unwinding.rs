@@ -37,7 +37,7 @@ pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
 /// hook was installed. The message names `spawned`, the place where the thread was spawned.
 pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     let message = message(payload);
-    format!("panicked: {message}; the panic bypassed the panic hook, in a thread that was spawned at {spawned}")
+    format!("panicked: {message}; the panic hook was bypassed; the thread was spawned at {spawned}")
 }
 
 /// Returns true if the panic that is beginning is a second one, raised while the thread unwinds from a first. The panic

@@ -328,7 +328,7 @@ enum State<'a> {
     Dead,
 }
 
-const FINISHED: &str = "an operation is finished once, by the call that takes it";
+const FINISHED: &str = "a selected operation can only be completed once";
 
 impl SelectedOperation<'_> {
     /// Returns the index that the operation got when it was added to the `Select`.

@@ -73,7 +73,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
 /// `static`.
 fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     let warning =
-        "if resetting a static caused the failure, this run may pass when it is repeated alone with the command below";
+        "if resetting a static caused the failure, this run may pass when it is repeated alone (see the command below)";
     if first_seed == seed {
         return format!("{warning}; the static was used before this check, perhaps by another test\n");
     }
@@ -92,7 +92,7 @@ pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<
     let Err(failure) = &outcome.result else {
         let why = file.misfit(&taken.story)?;
         warn(&format!(
-            "{} does not fail, but it no longer fits the program: {why}; test again without LAB_RUN\n",
+            "{} does not fail, but it no longer matches the program: {why}; test again without LAB_RUN\n",
             path.display()
         ));
         return None;

@@ -308,9 +308,9 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
         let kept = keep_aside(folder, &bytes[end.at..][..=last]);
         note!(
             "disk",
-            "{} ends with {} bytes of incomplete or damaged data. Unless a crash or a full disk interrupted a sync, \
-             acknowledged writes may be lost. The file was truncated at byte {}, and the removed bytes are kept in \
-             {}",
+            "{} ends with {} bytes of incomplete or damaged data. This is expected if a crash or full disk \
+             interrupted a sync; otherwise, acknowledged writes may be lost. The file was truncated at byte {}, \
+             and the removed bytes are kept in {}",
             file.display(),
             last + 1,
             end.at,

@@ -153,7 +153,7 @@ impl Core {
             let _ = write!(
                 text,
                 "\n  the bounded channel created at {made} has lost its last receiver but keeps its unread messages \
-                 as long as a sender exists; if a message contains the sender for a reply, use an unbounded channel, \
+                 as long as a sender exists; if your messages carry reply senders, use an unbounded channel, \
                  which drops unread messages"
             );
         }
@@ -263,7 +263,7 @@ impl Core {
             let Some(mut fiber) = fiber else { continue };
             if fiber.has_begun() {
                 let ended = Fiber::resume(&mut fiber);
-                assert!(!ended, "a thread that is to store its stack does nothing else");
+                assert!(!ended, "a thread resumed for a stack trace must not continue");
                 stacks.push((self.full_name(slot), self.shown_stack.take()));
             }
             self.schedule.borrow_mut().slots[slot as usize].fiber = Some(fiber);

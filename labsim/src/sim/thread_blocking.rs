@@ -144,7 +144,7 @@ impl Core {
 
     /// Checks that the thread `key` belongs to this simulation, before it is joined or unparked. Panics if it does not.
     fn own(&self, key: ThreadKey) {
-        assert!(key.simulation == self.id, "a thread of another simulation was joined or unparked in this one");
+        assert!(key.simulation == self.id, "cannot join or unpark a thread that belongs to another simulation");
     }
 
     pub(crate) fn join(&self, key: ThreadKey, place: CallSite) {

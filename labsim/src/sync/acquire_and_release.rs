@@ -20,9 +20,9 @@ use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, Owner, Point};
 use crate::{dispatch, real};
 
-pub(super) const ENDLESS: &str = "a wait without a time-out ends with the lock";
+pub(super) const ENDLESS: &str = "a wait with no timeout should always acquire the lock";
 pub(super) const FREE: &str =
-    "a lock in a static is held by an OS thread, or by a thread that an earlier run has leaked";
+    "a static lock is still held, either by an OS thread or by a thread left over from an earlier run";
 
 /// A lock to take, together with the kind of access that is wanted.
 #[derive(Clone, Copy)]

@@ -12,7 +12,7 @@ use super::static_reset::for_writing;
 use crate::base::execution_mode::{Mode, mode};
 use crate::sim;
 
-pub(super) const HELD: &str = "a guard is used only by its own thread, while that has the lock";
+pub(super) const HELD: &str = "a guard may only be used by the thread that holds the lock";
 
 /// Runs `print`, which formats a lock for `Debug`, and lets no other simulated thread run meanwhile. Formatting takes
 /// the underlying parking_lot lock without the simulation's knowledge, so no other thread may find it taken.

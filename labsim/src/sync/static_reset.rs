@@ -25,8 +25,8 @@ const CANNOT_COPY: &str = "this static lock cannot be reset: an earlier run used
     that type; write `static X: LazyLock<Mutex<..>> = LazyLock::new(|| Mutex::new(..))` with labsim's LazyLock, \
     which creates a new lock for each run";
 
-const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: an earlier run replaced the pointer that it \
-    initially held and may have freed the memory; leave the static null or empty outside the runs, and allocate and \
+const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: an earlier run replaced its initial pointer \
+    and may have freed the memory; leave the static null or empty outside the runs, and allocate and \
     store the pointer in the body so that each run has its own";
 
 /// Returns true if `failure` says that a static lock or atomic could not be reset to its initial value. Such a failure

@@ -136,6 +136,6 @@ impl<N> RefUnwindSafe for Thread<N> {}
 pub(super) fn assert_outside() {
     assert!(
         mode() != Mode::Simulated,
-        "a thread from outside of this simulation was joined or unparked in it; spawn it inside"
+        "cannot join or unpark a thread that was spawned outside of this simulation; spawn it inside the simulation"
     );
 }

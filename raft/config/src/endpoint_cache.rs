@@ -16,7 +16,7 @@ impl Ends {
     ///
     /// If `ends` is empty.
     pub fn new(ends: Vec<ClientEnd>) -> Self {
-        assert!(!ends.is_empty(), "a cluster begins with at least one server");
+        assert!(!ends.is_empty(), "a cluster must start with at least one server");
         Self(Mutex::new((0..).zip(ends.into_iter().map(|end| (end.address(), end))).collect()))
     }
 

@@ -55,8 +55,8 @@ impl Raft {
         apply: Sender<ApplyMsg>,
         settings: Settings,
     ) -> Arc<Self> {
-        assert!((me.0 as usize) < ends.len(), "{me} is not one of {} servers; part 2E allows that", ends.len());
-        assert!(settings.batch_entries >= 1, "a batch has at least one entry");
+        assert!((me.0 as usize) < ends.len(), "{me} is not among the {} servers (requires part 2E)", ends.len());
+        assert!(settings.batch_entries >= 1, "batch_entries must be at least 1");
         let servers = (0..ends.len() as u32).map(ServerId).collect();
         if Node::current().is_some_and(|node| node.life() > 0) {
             // This server is restarting after a crash. Restore its state from the disk.

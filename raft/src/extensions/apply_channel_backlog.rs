@@ -14,7 +14,7 @@ use crate::message::Index;
 /// Tracks the messages that the applier thread has sent but the service has not received yet.
 pub(crate) struct Backlog {
     /// The log index of the last message that the applier thread has begun to send to the service.
-    #[allow(clippy::disallowed_types, reason = "only an estimate reads it, so it needs no thread switch")]
+    #[allow(clippy::disallowed_types, reason = "used only for an estimate, so no thread switch is needed")]
     last_sent: std::sync::atomic::AtomicU64,
     /// The apply channel's sender. The reference is weak, so that the channel disconnects when the applier thread ends.
     channel: Weak<Sender<ApplyMsg>>,

@@ -12,7 +12,7 @@ use crate::state::State;
 impl State {
     pub(crate) fn step_down_without_quorum(&mut self) {
         if self.is_leader() && !self.has_heard_majority(self.tuning.timeouts.election.end) {
-            note!("election", "{} gives up term {}: no majority replies", self.me, self.current_term);
+            note!("election", "{} steps down in term {}: cannot reach a majority", self.me, self.current_term);
             self.become_follower();
         }
     }

@@ -11,7 +11,7 @@ use crate::state::State;
 impl State {
     pub(crate) fn step_down_if_disk_hangs(&mut self, now: Instant) {
         if self.is_leader() && self.group_commit.syncing_since().is_some_and(|since| self.is_unresponsive(since, now)) {
-            note!("election", "{} gives up term {}: its disk does not sync", self.me, self.current_term);
+            note!("election", "{} steps down in term {}: a disk sync has stalled", self.me, self.current_term);
             self.become_follower();
         }
     }

@@ -35,7 +35,7 @@ impl State {
         let LossDetector { refusals } = &mut progress.loss_detector;
         *refusals = if !reply.success && asked.prev.index <= progress.matched { *refusals + 1 } else { 0 };
         if *refusals == REFUSALS_MAX {
-            note!("log", "{} had stored entry {}, and has lost it: check its disk", sent.to, progress.matched);
+            note!("log", "{} lost entry {} after storing it; check the disk", sent.to, progress.matched);
             progress.matched = 0;
         }
     }

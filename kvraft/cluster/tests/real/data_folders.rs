@@ -33,7 +33,7 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
     fs::remove_dir_all(machines.path(0, "data")).unwrap();
     has(
         &machines.try_start(0, &["--id=0", &machines.cluster(3)]).unwrap_err(),
-        "remembers S0 with a different data folder",
+        "reports that S0 used to have another data folder",
     );
 
     // The new one gets a snapshot of several pieces, and is left alone with it.
@@ -77,7 +77,7 @@ fn a_full_disk_stops_promises_and_not_the_process() {
     machines.ask("put key first").unwrap();
     let second = (leader + 1) % 3;
     machines.set_disk(second, "full", true);
-    has(&machines.ask("put other second --timeout=1").unwrap_err(), "no server has answered in time");
+    has(&machines.ask("put other second --timeout=1").unwrap_err(), "no server responded in time");
     eventually("the status", || (machines.status()[leader]["figures"]["is_disk_full"] == true).then_some(()));
     has(&machines.log(leader), "is full: No space left on device");
     [leader, second].into_iter().for_each(|machine| machines.set_disk(machine, "full", false));

@@ -70,7 +70,7 @@ fn only_a_known_folder_sends_the_calls_of_raft() {
         (as_s1(&cluster).end(&address).call::<(), ()>(calls[0], &()) == Err(CallError::Refused)).then_some(())
     });
     cluster["tokens"]["1"] = (cluster["tokens"]["1"].as_u64().unwrap() ^ 1).into();
-    let (emptied, why) = (as_s1(&cluster).end(&address), "S1 is not using the data folder that S0 remembers");
+    let (emptied, why) = (as_s1(&cluster).end(&address), "S1 is not using the data folder that S0 expects");
     calls.iter().for_each(|call| has(&turned_away(&emptied, call), why));
     assert_eq!(machines.log(0).matches(why).count(), 1);
 }
@@ -90,7 +90,7 @@ fn an_emptied_server_elects_no_stale_server() {
 
     machines.cut(|_, _| false);
     assert_eq!(machines.wait_for_exit(emptied), Some(1));
-    has(&machines.log(emptied), &format!("S{stale} remembers S{emptied} with a different data folder"));
+    has(&machines.log(emptied), &format!("S{stale} reports that S{emptied} used to have another data folder"));
     machines.start(leader, &[]);
     assert_eq!(machines.ask("get x").unwrap(), "new\n");
 }
@@ -112,7 +112,7 @@ fn a_server_knows_the_folders_that_its_leader_has_met() {
     if start_empty(&mut machines, 1).is_ok() {
         assert_eq!(machines.wait_for_exit(1), Some(1));
     }
-    has(&machines.log(1), "S2 remembers S1 with a different data folder");
+    has(&machines.log(1), "S2 reports that S1 used to have another data folder");
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
         eventually("a put", || run(&["put", "x", "second", &machines.cluster(2)], "").ok());
     }
     machines.cut(|_, _| false);
-    wait_for_line(&machines, 2, "is not using the data folder that S2 remembers");
+    wait_for_line(&machines, 2, "is not using the data folder that S2 expects");
     eventually("a refusal", || {
         machines.ask("get x").err().filter(|output| output.contains("belong to different clusters"))
     });
@@ -244,7 +244,7 @@ fn the_emptied_founder_of_a_grown_cluster_ends() {
     fs::remove_dir_all(&data).unwrap();
 
     let mut emptied = SingleServer::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
-    emptied.wait_for("remembers S0 with a different data folder");
+    emptied.wait_for("reports that S0 used to have another data folder");
     assert_eq!(emptied.end_by(&[]), Some(1));
     assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");
 }

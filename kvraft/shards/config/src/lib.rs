@@ -90,7 +90,7 @@ impl ShardConfig {
     #[must_use]
     pub fn leave(mut self, group: GroupId) -> Self {
         self.groups.remove(&group);
-        assert!(!self.groups.is_empty(), "group {group} is the last group, and cannot leave");
+        assert!(!self.groups.is_empty(), "group {group} cannot leave because it is the last group");
         self.balanced()
     }
 
