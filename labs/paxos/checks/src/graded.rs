@@ -17,7 +17,8 @@ use crate::store::{MS, Store};
 pub(crate) const TESTS: &[LabTest] = &[
     lab_test!(PART, basic_px).shows("two clerks that take turns see each other's writes"),
     lab_test!(PART, minority_down_px).shows("calls return quickly while a minority of the acceptors are down"),
-    lab_test!(PART, no_majority_px).shows("a call blocks while a majority is down and returns once it is back"),
+    lab_test!(PART, no_majority_px)
+        .shows("a call blocks while a majority is down and returns when the acceptors recover"),
     lab_test!(PART, half_accepted_px).shows("all clients agree on the outcome of a put that reached only one acceptor"),
     lab_test!(PART, racing_puts_px).shows("at most one put succeeds per version, even if the values are equal"),
     lab_test!(PART, duel_px).shows("five competing clerks do not outbid each other forever"),

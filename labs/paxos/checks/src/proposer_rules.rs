@@ -98,7 +98,7 @@ impl ProposerRules {
                 return Some(finding.evidence(evidence()));
             };
             let note = format!(
-                "S{}'s late promise of {} must not be counted toward the current round",
+                "S{}'s late promise for {} must not be counted toward the current round",
                 late.acceptor,
                 earlier.ballot_text()
             );
@@ -161,7 +161,7 @@ impl ProposerRules {
             Some(best) => {
                 let state = state_text(&best.proposal.state);
                 format!(
-                    "the clerk has seen only {} of {} acceptors confirm {state} under the same ballot",
+                    "the clerk saw only {} of {} acceptors confirm {state} under the same ballot",
                     support(best),
                     self.acceptors
                 )

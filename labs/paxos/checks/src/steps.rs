@@ -83,7 +83,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("a clerk builds on the state with the highest ballot")
         .situation(
             "S0 accepted version 2 in ballot 2. S1 accepted version 1 in ballot 3, and that state was chosen. \
-             The clerk can reach both.",
+             The clerk can reach both acceptors.",
         )
         .hints(&[
             "The higher version comes from an unfinished put that was superseded by a later round.",
@@ -108,7 +108,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         )
         .hints(&[
             "In both cases the retry finds the same state, so neither `Ok` nor `WrongVersion` is safe.",
-            "Set a flag when you send an Accept that contains the put's own change, and keep the flag for the \
+            "Set a flag when you send an Accept that contains the put's own change, and leave the flag set for the \
              remaining rounds of that put.",
         ]),
 ];

@@ -96,7 +96,7 @@ impl Watcher {
         let Some((first_state, first_at)) = first else { return clerk.check_proposal(&name, request, state, at) };
         (first_state != *state).then(|| {
             let message = format!(
-                "{name} proposed {} in {}, but that ballot was already used for {}",
+                "{name} proposed {} in {}, but that ballot had already been used for {}",
                 state_text(state),
                 request.ballot_text(),
                 state_text(&first_state)

@@ -57,7 +57,7 @@ pub(crate) const SECTIONS: &[Section] = &[
 
 pub(crate) fn render(seeds: u64, paxos: &Column, raft: Option<&Column>) -> String {
     let mut text =
-        format!("Medians of {seeds} runs (99th percentiles in parentheses). Each failed put adds a get.\n\n");
+        format!("Medians of {seeds} runs (99th percentiles in parentheses). Each failed put costs an extra get.\n\n");
     let mut row = |label: &str, [paxos, raft]: [&str; 2]| {
         writeln!(text, "{}", format!("{label:<36}{paxos:>18}{raft:>18}").trim_end()).expect("a String takes any text");
     };

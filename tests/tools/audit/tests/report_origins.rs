@@ -95,7 +95,7 @@ fn a_missing_file_is_traced_to_its_removal() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_late_promise_is_named() {
     let report = Report::of("late-promise-counted", "run adversary_px --seeds 10")
-        .says("late promise of ballot")
+        .says("late promise for ballot")
         .says("= origin: unknown")
         .says("= inputs: ");
     assert_eq!(report.marked, "");

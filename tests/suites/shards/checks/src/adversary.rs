@@ -28,11 +28,11 @@ use testbed::{Actor, ClientHandle};
 
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4A, "adversary_4a", DRAWN, |lab| run(lab, Level::Moves))
-        .shows("shards move although groups crash between phases and old requests arrive again"),
+        .shows("shard moves survive group crashes between phases and replayed requests"),
     test(PART_4B, "adversary_4b", DRAWN, |lab| run(lab, Level::Crashes))
-        .shows("changes are recovered although controllers crash at random points"),
+        .shows("changes complete even if controllers crash at random points"),
     test(PART_4C, "adversary_4c", DRAWN, |lab| run(lab, Level::Rivals))
-        .shows("changes are safe although controllers race and resume after long delays"),
+        .shows("changes are safe even if controllers race or resume after long delays"),
 ];
 
 /// The network is unreliable under a third of the seeds. No check depends on a fault.

@@ -48,7 +48,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4A, "snapshot_kv_4a", RELIABLE, |lab| play(lab, Some(1000), snapshot_kv))
         .shows("shards move, and all groups restart from their snapshots"),
     test(PART_4A, "miss_change_4a", RELIABLE, |lab| play(lab, Some(1000), miss_change))
-        .shows("servers catch up after missing moves"),
+        .shows("servers that missed shard moves catch up"),
     test(PART_4A, "concurrent_3_4a", RELIABLE, |lab| play(lab, Some(300), concurrent_3))
         .shows("all groups restart during changes while clients are running"),
     test(PART_4A, "unreliable_3_4a", UNRELIABLE, |lab| play(lab, Some(100), unreliable_3))

@@ -16,7 +16,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4B, "join_leave_4b", RELIABLE, |lab| play(lab, None, join_leave))
         .shows("a change waits for a group that is down"),
     test(PART_4B, "recover_controller_4b", RELIABLE, |lab| play(lab, None, recover_controller))
-        .shows("a controller is cut off, and another controller completes its change"),
+        .shows("a new controller completes a disconnected controller's change"),
 ];
 
 /// What becomes of a controller after another controller has taken over.

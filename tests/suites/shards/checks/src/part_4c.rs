@@ -17,7 +17,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_4C, "concurrent_unreliable_4c", UNRELIABLE, |lab| play(lab, None, concurrent))
         .shows("four controllers race on an unreliable network"),
     test(PART_4C, "partition_controller_join_4c", RELIABLE, |lab| play(lab, None, partition_controller_join))
-        .shows("a controller reconnects after another one has completed its change"),
+        .shows("a controller reconnects to find its change already completed"),
     test(PART_4C, "partition_recovery_reliable_no_clerk_4c", RELIABLE, |lab| play(lab, None, no_clerk::<5>))
         .shows("old controllers reconnect after a takeover"),
     test(PART_4C, "partition_recovery_unreliable_no_clerk_4c", UNRELIABLE, |lab| play(lab, None, no_clerk::<3>))

@@ -19,7 +19,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "A controller keeps no state of its own. `init` writes the configuration to the configuration store, and \
              `query` reads it from there.",
-            "The key is `shard_config::CURRENT`, the value is `config.encode()`, and version 0 creates the key. Import \
+            "Store `config.encode()` under the key `shard_config::CURRENT`, using version 0 to create the key. Import \
              `versioned::KeyValue` for `get` and `put`.",
         ]),
     step(PART_4A, 2, "step_one_group_4a", RELIABLE, |lab| play(lab, None, one_group))
@@ -94,7 +94,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("a shard's new owner recognizes a retried write")
         .situation("Group 1 executes an append. Its replies are lost until the shard has moved to group 2.")
         .hints(&[
-            "Group 2 can know that this write was already executed only if the shard's data records it.",
+            "To detect the duplicate, group 2 needs a record of the write in the shard's data.",
             "Encode the session table together with the values. The clerk must keep the same sequence number when it \
              retries a write at another group.",
         ]),
@@ -169,8 +169,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("a configuration is ignored if its number is taken or too high")
         .hints(&[
             "The list of moves is correct only if it is computed from two consecutive configurations.",
-            "Read the current configuration before making your claim. Return unless your configuration's number is \
-             exactly one higher.",
+            "Read the current configuration before making your claim. Continue only if your configuration's number is \
+             the current number plus one.",
         ]),
     step(PART_4C, 2, "step_doubtful_loss_4c", RELIABLE, |lab| play(lab, None, |store| rivals(store, true)))
         .shows("after Maybe, a controller detects that its claim failed")
@@ -211,8 +211,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         )
         .hints(&[
             "The controller is sending its Install to a group that has been shut down.",
-            "Read the current configuration whenever you have tried every server without success. Return if its \
-             number is at least as high as yours.",
+            "Read the current configuration whenever you have tried every server without success. Return if the \
+             current number is at least as high as yours.",
         ]),
 ];
 

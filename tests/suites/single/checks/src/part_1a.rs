@@ -99,9 +99,8 @@ fn memory(lab: &Lab) {
     client.run(move |client| create(&mut client.clerk(), "k", &value(0)));
     let before = server.state_size();
     if before < empty + VALUE_BYTES {
-        let message = format!(
-            "the server's `Debug` output did not grow by the size of a {VALUE_BYTES}-byte value that it stored"
-        );
+        let message =
+            format!("the server stored a {VALUE_BYTES}-byte value, but its `Debug` output did not grow by that much");
         server.end(Finding::quoting(Code::ServerStateHidden, message));
     }
 

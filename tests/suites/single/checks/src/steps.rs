@@ -34,8 +34,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              the wrong result.",
             "A rejected put must not change anything. In particular, it must not create the key, which \
              `entry(key).or_default()` would do.",
-            "The versions must be equal. Reject a put whose version is too high as well as one whose version is too \
-             low.",
+            "The versions must be equal. Reject a put if its version is either too high or too low.",
         ]),
     step(PART_1A, 3, "step_race_1a", RELIABLE, |lab| race(lab, 4, 10))
         .shows("exactly one of several puts with the same version succeeds")
@@ -64,7 +63,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "Only one of the server's replies is ambiguous after a retry. If the key is still missing, could an \
              earlier attempt have taken effect?",
-            "A retry affects only the current call to `put`. Track it in a local variable rather than in a field of \
+            "A retry affects only the current call to `put`. Track retries in a local variable, not in a field of \
              the clerk.",
         ]),
     step(PART_1B, 1, "step_acquire_1b", RELIABLE, |lab| acquire(&SingleServer::start(lab).client()))

@@ -198,8 +198,8 @@ codes! {
     HigherTermNotAdopted = "higher-term-not-adopted", Some(Rule::AllServers2), Warning, Safety,
         "{node} sent a message in term {actual}[ at {at}]|, although |it had seen term {expected}[ at {since}]";
     RoleKeptInNewTerm = "role-kept-in-new-term", Some(Rule::AllServers2), Warning, Safety,
-        "{node} was {subject} term {term}[ at {since}]|, but |it only adopted that term and should have become a \
-         follower";
+        "{node} was {subject} term {term}[ at {since}]|, but |it should have become a follower when it adopted that \
+         term";
     TermsDisagree = "terms-disagree", Some(Rule::AllServers2), Failure, Liveness,
         "the servers disagree on the term: {node} is in term {actual}, but {peer} is in term {expected}";
     OldLeaderRemains = "old-leader-remains", Some(Rule::AllServers2), Failure, Safety,
@@ -266,7 +266,7 @@ codes! {
         "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
         "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
-         of term {actual}|, but |the entry at that index was a different one, from term {expected}";
+         of term {actual}|, but |that entry should be from term {expected}";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
         "{node} could not restart from the state on its disk[ at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,
@@ -284,8 +284,8 @@ codes! {
     EntriesSentDiffer = "entries-sent-differ", Some(Rule::LogMatching), Safety, Safety,
         "two different entries at index {index} in term {term}";
     CommandStoredDiffers = "command-stored-differs", Some(Rule::LogMatching), Safety, Safety,
-        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |it stored a different \
-         command than that term's leader";
+        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |it stored a different command \
+         than that term's leader did";
     CommandCommittedDiffers = "command-committed-differs", Some(Rule::LogMatching), Safety, Safety,
         OTHER_COMMIT;
     LeaderLacksCommittedEntry = "leader-lacks-committed-entry", Some(Rule::LeaderCompleteness), Safety, Safety,
@@ -485,7 +485,7 @@ codes! {
     ConfigurationGoesBack = "configuration-goes-back", Some(Rule::OneConfiguration), Safety, Safety,
         "an older configuration became current again";
     WrongConfiguration = "wrong-configuration", Some(Rule::OneConfiguration), Failure, Safety,
-        "the current configuration does not match the changes that the controllers were asked to make";
+        "the current configuration does not match the requested changes";
     PublishedEarly = "published-early", Some(Rule::CompleteChange), Failure, Safety,
         "a configuration became current before its shards had moved";
     ChangeNotMade = "change-not-made", Some(Rule::CompleteChange), Failure, Liveness,
@@ -550,6 +550,6 @@ codes! {
         "{node} {subject} entry {index} of term {expected}[ at {since}]|, but |after a restart[ at {at}] it would \
          vote for a candidate that lacks this entry";
     CommitUnjustified = "commit-unjustified", Some(Rule::Leaders4), Safety, Safety,
-        "{node} treated index {index} as committed[ at {at}]|, but |no leader had replicated an entry from its own \
-         term to a majority at or after that index";
+        "{node} treated index {index} as committed[ at {at}]|, but |no entry at or after that index had reached a \
+         majority during the entry's own term";
 }

@@ -242,7 +242,7 @@ mod tests {
         let keeps = judged(&campaigns(4), false).expect("it is a candidate still");
         assert_eq!(keeps.rule, Some("AllServers.2"));
         assert!(
-            keeps.message.contains("only adopted that term and should have become a follower"),
+            keeps.message.contains("should have become a follower when it adopted that term"),
             "{}",
             keeps.message
         );

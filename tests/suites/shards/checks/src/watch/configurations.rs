@@ -51,7 +51,10 @@ impl Configurations {
             return None;
         }
         let last = installs.last()?;
-        let text = format!("g{} executed {} for a second, different configuration {number}", last.group, last.step);
+        let text = format!(
+            "g{} executed {}, but a different configuration already had the number {number}",
+            last.group, last.step
+        );
         let first = published.map_or(installs[0].at, |(_, at)| *at);
         Some(Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at])))
     }
@@ -93,7 +96,7 @@ impl Watcher {
                 )
             }
             Some((first, at)) if first != config => {
-                let text = format!("{text}, but it differs from an earlier configuration {number}");
+                let text = format!("{text}, but a different configuration already had the number {number}");
                 found(Code::TwoConfigurations, text, self.configurations.moments_of(number).chain([*at]))
             }
             first if number < floor => {

@@ -124,7 +124,7 @@ impl Watcher {
             }
             None => {
                 let fact = format!(
-                    "g{owner} owns shard {shard}, so it either lost the Install or rejects requests before `submit`"
+                    "g{owner} owns shard {shard}; it may have lost the Install or rejected requests before `submit`"
                 );
                 (Code::OwnShardRefused, fact, moments.collect())
             }
@@ -157,16 +157,16 @@ impl Watcher {
                 finding.moments.push(again.at);
                 (
                     Some(again.step.number),
-                    "a repeated Install arrived between the two calls, and it must not overwrite the shard",
+                    "a repeated Install arrived between the two calls; a duplicate must not overwrite the shard",
                 )
             }
             (None, Some(freeze)) if finding.code == Code::ExecutedTwice => (
                 Some(freeze.step.number),
-                "the shard moved during the write, so its data must record which writes were executed",
+                "the shard moved during the write; a shard's data must record which writes were executed",
             ),
             (None, Some(freeze)) => (
                 Some(freeze.step.number),
-                "the shard was frozen during the earlier call, and commands that follow the Freeze in the log must be \
+                "the shard was frozen during the earlier call; commands that follow the Freeze in the log must be \
                  rejected",
             ),
             (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), ""),

@@ -123,7 +123,7 @@ impl ShardHistory {
                 && late.tick > frozen.tick
         };
         let late = self.answered.iter().rfind(is_late_install);
-        let text = format!("{}, although it was sent after g{group} answered {}", answers(), frozen.step);
+        let text = format!("{}, although the request was sent after g{group} answered {}", answers(), frozen.step);
         let code = if late.is_some() { Code::OutdatedStepExecuted } else { Code::FrozenShardServed };
         Some(found(code, text, self.moments_of(frozen.step.number).chain(late.map(|late| late.at))))
     }
@@ -197,7 +197,7 @@ impl ShardHistory {
                     format!("g{group} may be missing the shard because it answered Ok to an uncommitted Install")
                 }
                 false => {
-                    format!("the shard is at g{}, so the controller started from an old configuration", self.holder)
+                    format!("g{} holds the shard, so the controller must have used an old configuration", self.holder)
                 }
             }));
             return Some(finding);

@@ -21,7 +21,7 @@ impl Watcher {
             return None;
         }
         let (number, before) = (step.number, call.current_before);
-        let text = format!("{caller} sent {step} for a new configuration {number}, but that number was already taken");
+        let text = format!("{caller} sent {step} for a new configuration, but the number {number} was already taken");
         let moments = self.configurations.moments_of(number).chain([*published_at]);
         let mut finding = found(Code::ChangeWithTakenNumber, text, moments);
         finding.notes.push(format!(
