@@ -103,12 +103,12 @@ fn a_thread_of_one_simulation_is_not_joined_or_unparked_elsewhere() {
     let (handle, main) = simulate(Config::seed(0), make).result.unwrap();
     assert!(panic_of(|| main.unpark()).contains("belongs to a simulation was used outside"));
     let failure = failure_of(0, move || main.unpark());
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
+    assert_failed(&failure, FailureKind::Panic, "a thread that belongs to another simulation");
     let failure = failure_of(0, move || {
         thread::spawn("ours", || ());
         handle.join()
     });
-    assert_failed(&failure, FailureKind::Panic, "belongs to another simulation");
+    assert_failed(&failure, FailureKind::Panic, "a thread that belongs to another simulation");
 }
 
 #[test]
