@@ -57,12 +57,12 @@ impl fmt::Display for ClerkError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::NotExecuted(why) | Self::MaybeExecuted(why)) = self;
         f.write_str(match why {
-            Why::OutOfPatience => "no server has answered in time; ",
-            Why::SessionExpired => "the service has forgotten this session; ",
+            Why::OutOfPatience => "no server responded in time; ",
+            Why::SessionExpired => "the session has expired; ",
         })?;
         f.write_str(match self {
-            Self::NotExecuted(_) => "it was not executed, so call again",
-            Self::MaybeExecuted(_) => "it may have been executed, so read before you call again",
+            Self::NotExecuted(_) => "the command was not executed, so it is safe to retry",
+            Self::MaybeExecuted(_) => "the command may have been executed, so check the value before retrying",
         })
     }
 }

@@ -82,7 +82,7 @@ pub struct SessionExpired;
 impl fmt::Display for SessionExpired {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
-            "the shard has forgotten this session; the write may have been executed, so read before you write again",
+            "the session expired on this shard; the write may have been executed, so check the value before retrying",
         )
     }
 }

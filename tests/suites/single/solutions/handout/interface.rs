@@ -31,8 +31,8 @@ impl fmt::Display for PutError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NoKey => "there is no such key; create it with version 0",
-            Self::WrongVersion => "the key has another version; get it again",
-            Self::Maybe => "the put may have taken effect; get the key to see its value",
+            Self::WrongVersion => "version mismatch; read the key again to get its current version",
+            Self::Maybe => "the put may have taken effect; read the key to check its value",
         })
     }
 }
