@@ -212,10 +212,10 @@ fn a_process_that_exits_or_crashes_reports_first() {
 }
 
 fn assert_reports_and_ends(cli: &Cli, program: &Program) {
-    let output = run(cli, program.test.name).exits(FAILED).warns(&["it has ended the process"]);
+    let output = run(cli, program.test.name).exits(FAILED).warns(&["ended the test process"]);
     match program.thread {
         Some(_) => program.assert_reported(&output.stderr),
-        None if program.kind.is_none() => _ = output.warns(&["keeps the lock on what tests print to"]),
+        None if program.kind.is_none() => _ = output.warns(&["never released the lock on standard output"]),
         // The test runner keeps the output, so a flood of output is a flood of memory.
         None => _ = output.warns(&["without calling into labsim"]),
     }

@@ -175,7 +175,7 @@ fn the_pictures_of_three_calls_show_what_would_be_drawn_today() {
         let view = format!("{}&heartbeats&wide&zoom=2", shown["number"]);
         Picture { name, command: format!("cargo lab replay {arguments} --open"), page: lab.read("page.html"), view }
     });
-    check(pictures, "labrpc/docs/pictures", "labrpc/docs/three-calls.md");
+    check(pictures, "labrpc/docs/pictures", "labrpc/docs/exercises.md");
 }
 
 /// The HTML page from which a picture is drawn, and the command that shows it to a reader.

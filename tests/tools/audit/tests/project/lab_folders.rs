@@ -67,10 +67,10 @@ fn a_starter_has_only_the_checks_of_its_labs() {
     let own = Starter::new(&sources, &["tk"]).unwrap();
     assert!(has(own.files(), "labs/tickets/checks") && !has(own.files(), "labs/tickets/bugs"));
     assert!(text(&own, "labs/tickets/src/lib.rs").contains("TK: not implemented yet"));
-    assert!(text(&own, "README.md").contains("| [labs/tickets](labs/tickets/README.md) | yours: lab TK |"));
+    assert!(text(&own, "README.md").contains("| [labs/tickets](labs/tickets/README.md) | **Your code** for lab TK."));
     let [with_raft, without] = [&usual, &own].map(|starter| text(starter, "README.md"));
-    assert!(with_raft.starts_with("# Raft, in labs") && with_raft.contains("raft.pdf") && !with_raft.contains("<!--"));
-    assert!(without.starts_with("# Distributed systems, in labs") && !without.contains("raft.pdf"));
+    assert!(with_raft.starts_with("# Raft labs") && with_raft.contains("raft.pdf") && !with_raft.contains("<!--"));
+    assert!(without.starts_with("# Distributed systems labs") && !without.contains("raft.pdf"));
     for lab in ["single", "raft", "kv", "shards"] {
         assert!(!has(own.files(), &format!("tests/suites/{lab}/checks")), "it has the checks of {lab}");
     }

@@ -18,7 +18,10 @@ const ELSEWHERE: &[&str] = &[
     "joined/KEY.rs",
     "lab.zip/raft/src/lib.rs",
     "labrpc/examples/mine.rs",
-    "labs/backup",
+    "labs/demo",
+    "labs/demo/checks/src/cluster.rs",
+    "labs/demo/checks/src/lib.rs",
+    "labs/demo/src/lib.rs",
     "labsim/examples/mine.rs",
     "my.scenario",
     "raft/a",
@@ -30,7 +33,6 @@ const ELSEWHERE: &[&str] = &[
     "tests/habits",
     "tests/handed-out.txt",
     "tests/tests/muted_leader.rs",
-    "tests/tests/tickets.rs",
     "what-if.scenario",
 ];
 

@@ -28,7 +28,10 @@ fn each_program_of_the_table_is_a_binary_of_the_package_in_its_folder() {
 fn the_table_of_commands_matches_the_help() {
     let output = Command::new(env!("CARGO_BIN_EXE_course")).arg("--help").current_dir(root()).output().unwrap();
     let help = String::from_utf8(output.stdout).unwrap();
-    let rows = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let names = rows.filter_map(|row| row.split_whitespace().next()).take_while(|name| *name != "help");
-    assert_eq!(Vec::from_iter(names), Vec::from_iter(plumbing::commands::ALL.iter().map(|command| command.name)));
+    let rows = help.lines().take_while(|line| *line != "Options:").filter(|line| line.starts_with("  "));
+    let mut listed = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().next()));
+    let mut expected = Vec::from_iter(plumbing::commands::ALL.iter().map(|command| command.name));
+    listed.sort_unstable();
+    expected.sort_unstable();
+    assert_eq!(listed, expected);
 }

@@ -22,7 +22,7 @@ fn samples(page: &str) -> Vec<String> {
 
 #[test]
 fn the_solution_passes_each_sample_and_each_moment_comes() {
-    let (lab, samples) = (solution(), [samples(MANUAL), samples("labrpc/docs/three-calls.md")].concat());
+    let (lab, samples) = (solution(), [samples(MANUAL), samples("labrpc/docs/exercises.md")].concat());
     for sample in &samples {
         lab.write("sample.scenario", sample);
         let output = lab.run("run sample.scenario --strict").exits(0);

@@ -35,7 +35,8 @@ impl List {
                 }
             } else {
                 let points: u32 = tests.iter().map(|test| test.points).sum();
-                let optional = if part.is_optional() { ", optional" } else { "" };
+                let has_required_part = registry.parts.iter().any(|other| !other.is_optional());
+                let optional = if part.is_optional() && has_required_part { ", optional" } else { "" };
                 text += &format!("{}  {} ({points} points{optional})\n", part.name, part.title);
                 for test in tests {
                     text += &format!("  {:<26} {:>3}  {}\n", test.name, test.points, test.title);

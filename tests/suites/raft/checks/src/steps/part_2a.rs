@@ -177,6 +177,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 fn constants(lab: &Lab) {
     let (timeout, heartbeat) = (student().election_timeout(), student().heartbeat_interval());
     let seen = format!("`ELECTION_TIMEOUT` is {timeout:?}, and `HEARTBEAT_INTERVAL` is {heartbeat:?}");
+    // The skeleton's zeros are a stub, which the tools recognize by this message.
+    let is_chosen = !timeout.end.is_zero() || !heartbeat.is_zero();
+    check(lab, is_chosen, "nonzero timeouts in raft/src/peer.rs", "2A: not implemented yet: raft/docs/2a.md");
     let check = |holds, what: &str| check(lab, holds, what, &seen);
     check(!timeout.is_empty(), "`ELECTION_TIMEOUT` to be a non-empty range");
     check(timeout.end <= TIMEOUT_MAX, &format!("election timeouts of at most {TIMEOUT_MAX:?}"));
