@@ -101,8 +101,8 @@ impl Subject {
 
 /// The mark at the end of each line of the main README that a workspace without Raft lacks.
 const OF_RAFT: &str = " <!-- raft -->";
-/// The mark at the end of each line that explains how to add the sharded store.
-const OF_LAB_4: &str = " <!-- lab 4 -->";
+/// Begins the mark `<!-- without PART -->`, which ends each line that only applies to a workspace without that part.
+const WITHOUT_PART: &str = " <!-- without ";
 
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
 pub(crate) fn fill(
@@ -185,9 +185,12 @@ pub(crate) fn fill(
     let has_raft =
         subjects.iter().any(|subject| subject.folder == "raft" && (subject.is_solved || !parts_in("raft").is_empty()));
     let lines = page.split_inclusive('\n').filter(|line| has_raft || !line.contains(OF_RAFT));
-    let offers_lab_4 = has_raft && parts_in("kvraft/shards").is_empty();
-    let lines = lines.filter(|line| offers_lab_4 || !line.contains(OF_LAB_4));
-    let page = String::from_iter(lines).replace(OF_RAFT, "").replace(OF_LAB_4, "");
+    let lines = lines.filter_map(|line| {
+        let Some((text, mark)) = line.split_once(WITHOUT_PART) else { return Some(line.to_owned()) };
+        let name = mark.split(' ').next()?;
+        parts.iter().all(|part| part.name != name).then(|| format!("{text}\n"))
+    });
+    let page = String::from_iter(lines).replace(OF_RAFT, "");
     let page = page.replace("{topic}", if has_raft { "Raft" } else { "Distributed systems" });
     filled.iter().fold(page, |page, (place, what)| page.replace(place, what))
 }
