@@ -73,7 +73,7 @@ impl Clerk {
     ///
     /// Panics if there are no servers.
     pub fn new(servers: Vec<ClientEnd>) -> Self {
-        assert!(!servers.is_empty(), "a clerk needs at least one server");
+        assert!(!servers.is_empty(), "cannot create a clerk without any servers");
         Self { servers, leader: 0, patience: None, session: None }
     }
 

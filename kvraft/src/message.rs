@@ -75,7 +75,7 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NotLeader => "this server is not the leader; try another server",
+            Self::NotLeader => "the server is not the leader; try another one",
             Self::Lost => "the command was not executed because the leader changed or a limit was exceeded",
             Self::TimedOut => "the command was not committed in time, but it may have run or may still run",
         })

@@ -281,7 +281,7 @@ fn a_channel_of_too_many_messages_is_named_by_where_it_was_made() {
                 let (tx, _rx) = fill(capacity);
                 Node::new("S1").spawn("flood", move || send(&tx)).join()
             });
-            let says = ["thread `flood` sends", "more than 50 messages", &at(made)];
+            let says = ["thread `flood` sent", "more than 50 messages", &at(made)];
             let says = if capacity.is_none() { &says[..] } else { &says[..2] };
             assert_says(&failure, FailureKind::Limit, says);
             assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("S1"), "flood"));

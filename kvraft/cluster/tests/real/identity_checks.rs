@@ -121,11 +121,11 @@ fn an_added_server_that_is_emptied_does_not_answer_under_its_number() {
     let (address, cluster) = (machines.address(3), machines.cluster(3));
     let join =
         |machines: &mut Machines| eventually("a join", || machines.try_start(3, &["--join", &address, &cluster]).ok());
-    has(&join(&mut machines), "S3 listens");
+    has(&join(&mut machines), "S3 is listening");
     eventually("an addition", || machines.ask(&format!("member add {address}")).ok());
     machines.kill(&[3]);
     fs::remove_dir_all(machines.path(3, "data")).unwrap();
-    has(&join(&mut machines), "S4 listens");
+    has(&join(&mut machines), "S4 is listening");
     wait_for_line(&machines, 3, "the caller asked for `S3 ");
     assert_eq!(eventually("its log", || machines.status()[3]["figures"]["log"]["last"].as_u64()), 0);
 }

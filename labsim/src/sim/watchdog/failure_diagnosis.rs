@@ -206,8 +206,9 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
     let what = match (known_wait(|name| stack.mentions(name)), stack.callee()) {
         // An async runtime waits with std's means, which the program's author has not written.
         _ if ASYNC_RUNTIMES.iter().any(|name| stack.mentions(name)) => {
-            "an async runtime; its timers and threads are not simulated, so use labsim::thread::spawn(\"name\", \
-             move || work()), labsim::thread::sleep and labsim::channel instead of async code"
+            "an async runtime; its timers and threads are not simulated, so use \
+             labsim::thread::spawn(\"name\", move || work()), labsim::thread::sleep and labsim::channel \
+             instead of async code"
                 .to_owned()
         }
         (Some((what, instead)), _) => format!("{what}; use {instead}"),

@@ -208,9 +208,9 @@ fn in_words(parts: &[&Part]) -> String {
     let names: Vec<String> = parts.iter().map(|part| part.name.to_uppercase()).collect();
     match &names[..] {
         [] => "nothing".to_owned(),
-        [one] => format!("lab {one}"),
-        [one, other] => format!("labs {one} and {other}"),
-        [first, .., last] => format!("labs {first} to {last}"),
+        [one] => format!("part {one}"),
+        [one, other] => format!("parts {one} and {other}"),
+        [first, .., last] => format!("parts {first} to {last}"),
     }
 }
 
@@ -245,6 +245,6 @@ mod tests {
     fn parts_are_said_in_words() {
         let course = course_config::Course::default();
         let words = [1, 2, 3].map(|count| in_words(&Vec::from_iter(&course.parts[..count])));
-        assert_eq!(words, ["lab 2A", "labs 2A and 2B", "labs 2A to 2C"]);
+        assert_eq!(words, ["part 2A", "parts 2A and 2B", "parts 2A to 2C"]);
     }
 }

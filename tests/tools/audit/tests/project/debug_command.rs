@@ -20,7 +20,7 @@ fn a_moment_must_be_part_of_the_run() {
     let run = "initial_election_2a --seed 0 --prepare";
     rejects(run, "does not fail; choose a moment with --at");
     rejects(&format!("{run} --at line:0"), "no line 0");
-    rejects(&format!("{run} --at event:9999999"), "no event 9999999");
+    rejects(&format!("{run} --at event:9999999"), "no recorded event 9999999");
     rejects(&format!("{run} --at 999s"), "choose an earlier time");
     rejects(&format!("{run} --at 3"), "line:2");
 }

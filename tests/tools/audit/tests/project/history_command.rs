@@ -116,7 +116,12 @@ fn the_verdict_names_its_assumptions() {
         (starts_with_0, "register --initial 0", 0, ": linearizable, 1 operations"),
         (starts_with_0, "register --initial -1", 1, "returned 0, which nobody wrote\n"),
         (pairs, "register", 0, "\n  all values are pairs, so they were read as [key value] (2 keys); use --no-keys"),
-        (pairs, "register --no-keys", 1, "client 1's Read() at lines 5..6 returned [7 1], but client 0's Write([8 2])"),
+        (
+            pairs,
+            "register --no-keys",
+            1,
+            "client 1's Read() at lines 5..6 returned [7 1], but a newer operation, client 0's Write([8 2])",
+        ),
         (mutex, "mutex", 0, ": linearizable, 2 operations"),
     ] {
         piped(input, &format!("--model {arguments}")).exits(code).prints(&[part]);

@@ -67,7 +67,7 @@ fn a_starter_has_only_the_checks_of_its_labs() {
     let own = Starter::new(&sources, &["tk"]).unwrap();
     assert!(has(own.files(), "labs/tickets/checks") && !has(own.files(), "labs/tickets/bugs"));
     assert!(text(&own, "labs/tickets/src/lib.rs").contains("TK: not implemented yet"));
-    assert!(text(&own, "README.md").contains("| [labs/tickets](labs/tickets/README.md) | **Your code** for lab TK."));
+    assert!(text(&own, "README.md").contains("| [labs/tickets](labs/tickets/README.md) | **Your code** for part TK."));
     let [with_raft, without] = [&usual, &own].map(|starter| text(starter, "README.md"));
     assert!(with_raft.starts_with("# Raft labs") && with_raft.contains("raft.pdf") && !with_raft.contains("<!--"));
     assert!(without.starts_with("# Distributed systems labs") && !without.contains("raft.pdf"));
@@ -143,7 +143,7 @@ fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
     let explained = stdout(&lab(&["explain", "stale-ticket"]));
     assert!(explained.starts_with("stale-ticket (safety)\n\nTwo clients"), "{explained}");
     assert!(
-        explained.contains("Rule: RisingTickets\n\nA ticket is higher") && !explained.contains("--harm"),
+        explained.contains("Rule: RisingTickets\n\nA call returns a higher ticket") && !explained.contains("--harm"),
         "{explained}"
     );
 }

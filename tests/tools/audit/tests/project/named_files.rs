@@ -18,6 +18,7 @@ const ELSEWHERE: &[&str] = &[
     "joined/KEY.rs",
     "lab.zip/raft/src/lib.rs",
     "labrpc/examples/mine.rs",
+    "labs/NAME",
     "labs/demo",
     "labs/demo/checks/src/cluster.rs",
     "labs/demo/checks/src/lib.rs",

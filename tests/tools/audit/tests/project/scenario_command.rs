@@ -115,7 +115,8 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     lab.write("my files/it's.scenario", FAILING);
     let report = run_printed(&lab, r#"run "my files/it's.scenario" --seeds 1 --verbose"#).exits(16);
     let report = report.prints(&[
-        "does not expect the added statements, so even a correct Raft",
+        "does not expect the added statements, so even a correct",
+        "Raft may fail",
         "again: cargo lab run target/lab/its.scenario-0.run",
     ]);
     let play_all = |report: &Finished| {

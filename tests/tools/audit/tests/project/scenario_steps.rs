@@ -291,7 +291,10 @@ fn a_leader_is_demanded_only_of_a_majority_that_reaches_each_other() {
     // A leader that only sends keeps its followers from campaigning, unless it has check-quorum.
     let deaf = run("cut to A");
     assert!(deaf.code != Some(0) && deaf.stdout.contains("error[no-leader]"), "{deaf}");
-    assert!(deaf.stdout.contains("none of these servers has ever"), "the leader has asked for votes: {deaf}");
+    assert!(
+        deaf.stdout.contains("none of these servers ever requested votes"),
+        "the leader has asked for votes: {deaf}"
+    );
     assert!(!run("pre-vote\ncut to A").exits(0).stdout.contains("note:"));
 }
 

@@ -140,7 +140,7 @@ fn a_starter_of_some_parts_is_about_them() {
     assert!(has_tests(&all) && has_tests(&service) && !has_tests(&first));
 
     let given = text(&service, "raft/README.md");
-    assert!(given.contains("with labs 2A to 2E solved") && !given.contains("2A]"), "{given}");
+    assert!(given.contains("with parts 2A to 2E solved") && !given.contains("2A]"), "{given}");
     assert!(text(&service, "README.md").contains("Start with [kvraft/README.md](kvraft/README.md)."));
 }
 
@@ -156,7 +156,7 @@ fn the_warm_up_is_there_only_with_one_of_its_parts() {
     };
     let [all, first, raft] = ["", "1a", "2a,2b,2c,2d,2e,3a,3b"].map(starter);
     assert_eq!([&all, &first, &raft].map(has_warm_up), [true, true, false]);
-    assert!(text(&all, "README.md").contains("skip labs 1A and 1B and go straight to [2A](raft/docs/2a.md)"));
+    assert!(text(&all, "README.md").contains("skip parts 1A and 1B and go straight to [2A](raft/docs/2a.md)"));
     assert!(text(&first, "kvraft/single/src/clerk.rs").contains("1A: not implemented yet"));
     assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
     assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | Not part of your course"));
@@ -202,7 +202,7 @@ fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
     let readme = text(&given, "README.md");
     assert!(readme.contains("will build a sharded ") && readme.contains("`raft` crate is provided"), "{readme}");
     assert!(
-        readme.contains("| [kvraft/shards](kvraft/shards/README.md) | **Your code** for labs 4A to 4C. |"),
+        readme.contains("| [kvraft/shards](kvraft/shards/README.md) | **Your code** for parts 4A to 4C. |"),
         "{readme}"
     );
 

@@ -16,7 +16,7 @@ fn a_mistaken_command_is_refused_before_anything_is_built() {
         ("grade class --out class/grades", "inside the submissions folder"),
         ("grade class --workspace class", "class is not a workspace"),
         ("grade class --secret short", "could be guessed"),
-        ("grade class --shard 0/4", "counts from 1"),
+        ("grade class --shard 0/4", "between 1 and N"),
         ("grade class --due 2026-12-19", "date, time and time zone"),
         ("grade --kit gradescope --timeout 90", "at most 40 minutes"),
         ("grade nowhere", "nowhere"),

@@ -28,7 +28,7 @@ pub(super) struct ReportCommand {
     /// Print a detailed report card, including times, network traffic and resource usage
     #[arg(short, long)]
     verbose: bool,
-    /// Run any harm searches that are missing from the results (sharded sweeps skip them). The workspace must contain
+    /// Run any harm searches that are missing from the results (`--shard` skips them). The workspace must contain
     /// the source code that produced the results
     #[arg(long)]
     search_harm: bool,

@@ -91,5 +91,8 @@ fn a_stuck_thread_is_shown_with_the_other_waiting_threads_of_its_server() {
     let mut stuck = finding(Code::ThreadStuck, 0);
     stuck.thread = Some("applier".to_owned());
     let text = texts(&Story::of_finding(&outcome.record, 1, Some(&stuck))).concat();
-    assert!(text.contains("`applier` of S0 starts waiting") && text.contains("`service` of S0 begins"), "{text}");
+    assert!(
+        text.contains("`applier` of S0 starts waiting") && text.contains("`service` of S0 starts waiting"),
+        "{text}"
+    );
 }

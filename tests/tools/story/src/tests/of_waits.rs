@@ -91,7 +91,7 @@ fn a_follower_that_stays_behind_has_the_first_request_and_the_last_exchange() {
     written.message("deliver", (1, 0), ("SnapshotChunk", "reply", 7), 0, &[("says", "Refused".into())]);
     let story = end(written, 0, 0, &behind());
     let [first, last] = [2, 1].map(|prev| format!("S0 sends S1 a heartbeat, after entry {prev} of term 2"));
-    assert_eq!(lead_up(&story), [WON, &first, &last, "S1 sends S0 a reply of SnapshotChunk"]);
+    assert_eq!(lead_up(&story), [WON, &first, &last, "S1 sends S0 a reply (SnapshotChunk)"]);
     assert!(story.servers[2].contains("follower"), "{story:?}");
 }
 

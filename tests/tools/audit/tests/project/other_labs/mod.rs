@@ -74,7 +74,7 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
 
 #[test]
 fn the_second_group_is_blamed_in_lost_disk_2c() {
-    let parts = ["in group shard: S1 said", "shard: S1 crashes", "shard: S1 starts", "shard/S1 crashes"];
+    let parts = ["in group shard: S1 announced term 1", "shard: S1 crashes", "shard: S1 restarts", "shard/S1 crashes"];
     let (shrunk, header) = fails(&failing_examples::LOST_DISK, 12, &parts);
     // The story fills the screen, so the fault without which the run passes is left to `--verbose`.
     let (_, long) = lab(&["run", "target/lab/lost_disk_2c-0.run", "--verbose"]);
@@ -108,7 +108,7 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
         "primary/S0 answers before the backup",
         "error[early-answer]: primary/S0 answers",
         "C0 asks primary/S0 to write",
-        "The Copy of primary/S0 to backup/S0 is lost",
+        "The Copy from primary/S0 to backup/S0 is lost",
         "primary/S0 confirms the write",
     ];
     let (shrunk, header) = fails(&primary_backup_example::LOST_COPY, 10, &parts);

@@ -159,7 +159,7 @@ fn waste_costs_what_the_handout_says_and_names_each_test() {
         text.contains("warning: backup_2b, count_2b: up to 9 leaders; an efficient solution needs at most 7\n"),
         "{text}"
     );
-    assert!(text.contains("backup_2b, count_2b: each measurement"), "{text}");
+    assert!(text.contains("backup_2b, count_2b: a test loses 10% of its points for each measurement"), "{text}");
 }
 
 #[test]
