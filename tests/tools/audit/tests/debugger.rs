@@ -113,6 +113,9 @@ fn a_debugger_stops_at_the_marked_line_and_does_not_change_the_run() {
             check_session(&workspace, "lldb", file, field, &report);
         }
         if number == 0 {
+            // The caller of the marked closure holds the guard.
+            let guard = workspace.debug("gdb", &[file], &["up", "print state"]);
+            assert!(guard.contains("$1 = raft::state::State {"));
             let latest = workspace.debug("gdb", &["--at", "line:1"], &["lab back"]);
             assert!(latest.contains("] story line 1: ") && latest.contains("no earlier line"));
         }

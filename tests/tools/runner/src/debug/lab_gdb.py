@@ -1,12 +1,13 @@
-"""Adds the `lab` command to gdb."""
+"""Adds the `lab` command to gdb, and makes `print` and `step` look through labsim's lock guards."""
 
 from __future__ import annotations
 
+import re
 import shlex
 from pathlib import Path
 
 import gdb
-from lab_session import Frame, Session
+from lab_session import GUARD_FIELDS, GUARD_TYPE, LIBRARY_FUNCTION, Frame, Session
 
 
 def execute(command: str) -> str:
@@ -81,4 +82,23 @@ class Command(gdb.Command):
         print(self.session.command(argument.strip()))
 
 
+class GuardPrinter:
+    """Prints the data behind a mutex guard."""
+
+    def __init__(self, guard: gdb.Value) -> None:
+        self.guard = guard
+
+    def to_string(self) -> gdb.Value:
+        value = self.guard
+        for name in GUARD_FIELDS:
+            value = value[name]
+        return value
+
+
+def find_printer(value: gdb.Value) -> GuardPrinter | None:
+    return GuardPrinter(value) if re.match(GUARD_TYPE, value.type.name or "") else None
+
+
 Command()
+gdb.pretty_printers.append(find_printer)
+execute(f"skip -rfunction {LIBRARY_FUNCTION}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import lldb
-from lab_session import Frame, Session
+from lab_session import GUARD_FIELDS, GUARD_TYPE, LIBRARY_FUNCTION, Frame, Session
 
 THREADS_BYTES_MAX = 1 << 22
 
@@ -85,5 +85,30 @@ class LldbSession(Session):
         return str(self.target.process.ReadCStringFromMemory(text.unsigned, THREADS_BYTES_MAX, lldb.SBError()))
 
 
+class GuardFields:
+    """Presents the fields of the protected data as the fields of its mutex guard."""
+
+    def __init__(self, guard: lldb.SBValue, _globals: object) -> None:
+        self.guard = guard
+        self.update()
+
+    def update(self) -> None:
+        self.data = self.guard
+        for name in GUARD_FIELDS:
+            self.data = self.data.GetNonSyntheticValue().GetChildMemberWithName(name)
+
+    def num_children(self) -> int:
+        return max(int(self.data.GetNumChildren()), 1)
+
+    def get_child_index(self, name: str) -> int:
+        return int(self.data.GetIndexOfChildWithName(name))
+
+    def get_child_at_index(self, index: int) -> lldb.SBValue:
+        return self.data.GetChildAtIndex(index) if self.data.GetNumChildren() else self.data
+
+
 def __lldb_init_module(debugger: lldb.SBDebugger, _globals: object) -> None:
     debugger.HandleCommand("command script add --class lab_lldb.LldbSession lab")
+    debugger.HandleCommand(f'type synthetic add -l lab_lldb.GuardFields -x "{GUARD_TYPE}" --category labsim')
+    debugger.HandleCommand("type category enable labsim")
+    debugger.HandleCommand(f"settings set target.process.thread.step-avoid-regexp {LIBRARY_FUNCTION}")

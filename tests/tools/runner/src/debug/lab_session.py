@@ -14,6 +14,11 @@ from pathlib import Path
 
 # A statement that only takes a lock. Stepping over it makes the guard visible.
 BINDS_GUARD = re.compile(r'\s*let [^=]+= [\w.:&* ]+\([\w.&]*\)(\.unwrap\(\)|\.expect\("[^"]*"\))?;\s*(//.*)?$')
+GUARD_TYPE = "^labsim::[a-z_:]+MutexGuard<.+>$"
+# The fields that lead from such a guard to the data that it protects.
+GUARD_FIELDS = ("lock", "inner", "data", "data", "value")
+# The functions that `step` skips. lldb prefixes the name of a trait method.
+LIBRARY_FUNCTION = "^(<|_.LT.)?(labsim|labrpc|core|alloc|std)[:.]"
 USAGE = "`lab next` and `lab back` move through the story, and `lab threads` lists the threads."
 
 
@@ -29,6 +34,10 @@ class Frame:
 
     def source(self) -> str:
         return linecache.getline(str(self.path), self.line)
+
+    def returns_guard(self) -> bool:
+        """Returns whether the function only takes a lock for its caller."""
+        return bool(re.search("Guard|Locked", self.return_type))
 
 
 class Session(ABC):
@@ -88,7 +97,7 @@ class Session(ABC):
         threads = self.threads()
         lines = [f"[{self.current + 1}/{len(self.stops)}] {stop['title']}"]
         lines.append(threads if stop["lists_threads"] else threads.splitlines()[0])
-        own = self.own_frames()
+        own = [frame for frame in self.own_frames() if not frame.returns_guard()]
         lines.append(self.select(own[0]) if own else "None of your code is running at this moment.")
         return "\n".join(line.rstrip() for line in lines)
 
@@ -99,7 +108,7 @@ class Session(ABC):
     def enter_section(self, file: str, line: int) -> None:
         """Runs from inside `lock` to the first statement of the critical section."""
         own = self.own_frames()
-        holder = next((frame for frame in own if not re.search("Guard|Locked", frame.return_type)), None)
+        holder = next((frame for frame in own if not frame.returns_guard()), None)
         if holder is None:
             return
         self.run_to(holder, anywhere_on_line=False)

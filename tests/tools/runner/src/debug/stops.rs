@@ -76,7 +76,7 @@ impl Timeline<'_> {
         let first = match at {
             // A thread that hangs never reaches the moment of its failure.
             None if marked.is_none() && run.finding().is_some() => return Ok(Stops::default()),
-            None => marked.clone().ok_or("this run does not fail; choose a moment with --at, such as --at 1.5s")?,
+            None => marked.clone().ok_or("this run does not fail; choose a moment with --at, such as --at 250ms")?,
             Some(At::Line(number)) => {
                 let line = lines.get(number.wrapping_sub(1)).cloned().flatten();
                 line.ok_or_else(|| format!("the story has no line {number}; choose one from 1 to {}", lines.len()))?
