@@ -65,10 +65,11 @@ impl RaftGroup {
         }
         finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
         if let Some(idle) = among.first().filter(|_| diagnosis.is_idle && blocked.is_empty()) {
-            finding.notes.push(format!("threads on {idle} that are waiting to be woken:"));
-            finding
-                .notes
-                .extend(watch::threads::of_raft(self.node(idle.0 as usize).id()).map(|thread| format!("  {thread}")));
+            let mut threads = watch::threads::of_raft(self.node(idle.0 as usize).id()).peekable();
+            if threads.peek().is_some() {
+                finding.notes.push(format!("threads on {idle} that are waiting to be woken:"));
+            }
+            finding.notes.extend(threads.map(|thread| format!("  {thread}")));
         }
         finding
     }
