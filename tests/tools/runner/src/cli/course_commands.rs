@@ -3,6 +3,7 @@
 //! `cargo lab` lists and starts them, so that a user has one command for everything, and builds such a package only when
 //! it is needed. A student's workspace lacks the packages that have or need the solution.
 
+use std::io::IsTerminal;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -45,5 +46,7 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
         let advice = "a starter does not include the grader; use the installed `lab grade` or `lab report` instead";
         return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
     };
-    Some(command.program.run(cargo::command().args(["run", "--quiet"]), root, &words).map_err(cargo::unstarted))
+    // The build may take minutes, so a terminal shows its progress.
+    let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
+    Some(command.program.run(cargo::command().arg("run").args(quiet), root, &words).map_err(cargo::unstarted))
 }
