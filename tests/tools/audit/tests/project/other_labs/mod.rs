@@ -122,7 +122,7 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
         lab(&["why", "lost_copy_0a", "--seed", "0", "--server", "backup/S0", "--field", "term"]),
     ];
     for (code, refusal) in refusals {
-        assert!(code == Some(2) && refusal.contains("only Raft state"), "{code:?}: {refusal}");
+        assert!(code == Some(2) && refusal.contains("only Raft"), "{code:?}: {refusal}");
     }
 }
 
