@@ -28,7 +28,7 @@ impl Report {
         };
         let copy = ScratchCopy::open(root).unwrap();
         let mut lab = Command::new(copy.build(&bug, Assertions::Removed).unwrap());
-        lab.current_dir(copy.root()).env_remove("CARGO_MANIFEST_DIR");
+        lab.current_dir(copy.root()).env_remove("CARGO_MANIFEST_DIR").env_remove("RUST_BACKTRACE");
         let output = String::from_utf8(lab.args(arguments.split(' ')).output().unwrap().stdout).unwrap();
         println!("{output}");
 

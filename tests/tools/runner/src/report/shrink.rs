@@ -65,7 +65,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     lines
 }
 
-/// Returns true if one of the `lines` from [`story`] is a client's call, which is not a fault.
+/// Returns true if one of the `lines` from [`story()`] is a client's call, which is not a fault.
 pub(super) fn lists_calls(report: &Report, lines: &[String]) -> bool {
     let mut calls = report.run.decisions.story.iter().filter(|decision| decision.name.kind() == Kind::Operation);
     calls.any(|call| lines.iter().any(|line| line.contains(&call.text)))
