@@ -5,7 +5,7 @@ const fs = require("node:fs");
 const { count, drawn, eventsOfKind, press, text } = require("./reader.js");
 
 const theViolatedRuleIsSelected = async (page) => {
-  assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|cleared that vote|has no vote in that term/);
+  assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
   assert.equal(await count(page, "#facts button"), 2);
   assert.equal(await count(page, "#picture .pin.now.wrong"), 1);
   assert.equal(await text(page, "#states s"), "S2", "the vote that is gone");
