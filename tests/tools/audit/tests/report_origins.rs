@@ -15,7 +15,7 @@ struct Report {
 }
 
 impl Report {
-    /// Runs `lab` with a bug from the folder `planted`, or else from the catalog.
+    /// Runs `lab` with a bug from the folder `planted`, or else from the catalog. Panics if the story is false.
     fn of(name: &str, arguments: &str) -> Self {
         static TURN: Mutex<()> = Mutex::new(());
         let _turn = TURN.lock();
@@ -27,10 +27,14 @@ impl Report {
             Err(_) => catalog.find(|bug| bug.matches(name)).unwrap(),
         };
         let copy = ScratchCopy::open(root).unwrap();
-        let mut lab = Command::new(copy.build(&bug, Assertions::Removed).unwrap());
+        let program = copy.build(&bug, Assertions::Removed).unwrap();
+        let mut lab = Command::new(&program);
         lab.current_dir(copy.root()).env_remove("CARGO_MANIFEST_DIR").env_remove("RUST_BACKTRACE");
         let output = String::from_utf8(lab.args(arguments.split(' ')).output().unwrap().stdout).unwrap();
         println!("{output}");
+
+        let measured = copy.measure_report(&program, arguments.strip_prefix("run ").unwrap(), &bug.edits).unwrap();
+        assert!(measured.false_lines.is_empty(), "the record contradicts {:?}", measured.false_lines);
 
         let text = Vec::from_iter(output.split_whitespace()).join(" ");
         let marked = text.split_once("--> ").map(|(_, place)| {
@@ -58,6 +62,12 @@ impl Report {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_vote_that_is_never_cleared_fails_the_task_about_votes() {
     Report::of("vote-kept", "run step_one_vote_2a --seed 0").says("error[").says("vote");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_follower_that_keeps_its_own_vote_is_not_called_a_candidate() {
+    Report::of("vote-kept-timer-stopped", "run adversary_2a --seed 0").says("become candidates in term");
 }
 
 #[test]
