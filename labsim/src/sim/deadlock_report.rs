@@ -230,7 +230,9 @@ impl Core {
                 Some(target) => format!("thread {} to finish", self.full_name(target)),
                 None => "a thread to finish".to_owned(),
             },
-            WaitKind::Sleep | WaitKind::World | WaitKind::Ready | WaitKind::Failed => "its turn".to_owned(),
+            WaitKind::Sleep => "its sleep to end".to_owned(),
+            WaitKind::World => "the network or a disk".to_owned(),
+            WaitKind::Ready | WaitKind::Failed => "its turn".to_owned(),
         };
         let since = Seconds(since);
         let paused = if is_frozen { ", and its node is paused" } else { "" };

@@ -231,3 +231,14 @@ fn yield_lets_another_thread_run() {
         simulate(Config::seed(seed).preemption(Preemption::Never), scenario).result.unwrap();
     }
 }
+
+#[test]
+fn the_thread_list_says_that_a_thread_is_asleep() {
+    let outcome = simulate(Config::seed(0), || {
+        thread::spawn("sleeper", || thread::sleep(Duration::from_secs(2)));
+        thread::sleep(Duration::from_secs(1));
+        labsim::moments::threads().unwrap()
+    });
+    let threads = outcome.result.unwrap();
+    assert!(threads[1].contains("`sleeper` waits") && threads[1].contains("for its sleep to end"), "{threads:?}");
+}
