@@ -5,6 +5,9 @@
 use std::fs;
 use std::path::Path;
 
+/// The words that follow the part's name in the panic message of every stub, including those of older skeletons.
+pub const STUB_MARKER: &str = "not implemented yet";
+
 /// True if the code of one Rust file at or below `path` has all of these words. Comments and strings do not count.
 pub fn uses(path: &Path, words: &[String]) -> bool {
     if let Ok(entries) = fs::read_dir(path) {
@@ -22,7 +25,7 @@ pub fn has_stub(path: &Path, part: &str) -> bool {
         return entries.flatten().any(|entry| has_stub(&entry.path(), part));
     }
     let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-    let stub = format!("\"{part}: not implemented yet");
+    let stub = format!("\"{part}: {STUB_MARKER}");
     let is_stub = |line: &str| line.split("//").next().is_some_and(|code| code.contains(&stub));
     is_rust && fs::read_to_string(path).is_ok_and(|source| source.contains(&stub) && source.lines().any(is_stub))
 }

@@ -5,6 +5,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use course_config::progress::STUB_MARKER;
 use plumbing::run_json::Class;
 use starter::Files;
 
@@ -43,6 +44,8 @@ pub(crate) fn report(
             let text = print(&worst.example.with_verb("run"))?;
             // The card of this single run comes first.
             let story = text.split_once("\n\n").map(|(_, story)| story);
+            // A stub has no report, and the previous section already contains its notice.
+            let story = story.filter(|story| !story.contains(&format!(" is {STUB_MARKER}")));
             sections.extend(story.map(|story| {
                 format!("The worst run, as reported by `{}`:\n{SHRUNK}\n\n{story}", worst.example.command())
             }));

@@ -5,9 +5,7 @@
 use std::fmt;
 
 use course_config::layout::is_of_checks;
-
-/// The words that follow the part's name in the message of a stub.
-const MARKER: &str = ": not implemented yet";
+use course_config::progress::STUB_MARKER;
 
 /// A stub that a test reached. It is displayed as one sentence.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,7 +19,7 @@ pub struct Stub {
 impl Stub {
     /// Returns the stub that caused a failure with this message and source location, if any.
     pub fn find(message: &str, place: Option<&str>) -> Option<Self> {
-        let part = message.split_once(MARKER)?.0.split_whitespace().next_back()?;
+        let part = message.split_once(STUB_MARKER)?.0.strip_suffix(": ")?.split_whitespace().next_back()?;
         let is_part = part.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit());
         let place = place.filter(|place| !is_of_checks(place)).map(str::to_owned);
         is_part.then(|| Self { part: part.to_owned(), place })

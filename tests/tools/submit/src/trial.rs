@@ -9,6 +9,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use course_config::Part;
+use course_config::progress::STUB_MARKER;
 use indicatif::{ProgressBar, ProgressStyle};
 use plumbing::run_json::{Class, NOT_TRIED, Run};
 
@@ -20,8 +21,7 @@ use crate::workspace::Workspace;
 const FIRST_SEEDS: Range<u64> = 100_000_000..900_000_000;
 /// Each round corrects the estimate of the round before it, so a few rounds fill the time.
 const ROUNDS_MAX: u32 = 4;
-/// The words of the panic in a function of the skeleton.
-const STUB: &str = "not implemented yet";
+
 /// A test, and what its runs have found.
 struct Tally {
     test: Test,
@@ -100,7 +100,7 @@ fn choose<'a>(
                 continue;
             };
             let is_begun = match steps.iter().find(|step| step.part == part.name) {
-                _ if !first.finding.message.as_ref().is_some_and(|message| message.contains(STUB)) => true,
+                _ if !first.finding.message.as_ref().is_some_and(|message| message.contains(STUB_MARKER)) => true,
                 Some(step) => lab.probe(&[&step.name])?.iter().any(|run| run.verdict == "pass"),
                 None => false,
             };

@@ -157,7 +157,8 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     for file in ["grades.txt", "similarity/joined/bob.rs"] {
         assert_eq!(desk.read(&format!("one/{file}")), desk.read(&format!("grades/{file}")));
     }
-    assert!(desk.read("one/students/bob/report.txt").contains("not implemented yet"));
+    let untouched = desk.read("one/students/bob/report.txt");
+    assert!(untouched.contains("not implemented yet") && !untouched.contains("The worst run"), "{untouched}");
 
     // Only a hand-in that has changed is graded again, and grades of another assignment are not mixed in.
     desk.hand_in("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());

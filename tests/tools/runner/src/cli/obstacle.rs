@@ -5,6 +5,7 @@
 use std::path::Path;
 
 use course_config::Course;
+use course_config::progress::STUB_MARKER;
 use grading::check::Kind;
 use grading::suites::{Passage, Registry};
 use guide::message::Obstacle;
@@ -12,14 +13,12 @@ use guide::message::Obstacle;
 use crate::report;
 use crate::run::Report;
 
-/// The words in the message of each stub of a skeleton.
-const STUB: &str = "not implemented yet";
 /// Explains a step's report that speaks of a slow or a fast clock.
 const CLOCKS: &str = " This step changes clock speeds to control which server times out.";
 
 /// True if the run has failed because it has reached a stub of the skeleton.
 pub(super) fn is_unwritten(report: &Report) -> bool {
-    report.run.finding().is_some_and(|finding| finding.message().contains(STUB))
+    report.run.finding().is_some_and(|finding| finding.message().contains(STUB_MARKER))
 }
 
 pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, root: &Path) -> Obstacle {

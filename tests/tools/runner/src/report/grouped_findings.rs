@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use grading::check::{Class, Code, CodeDefinition, Finding, Kind};
 use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
+use guide::stub::Stub;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
 use super::run_facts::command;
@@ -44,6 +45,8 @@ struct Mistake {
     class: Class,
     /// True if the mistake's findings are warnings, which do not stop a run.
     is_warning: bool,
+    /// The stub that the runs reached, if that is why they failed. A stub gets a notice instead of a report.
+    stub: Option<Stub>,
     runs: u64,
     tests: Vec<String>,
     /// The first occurrence of this mistake at each source line. A warning also has one for each quantity that it
@@ -107,7 +110,7 @@ impl Mistakes {
         let mut counted = Vec::new();
         for warning in &run.warnings {
             let name = warning.finding.code.as_deref().unwrap_or_default();
-            let number = self.find_or_add(name, &warning.rule, Class::Warning, true);
+            let number = self.find_or_add(name, &warning.rule, Class::Warning, true, None);
             self.0[number]
                 .add(case(&warning.finding, &warning.message, format!(" --strict={name}")), !counted.contains(&number));
             counted.push(number);
@@ -115,11 +118,10 @@ impl Mistakes {
         let name = run.finding.code.as_deref().or(run.rule.as_deref()).or(run.kind.map(Kind::name))?;
         let class = run.class().filter(|_| name != Code::NotTried.name())?;
         let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
-        let number = self.find_or_add(name, &run.rule, class, false);
-        self.0[number].add(
-            case(&run.finding, run.message.as_deref().unwrap_or_default(), strictness::flag(strictness) + twice),
-            true,
-        );
+        let message = run.message.as_deref().unwrap_or_default();
+        let stub = Stub::find(message, run.finding.place.as_deref());
+        let number = self.find_or_add(name, &run.rule, class, false, stub);
+        self.0[number].add(case(&run.finding, message, strictness::flag(strictness) + twice), true);
         (self.0[number].runs == 1).then_some(number)
     }
 
@@ -131,9 +133,19 @@ impl Mistakes {
         position(test).is_some_and(|own| failed().filter_map(|name| position(name)).any(|red| red < own))
     }
 
-    fn find_or_add(&mut self, name: &str, rule: &Option<String>, class: Class, is_warning: bool) -> usize {
-        let known =
-            self.0.iter().position(|known| (&*known.name, &known.rule, known.is_warning) == (name, rule, is_warning));
+    fn find_or_add(
+        &mut self,
+        name: &str,
+        rule: &Option<String>,
+        class: Class,
+        is_warning: bool,
+        stub: Option<Stub>,
+    ) -> usize {
+        let known = self.0.iter().position(|known| match (&known.stub, &stub) {
+            (None, None) => (&*known.name, &known.rule, known.is_warning) == (name, rule, is_warning),
+            (Some(known), Some(stub)) => known.part == stub.part,
+            _ => false,
+        });
         known.unwrap_or_else(|| {
             let (name, rule) = (name.to_owned(), rule.clone());
             self.0.push(Mistake {
@@ -141,6 +153,7 @@ impl Mistakes {
                 rule,
                 class,
                 is_warning,
+                stub,
                 runs: 0,
                 tests: Vec::new(),
                 occurrences: Vec::new(),
@@ -152,7 +165,7 @@ impl Mistakes {
 
     /// Formats the first error briefly, for a sweep that goes on. Returns `None` if there is no error yet.
     pub(crate) fn first_error(&self) -> Option<String> {
-        let error = self.0.iter().find(|mistake| !mistake.is_warning)?;
+        let error = self.0.iter().find(|mistake| !mistake.is_warning && mistake.stub.is_none())?;
         Some(error.brief() + "  = note: the remaining runs continue; press Ctrl-C to stop\n")
     }
 
@@ -162,8 +175,9 @@ impl Mistakes {
     }
 
     /// Returns the indexes of the mistakes, the worst first. Of two equally bad ones, the one with more runs is worse.
+    /// Stubs are omitted, because there is nothing to investigate.
     fn ranked(&self) -> Vec<usize> {
-        let mut numbers = Vec::from_iter(0..self.0.len());
+        let mut numbers = Vec::from_iter((0..self.0.len()).filter(|number| self.0[*number].stub.is_none()));
         numbers
             .sort_by_key(|number| (self.0[*number].class, self.0[*number].is_warning, Reverse(self.0[*number].runs)));
         numbers
@@ -195,9 +209,12 @@ impl Mistakes {
     /// on the screen.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
-        let Some((worst, others)) = ranked.split_first() else { return String::new() };
+        let notice = self.stub_notice();
+        let Some((worst, others)) = ranked.split_first() else {
+            return notice.map_or(String::new(), |notice| format!("\n{notice}"));
+        };
         let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
-        let mut reports = Vec::new();
+        let mut reports = Vec::from_iter(notice);
         let mut closing = None;
         if worst.is_warning || style.is_verbose {
             reports.extend(worst.with_warnings(warnings, style));
@@ -222,6 +239,14 @@ impl Mistakes {
             },
         );
         reports.iter().chain(&closing).flat_map(|report| ["\n", report]).collect()
+    }
+
+    /// Lists the parts that are not implemented yet, if the runs reached any stubs.
+    fn stub_notice(&self) -> Option<String> {
+        let stubs = Vec::from_iter(self.0.iter().filter_map(|mistake| mistake.stub.as_ref()));
+        let first_part = stubs.first()?.part.to_lowercase();
+        let lines = String::from_iter(stubs.iter().map(|stub| format!("{stub}\n")));
+        Some(format!("{lines}Run `cargo lab watch {first_part}` to see your next task.\n"))
     }
 }
 
@@ -388,6 +413,25 @@ mod tests {
 
     fn titles(text: &str) -> Vec<&str> {
         text.lines().filter_map(|line| Some(line.split_once("]: ").filter(|_| !line.starts_with(' '))?.0)).collect()
+    }
+
+    #[test]
+    fn a_stub_gets_one_line_per_part_and_does_not_hide_a_real_panic() {
+        let panics = |messages: &[&str]| {
+            let mut mistakes = Mistakes::default();
+            for (test, message) in messages.iter().enumerate() {
+                mistakes.add(run(test, 0, Some(Finding::quoting(Code::Panic, *message)), Vec::new()));
+            }
+            mistakes
+        };
+        let stubs = ["2B: not implemented yet", "2C: not implemented yet", "2C: not implemented yet"];
+        let notice = "\nPart 2B is not implemented yet.\nPart 2C is not implemented yet.\n";
+        assert_eq!(rendered(panics(&stubs)), format!("{notice}Run `cargo lab watch 2b` to see your next task.\n"));
+        assert_eq!(panics(&stubs).first_error(), None);
+
+        let text = rendered(panics(&[&stubs[..], &["index out of bounds"]].concat()));
+        assert!(text.starts_with(notice) && text.contains("index out of bounds"), "{text}");
+        assert_eq!(titles(&text), ["error[panic"]);
     }
 
     #[test]
