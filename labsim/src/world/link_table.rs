@@ -17,7 +17,7 @@ use crate::base::random_stream::Stream;
 pub(crate) struct LinkTable {
     /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
     touched: AtomicBool,
-    entries: Mutex<BTreeMap<(NodeId, NodeId), LinkEntry>>,
+    entries: Mutex<Entries>,
     /// The mutex and condition variable on which a message's thread waits while its link is set to hold messages back.
     /// They are stored as `Any`, because this module must not depend on labsim's lock types.
     pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
@@ -31,6 +31,25 @@ struct LinkEntry {
     sent: u64,
 }
 
+/// The entries, indexed by sender and then by receiver. Every message needs several lookups, and a small map per sender
+/// is faster to search than one map of all pairs.
+#[derive(Debug, Default)]
+struct Entries(Vec<BTreeMap<NodeId, LinkEntry>>);
+
+impl Entries {
+    fn find(&mut self, from: NodeId, to: NodeId) -> Option<&mut LinkEntry> {
+        self.0.get_mut(from.0 as usize)?.get_mut(&to)
+    }
+
+    fn find_or_add(&mut self, from: NodeId, to: NodeId) -> &mut LinkEntry {
+        let sender = from.0 as usize;
+        if sender >= self.0.len() {
+            self.0.resize_with(sender + 1, BTreeMap::new);
+        }
+        self.0[sender].entry(to).or_default()
+    }
+}
+
 impl LinkTable {
     /// Calls `f` with the settings of the link from `from` to `to`. A link that was never changed is perfect.
     pub(crate) fn with_link<R>(&self, from: NodeId, to: NodeId, f: impl FnOnce(&Link) -> R) -> R {
@@ -38,7 +57,7 @@ impl LinkTable {
         if !self.touched.load(Ordering::Relaxed) {
             return f(&PERFECT);
         }
-        f(self.entries.lock().get(&(from, to)).map_or(&PERFECT, |entry| &entry.link))
+        f(self.entries.lock().find(from, to).map_or(&PERFECT, |entry| &entry.link))
     }
 
     pub(crate) fn send(&self, seed: u64, from: NodeId, to: NodeId) -> Fate {
@@ -46,7 +65,7 @@ impl LinkTable {
             return Fate::AT_ONCE;
         }
         let mut entries = self.entries.lock();
-        let Some(entry) = entries.get_mut(&(from, to)) else { return Fate::AT_ONCE };
+        let Some(entry) = entries.find(from, to) else { return Fate::AT_ONCE };
         // Every message has a number, whatever becomes of it: removing a cut from a run does not
         // change the fates of later messages.
         entry.sent += 1;
@@ -57,12 +76,12 @@ impl LinkTable {
     /// Returns the sequence number of the latest message on the link from `from` to `to`, and that link's minimum
     /// delay. Both are zero for a link whose settings were never changed.
     pub(crate) fn last_sent(&self, from: NodeId, to: NodeId) -> (u64, Duration) {
-        self.entries.lock().get(&(from, to)).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
+        self.entries.lock().find(from, to).map(|entry| (entry.sent, entry.link.delay.start)).unwrap_or_default()
     }
 
     /// Sets the link from `from` to `to`, and returns its previous settings.
     pub(crate) fn replace(&self, from: NodeId, to: NodeId, link: Link) -> Link {
         self.touched.store(true, Ordering::Relaxed);
-        std::mem::replace(&mut self.entries.lock().entry((from, to)).or_default().link, link)
+        std::mem::replace(&mut self.entries.lock().find_or_add(from, to).link, link)
     }
 }

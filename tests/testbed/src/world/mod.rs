@@ -224,7 +224,8 @@ impl Testbed {
 
     /// Returns the number of the client that runs on `node`.
     pub fn client_number(&self, node: Node) -> Option<usize> {
-        self.state.clients.lock().iter().position(|client| *client == node)
+        // Nodes are numbered in the order of their creation, so the list is sorted.
+        self.state.clients.lock().binary_search(&node).ok()
     }
 
     #[doc(hidden)]
