@@ -25,6 +25,11 @@ impl Stub {
         is_part.then(|| Self { part: part.to_owned(), place })
     }
 
+    /// Returns a sentence that tells the student how to continue.
+    pub fn next_step(&self) -> String {
+        format!("Run `cargo lab watch {}` to see your next task.", self.part.to_lowercase())
+    }
+
     /// Like [`Self::find`], but reads a formatted report.
     pub(crate) fn in_report(report: &str) -> Option<Self> {
         let place = report.lines().find_map(|line| line.trim_start().strip_prefix("--> "));

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use guide::stub::Stub;
 use labsim::node::NodeId;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
@@ -293,6 +294,10 @@ fn exit(result: &Report) -> ExitCode {
 
 /// Formats the report of a failed run, or the warnings and a summary line of a run that passed.
 fn describe(result: &Report, record: &Record, style: Style) -> String {
+    let stub = result.run.finding().and_then(|finding| Stub::find(&finding.message(), finding.place.as_deref()));
+    if let Some(stub) = stub.filter(|_| !style.is_verbose) {
+        return format!("{stub}\n{}\n", stub.next_step());
+    }
     if result.run.failure().is_some() {
         return report::full_report(result, style);
     }

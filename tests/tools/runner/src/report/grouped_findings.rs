@@ -244,9 +244,8 @@ impl Mistakes {
     /// Lists the parts that are not implemented yet, if the runs reached any stubs.
     fn stub_notice(&self) -> Option<String> {
         let stubs = Vec::from_iter(self.0.iter().filter_map(|mistake| mistake.stub.as_ref()));
-        let first_part = stubs.first()?.part.to_lowercase();
         let lines = String::from_iter(stubs.iter().map(|stub| format!("{stub}\n")));
-        Some(format!("{lines}Run `cargo lab watch {first_part}` to see your next task.\n"))
+        Some(format!("{lines}{}\n", stubs.first()?.next_step()))
     }
 }
 
