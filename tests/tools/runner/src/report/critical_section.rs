@@ -14,6 +14,9 @@ const FIELDS: [&[&str]; 7] = [
     &["log", "entr", "suffix", "conflict", "gap", "append"],
 ];
 const MUTATIONS: [&str; 9] = [" = ", "+=", "-=", ".push", ".extend", ".truncate", ".drain", ".clear", ".insert"];
+/// The prefixes of common methods that do not change a server's state.
+const LIBRARY_METHODS: [&str; 11] =
+    ["lock", "unwrap", "expect", "clone", "notify", "len", "is_", "min", "max", "iter", "into"];
 
 /// Returns how many of `lines` belong to the statement in the first line. If that statement binds a lock's guard, they
 /// extend to the `drop` of the guard, or to the end of the block.
@@ -35,18 +38,44 @@ pub(super) fn length(lines: &[&str]) -> usize {
     lines.len().min(SECTION_LINES_MAX)
 }
 
-/// Ranks a source line for the finding with this code. Changes of the affected field come first, then its other uses.
+/// Returns the position of the line that takes the lock, if the line at `marked` waits on a Condvar with that lock.
+/// Such a wait is usually in a loop, so the code that runs after it is above it.
+pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> {
+    let wait = code_of(lines.get(marked)?);
+    let (_, arguments) = wait.split_once(".wait")?;
+    let candidates = marked.saturating_sub(SECTION_LINES_MAX)..marked;
+    candidates.rev().find(|start| {
+        let is_its_guard = guard_name(&code_of(lines[*start])).is_some_and(|guard| arguments.contains(guard));
+        is_its_guard && start + length(&lines[*start..]) > marked
+    })
+}
+
+/// Ranks a source line for the finding with this code, where 0 is the most relevant. Changes of the affected field come
+/// first, then its other uses. Calls of the program's own methods are preferred, because they may hide such a change.
 pub(super) fn rank(line: &str, finding: &str) -> usize {
-    let code = code_of(line).to_lowercase();
+    let code = code_of(line);
+    // The name of a type, such as `AppendEntriesReply`, does not refer to a field.
+    let words = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let names = Vec::from_iter(words.filter(|word| !word.starts_with(char::is_uppercase))).join(" ");
     let has_any = |text: &str, words: &[&str]| words.iter().any(|word| text.contains(word));
-    let is_mentioned = FIELDS.iter().any(|words| has_any(finding, words) && has_any(&code, words));
+    let is_mentioned = FIELDS.iter().any(|words| has_any(finding, words) && has_any(&names, words));
     let is_mutation = has_any(&code, &MUTATIONS) && !code.starts_with("let ");
-    match (is_mentioned, is_mutation) {
-        (true, true) => 0,
-        (true, false) => 1,
-        _ if code.contains(char::is_alphabetic) => 2,
-        _ => 3,
+    match (is_mentioned, calls_own_method(&code)) {
+        (true, _) if is_mutation => 0,
+        (true, true) => 1,
+        (true, false) => 2,
+        (false, true) => 3,
+        _ if code.contains(char::is_alphabetic) => 4,
+        _ => 5,
     }
+}
+
+/// Returns true if `code` calls a method that is not a well-known one from a library.
+fn calls_own_method(code: &str) -> bool {
+    let code = code.replace("..", " ");
+    let methods = code.split('.').skip(1).filter_map(|rest| Some(rest.split_once('(')?.0));
+    let mut methods = methods.filter(|name| name.chars().all(|letter| letter.is_alphanumeric() || letter == '_'));
+    methods.any(|name| !name.is_empty() && !LIBRARY_METHODS.iter().any(|known| name.starts_with(known)))
 }
 
 /// Returns the variable to which a statement binds a guard, from a lock or from a helper such as `self.state()`.
@@ -70,6 +99,13 @@ fn code_of(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_helper_is_more_relevant_than_a_type_name_or_a_library_call() {
+        let lines =
+            ["s.log.truncate(1);", "match s.take_entries(a) {", "a.entries.len()", "s.follow();", "AppendReply::new()"];
+        assert_eq!(lines.map(|line| rank(line, "entries-removed")), [0, 1, 2, 3, 4]);
+    }
 
     #[test]
     fn a_section_ends_with_its_guard_or_its_closure() {

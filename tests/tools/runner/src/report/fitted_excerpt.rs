@@ -32,7 +32,7 @@ impl FittedExcerpt {
             source.push('\n');
             start..source.len() - 1
         };
-        let mut context = Vec::from_iter(above.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
+        let mut spans = Vec::from_iter(above.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
 
         let before = before.get(indent..).unwrap_or_default();
         let room = width - GAP.len() - display_width(word).min(width / 2);
@@ -41,8 +41,9 @@ impl FittedExcerpt {
         let word = start_of(word, width - GAP.len() - display_width(&before));
         let mark = line.start + before.len()..line.start + before.len() + word.len();
 
-        let spans = Vec::from_iter(below.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
-        context.extend(unfolded(below, code, rows_below).into_iter().map(|row| spans[row].clone()));
+        spans.push(line);
+        spans.extend(below.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
+        let mut context = Vec::from_iter(unfolded(excerpt, code, rows_below).into_iter().map(|row| spans[row].clone()));
         context.retain(|line| !line.is_empty());
         Self { source, mark, mark_end: display_width(&before) + display_width(word), context }
     }
@@ -70,17 +71,23 @@ fn start_of(text: &str, width: usize) -> &str {
     &text[..ends.take_while(|end| display_width(&text[..*end]) <= width).last().unwrap_or(0)]
 }
 
-/// Returns the positions of the lines that are shown. Each run of other lines takes one row.
-fn unfolded(lines: &[String], code: &str, rows: usize) -> Vec<usize> {
-    let mut candidates = Vec::from_iter(0..lines.len());
-    candidates.sort_by_cached_key(|row| rank(&lines[*row], code));
-    let mut shown = Vec::new();
-    for row in candidates {
+/// Returns the positions of the lines that are shown around the marked line: the first line, and as many others as fit
+/// into `rows`. Each run of hidden lines takes one row.
+fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
+    let marked = excerpt.above.len();
+    let above = excerpt.above.iter().enumerate().skip(1);
+    let mut candidates = Vec::from_iter(above.chain((marked + 1..).zip(&excerpt.below)));
+    candidates.sort_by_cached_key(|(_, line)| rank(line, code));
+
+    let mut shown = vec![0, marked];
+    let rows_max = rows.saturating_add(shown.len());
+    for (row, _) in candidates {
         shown.push(row);
         let folds = shown.iter().filter(|row| **row > 0 && !shown.contains(&(**row - 1))).count();
-        if shown.len() + folds > rows {
+        if shown.len() + folds > rows_max {
             shown.pop();
         }
     }
+    shown.retain(|row| *row != marked);
     shown
 }

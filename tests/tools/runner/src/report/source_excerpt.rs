@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::critical_section;
 use crate::run::sources;
 
-/// The number of source lines shown above the marked line.
+/// The number of source lines shown above the marked line, unless it waits inside a critical section.
 const LINES_BEFORE: usize = 1;
 /// The number of source lines shown below the marked line, unless it begins a longer statement or a critical section.
 const LINES_AFTER: usize = 2;
@@ -45,9 +45,12 @@ impl Excerpt {
     pub(super) fn within(file: &[u8], place: &str) -> Option<Self> {
         let (path, line, column) = split_place(place)?;
         let text = String::from_utf8_lossy(file);
-        let first_line = line.saturating_sub(LINES_BEFORE).max(1);
         let all = Vec::from_iter(text.trim_start_matches('\u{feff}').lines());
-        let section = critical_section::length(all.get(line.checked_sub(1)?..)?);
+        let row = line.checked_sub(1)?;
+        let lock_row = critical_section::start_before_wait(&all, row);
+        let first_line = lock_row.unwrap_or(row.saturating_sub(LINES_BEFORE)) + 1;
+        let start = lock_row.unwrap_or(row);
+        let last_line = start + critical_section::length(all.get(start..)?);
         let mut lines = all.into_iter().skip(first_line - 1).map(printable);
         let above = lines.by_ref().take(line.checked_sub(first_line)?).collect();
         let marked = marked(&lines.next()?, column);
@@ -56,7 +59,7 @@ impl Excerpt {
             first_line,
             above,
             marked,
-            below: lines.take(LINES_AFTER.max(section - 1)).collect(),
+            below: lines.take(LINES_AFTER.max(last_line - line)).collect(),
         })
     }
 }
