@@ -87,6 +87,32 @@ pub struct RecoveryCheck {
     /// For each server, the terms, votes and entries that were already checked against its disk. They are not checked
     /// again until the disk changes.
     asked: ServerMap<Vec<Promise>>,
+    restored: RestoredFields,
+}
+
+/// The fields that some trial restart has recovered, which shows that the program can both save and load them.
+#[derive(Debug, Default)]
+struct RestoredFields {
+    term: bool,
+    vote: bool,
+    log: bool,
+}
+
+impl RestoredFields {
+    fn add(&mut self, disk: &OnDisk) {
+        self.term |= disk.term > 0;
+        self.vote |= disk.voted_for.is_some();
+        self.log |= disk.base.index > 0 || !disk.tail.is_empty();
+    }
+
+    /// Returns the name of the field that `promise` relies on, if it has never been recovered.
+    fn missing(&self, promise: Promise) -> Option<&'static str> {
+        match promise {
+            Promise::Term(_) => (!self.term).then_some("term"),
+            Promise::Vote(..) => (!self.vote).then_some("vote"),
+            Promise::Entry(_) | Promise::Snapshot(_) => (!self.log).then_some("log"),
+        }
+    }
 }
 
 /// The state that a server has recovered when it was started from a copy of a disk.
@@ -126,12 +152,7 @@ impl Watcher for RecoveryCheck {
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
                 let finding =
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
-                return Err(match self.overwriting_line(model, server) {
-                    Some(line) => {
-                        finding.origin_line(line, "saved but not restored: a restart overwrites the saved state here")
-                    }
-                    None => finding,
-                });
+                return Err(self.with_origin(finding, model, server, promise));
             }
         }
         Ok(())
@@ -219,6 +240,20 @@ impl RecoveryCheck {
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
     }
 
+    /// Directs the report to the code that saves or loads the state, unless that code is known to work.
+    fn with_origin(&self, finding: Finding, model: &ClusterModel, server: ServerId, promise: Promise) -> Finding {
+        if let Some(line) = self.overwriting_line(model, server) {
+            return finding.origin_line(line, "saved but not restored: a restart overwrites the saved state here");
+        }
+        let has_saved = super::has_past(&disk::image_of(model.group.node(server)));
+        let Some(field) = self.restored.missing(promise).filter(|_| has_saved) else { return finding };
+        let advice = format!(
+            "{server} has synced its disk, so check that the saved data contains the new {field} and that \
+             `Raft::new` restores it"
+        );
+        finding.origin(None, advice)
+    }
+
     /// Returns the line of the constructor at which a restarted server replaces the contents of its disk, if it does so.
     fn overwriting_line(&self, model: &ClusterModel, server: ServerId) -> Option<String> {
         let image = disk::image_of(model.group.node(server));
@@ -256,6 +291,7 @@ impl RecoveryCheck {
                 finding
             },
         )?;
+        self.restored.add(&knows.disk);
         let knows = Arc::new(knows);
         self.cache.insert(server, (version, Arc::clone(&knows)));
         Ok(knows)

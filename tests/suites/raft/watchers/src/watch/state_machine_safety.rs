@@ -136,7 +136,7 @@ impl Applies {
     fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
         let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
-            return wrong("was not written by a service".to_owned());
+            return wrong(if data.is_empty() { "was empty" } else { "was not written by a service" }.to_owned());
         };
         if payload != index || commands.len() as Index != index {
             let subject = format!("actually ended at index {payload} and contained {} commands", commands.len());
