@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Class;
-use raft_interface::{ServerId, Term};
+use raft_interface::{Index, ServerId, Term};
 
 use super::{FailedRun, Story};
 use crate::events::RaftEvent::{Append, Call, Invoke, Members};
@@ -34,6 +34,8 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
     // The calls of `start` that have not returned, and the terms of the leaders that have had no call since they won.
     let mut open: BTreeMap<u64, ServerId> = BTreeMap::new();
     let mut unasked: BTreeSet<(ServerId, Term)> = BTreeSet::new();
+    // The highest index that each server has had. An entry up to that index is not new, even if its term has changed.
+    let mut highest: BTreeMap<ServerId, Index> = BTreeMap::new();
     let mut last = 0;
     for event in failed.before {
         // A dropped event may have been a call.
@@ -58,7 +60,9 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
             }
             _ => None,
         };
-        if let Some((index, term)) = added.filter(|(_, term)| unasked.contains(&(server, *term))) {
+        let highest = highest.entry(server).or_default();
+        if let Some((index, term)) = added.filter(|(index, term)| index > highest && unasked.contains(&(server, *term)))
+        {
             return Some(format!(
                 "{server} wins term {term} and holds entry {index} of that term at {}s, but no client submitted that \
                  entry. These labs do not allow no-op entries, even hidden ones, because indexes must count only \
@@ -66,6 +70,8 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
                 seconds(event.at)
             ));
         }
+        let received = event.arrived().and_then(|request| request.indexes().next_back());
+        *highest = added.map(|(index, _)| index).or(received).unwrap_or(0).max(*highest);
     }
     None
 }

@@ -51,7 +51,15 @@ pub(super) fn committed(failed: &FailedRun<'_>) -> Option<Story> {
     let commit = failed.just(leader, is!(Commit { .. })).unwrap_or(failed.end);
     let index = failed.finding.index.unwrap_or(failed.now(leader)?.commit);
     let steps = [failed.role(leader, commit), failed.stored(leader, index, commit), failed.occasion(commit)];
-    Some(about_entry(failed.story(steps), Some(index)))
+    let story = match failed.now(leader).filter(|state| failed.has_views() && state.commit < index) {
+        // The check has found the index in a request.
+        Some(state) => {
+            let text = format!("{leader} sends commit index {index}, although its view shows {}", state.commit);
+            failed.story_until(steps, failed.last_step(text))
+        }
+        None => failed.story(steps),
+    };
+    Some(about_entry(story, Some(index)))
 }
 
 /// Explains a wrong or missing commit from messages: the last leader, and the last entries that reached each server.
