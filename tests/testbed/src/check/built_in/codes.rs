@@ -127,8 +127,8 @@ const OTHER_COMMIT: &str = "{node} committed entry {index} of term {actual}[ at 
      entry {index} of term {expected}[ at {since}]";
 const NEW_ENTRY: &str = "{node} appended entry {index} of term {actual}[ at {at}] while in term {term}";
 const GOES_BACK: &str = "{node}'s {figure} decreased from {expected} to {actual}[ at {at}]";
-const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] gave its last entry as {index} \
-     of term {actual}|, but |it was actually {subject}";
+const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] claimed that its last entry \
+     was {index} of term {actual}|, but |it was actually {subject}";
 const FEW_VOTES: &str = "{node} became the leader of term {term}[ at {at}]|, but |it had only {actual} of \
      {subject} votes, including its own";
 const MATCH_INDEX: &str = "{node}, the leader of term {term}, had match index {actual} for {peer}[ at {at}]";

@@ -29,7 +29,7 @@ pub(super) fn steps(report: &Report) -> Vec<String> {
     settings.settings.insert(Setting::Servers, script.servers() as u64);
     let settings = Vec::from_iter(settings.to_string().lines().skip(1)).join(", ");
     // The story above is of the shrunk run, whose times and servers may differ.
-    let mut lines = vec![format!("another run fails in the same way, with {settings}:")];
+    let mut lines = vec![format!("another run fails in the same way, with `{settings}`:")];
     lines.extend(script.steps.iter().map(ToString::to_string));
     if script.steps.is_empty() {
         lines.push("(no statements are needed)".to_owned());

@@ -47,7 +47,7 @@ impl Card {
     fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let mut lines = Vec::new();
         if self.rows(registry).iter().any(|(case, row)| row.safety.kept_runs > 0 && case.points() > 0) {
-            lines.push("Safety penalties are deducted from the part's total, not from each test.".to_owned());
+            lines.push("A failed test may keep its points, because safety penalties apply to its part.".to_owned());
         }
         let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
         for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {

@@ -202,6 +202,6 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
 fn the_card_explains_full_points_beside_failed_seeds() {
     for passed in [true, false] {
         let (_, text) = graded(&card_with(Some(Continuation { passed, ..Continuation::default() })));
-        assert_eq!(text.contains("not from each test"), passed, "{text}");
+        assert_eq!(text.contains("may keep its points"), passed, "{text}");
     }
 }
