@@ -1,10 +1,11 @@
 //! Plants bugs whose symptoms appear far from their causes, and checks that each report leads to the cause.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use course::bank::{self, Assertions, Bug, Edit, ScratchCopy};
+use course::bank::{self, Assertions, Bug, Edit, ScratchCopy, make_edits};
+use course::habits;
 use parking_lot::Mutex;
 
 struct Report {
@@ -27,7 +28,7 @@ impl Report {
             Err(_) => catalog.find(|bug| bug.matches(name)).unwrap(),
         };
         let copy = ScratchCopy::open(root).unwrap();
-        let program = copy.build(&bug, Assertions::Removed).unwrap();
+        let program = build(&copy, &bug).unwrap();
         let mut lab = Command::new(&program);
         lab.current_dir(copy.root()).env_remove("CARGO_MANIFEST_DIR").env_remove("RUST_BACKTRACE");
         let output = String::from_utf8(lab.args(arguments.split(' ')).output().unwrap().stdout).unwrap();
@@ -55,6 +56,17 @@ impl Report {
     fn says(self, words: &str) -> Self {
         assert!(self.text.contains(words), "the report lacks `{words}`");
         self
+    }
+}
+
+/// Builds `lab` with a bug in the reference solution, or in another solution that then takes its place.
+fn build(copy: &ScratchCopy, bug: &Bug) -> Result<PathBuf, String> {
+    let mut others = habits::programs().iter().filter(|program| program.folder != program.replaces);
+    match others.find(|program| Path::new(&bug.edits[0].file).starts_with(program.folder)) {
+        Some(other) => {
+            copy.build_changed(|files| make_edits(files, &bug.edits).and_then(|()| other.stand_in(files, &[])))
+        }
+        None => copy.build(bug, Assertions::Removed),
     }
 }
 
@@ -127,4 +139,52 @@ fn a_stale_read_is_traced_to_the_handler() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_repeated_write_is_traced_to_the_clerk_if_its_retry_differs() {
     Report::of("61", "run unreliable_3a --seed 0").marks("self.servers[self.leader].call");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_vote_that_is_not_loaded_is_not_blamed_on_the_election() {
+    let report = Report::of("vote-not-loaded", "run persist1_2c --seed 0").says("`Raft::new` restores it");
+    assert_eq!(report.marked, "");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_old_entry_with_a_new_term_is_not_called_a_no_op() {
+    let report = Report::of("entries-restamped", "run fail_agree_2b --seed 0").says("error[entry-differs-from-own]");
+    assert!(!report.text.contains("no-op"));
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_wrong_request_shows_the_loop_that_built_it() {
+    Report::of("last-index-sent-as-commit", "run basic_agree_2b --seed 0")
+        .says("let requests = state.requests();")
+        .says("sends commit index 1, although its view shows 0");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn arguments_of_the_wrong_type_are_traced_to_the_call() {
+    Report::of("wrong-method", "run snapshot_install_2d --seed 0")
+        .marks("InstallSnapshotReply>(")
+        .says("calls `AppendEntries` on");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_deadlock_with_the_service_shows_both_waits() {
+    Report::of("apply-under-lock", "run snapshot_basic_2d --seed 0")
+        .marks("service.send(")
+        .says("`service` (raft/src/lib.rs:");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_deadlock_between_servers_shows_both_locks() {
+    let report = Report::of("call-under-lock", "run reelection_2a --seed 0")
+        .marks(".lock()")
+        .says("held during an RPC")
+        .says("seed 0, changed by shrinking");
+    assert_eq!(report.text.matches("holds a lock that blocks").count(), 2);
 }

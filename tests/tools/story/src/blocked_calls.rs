@@ -5,17 +5,18 @@ use std::time::Duration;
 
 use grading::check::{Class, Code, Finding, Kind};
 
+use super::blocked_locks;
 use super::failed_run::Event;
 use super::thread_failures::Thread;
 use crate::events::RaftEvent::{End, Loss, Send, ThreadEnd, Timer};
 use crate::events::Trace;
 use crate::events::event_descriptions::{machine, seconds, source_line};
 
-/// How long a handler has to wait before it counts as blocked.
-const BLOCKED_MIN: Duration = Duration::from_secs(2);
+/// How long a thread has to wait before it counts as blocked.
+pub(super) const BLOCKED_MIN: Duration = Duration::from_secs(2);
 const HANDLERS_SHOWN: usize = 3;
 
-/// Returns a sentence about a call of an unknown method, and one for each line at which handlers are blocked.
+/// Returns sentences about a call of an unknown method, blocked locks, and each other line where handlers wait.
 pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
     let unknown = unknown_method(trace, finding).and_then(|refusal| {
         let reply = refusal.arrived()?;
@@ -24,9 +25,10 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
         Some(format!("{caller} calls `{}`, but {server} has no such method; its methods are: {known}", reply.method))
     });
     let handlers = if lacks_progress(finding) { blocked_handlers(trace) } else { BTreeMap::new() };
-    let message = finding.message();
+    let locks = blocked_locks::describe(trace, finding);
+    let message = finding.message() + &locks.concat();
     let unreported = handlers.into_iter().filter(|(place, _)| !message.contains(place));
-    unknown.into_iter().chain(unreported.map(|(_, sentence)| sentence).take(HANDLERS_SHOWN)).collect()
+    unknown.into_iter().chain(locks).chain(unreported.map(|(_, sentence)| sentence).take(HANDLERS_SHOWN)).collect()
 }
 
 /// Returns the last refusal of an unknown method, if that can explain `finding`.
@@ -37,7 +39,7 @@ pub(super) fn unknown_method<'a>(trace: &'a Trace<'a>, finding: &Finding) -> Opt
     refusal.filter(|_| lacks_progress(finding) || finding.code == Code::ExpectationMissed)
 }
 
-fn lacks_progress(finding: &Finding) -> bool {
+pub(super) fn lacks_progress(finding: &Finding) -> bool {
     let has_waited = finding.waited_since.is_some() || finding.code == Code::TimeLimit;
     finding.class() == Class::Failure && (has_waited || matches!(finding.kind, Kind::Liveness | Kind::Stuck))
 }

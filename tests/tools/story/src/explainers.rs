@@ -4,9 +4,9 @@
 
 use super::{
     FailedRun, Story, apply_failures, cited_calls, client_calls, custom_state_failures, election_timer_failures,
-    fallback_explainer, ignored_terms, index_failures, log_failures, membership_failures, persistence_failures,
-    role_failures, snapshot_failures, snapshot_origins, stale_replies, thread_failures, timed_out_waits,
-    traffic_failures, voting_failures, wrong_commits, wrong_replies,
+    fallback_explainer, ignored_terms, index_failures, log_failures, membership_failures, mistyped_calls,
+    persistence_failures, role_failures, snapshot_failures, snapshot_origins, stale_replies, thread_failures,
+    timed_out_waits, traffic_failures, voting_failures, wrong_commits, wrong_replies,
 };
 use super::{disputed_writes, stuck_clerks};
 use grading::check::Code;
@@ -144,7 +144,9 @@ fn explainers(code: Code) -> &'static [Explainer] {
         | RemovedLeaderLeavesEarly
         | RemovedLeaderStays
         | SnapshotHasOtherConfiguration => &[membership_failures::acted],
-        Panic | PanicBelowSnapshot => &[custom_state_failures::changes, index_failures::impossible],
+        Panic | PanicBelowSnapshot => {
+            &[mistyped_calls::story, custom_state_failures::changes, index_failures::impossible]
+        }
         TimeLimit => &[timed_out_waits::unfinished],
         TestFails | TestFindsViolation | ExpectationMissed => &[
             custom_state_failures::changes,

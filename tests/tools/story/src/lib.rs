@@ -57,6 +57,7 @@ macro_rules! is {
 mod answer_origins;
 mod apply_failures;
 mod blocked_calls;
+mod blocked_locks;
 mod cited_calls;
 mod client_calls;
 mod compat;
@@ -74,6 +75,7 @@ mod ignored_terms;
 mod index_failures;
 mod log_failures;
 mod membership_failures;
+mod mistyped_calls;
 mod narrated_events;
 mod needed_faults;
 mod no_ops;

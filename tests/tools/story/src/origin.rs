@@ -8,7 +8,7 @@ use labsim::record::Record;
 use serde::{Deserialize, Serialize};
 
 use super::failed_run::{Event, FailedRun};
-use super::{answer_origins, blocked_calls, explainers, narrated_events};
+use super::{answer_origins, blocked_calls, blocked_locks, explainers, mistyped_calls, narrated_events};
 use crate::events::RaftEvent::{Crash, End, Sync, Write};
 use crate::events::{GroupRecord, Trace};
 
@@ -38,7 +38,7 @@ impl Origin {
             return from_check(&trace, finding);
         }
         if finding.class() != Class::Safety {
-            return None;
+            return mistyped_calls::origin(&trace).or_else(|| blocked_locks::origin(&trace, finding));
         }
         let traced = match narrated_events::cited(record, finding) {
             Some(_) => reply_before_sync(&trace, finding).or_else(|| answer_origins::across_groups(&trace, finding)),

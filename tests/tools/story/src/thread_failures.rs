@@ -23,9 +23,9 @@ pub(super) struct Thread {
     pub(super) name: String,
     pub(super) node: Option<ServerId>,
     at_us: f64,
-    holds: Vec<Held>,
+    pub(super) holds: Vec<Held>,
     waits_for: Option<Wait>,
-    lock: Option<u64>,
+    pub(super) lock: Option<u64>,
     pub(super) place: Option<String>,
 }
 
@@ -43,9 +43,9 @@ enum Wait {
 }
 
 #[derive(Clone, Deserialize)]
-struct Held {
-    lock: u64,
-    place: String,
+pub(super) struct Held {
+    pub(super) lock: u64,
+    pub(super) place: String,
 }
 
 /// Explains a deadlock or a lock-order cycle, in which each thread holds a lock and takes the one that the next holds.
@@ -206,6 +206,10 @@ fn full_name(failed: &FailedRun<'_>, name: &str, node: Option<ServerId>) -> Stri
 impl Thread {
     pub(super) fn at(&self) -> Duration {
         from_micros(self.at_us).unwrap_or_default()
+    }
+
+    pub(super) fn waits_for_time(&self) -> bool {
+        self.waits_for == Some(Wait::Time)
     }
 
     /// True if the finding is about this thread.

@@ -50,7 +50,7 @@ pub(super) fn unfinished(failed: &FailedRun<'_>) -> Option<Story> {
     let waits = match (open.last(), &wait) {
         (Some(call), _) => format!("the test is waiting for a call: at {}s, {}", seconds(call.at), call.text),
         (None, Some(wait)) => {
-            format!("the test is waiting for its own thread: at {}s, {}", seconds(wait.at), wait.text)
+            format!("the test is waiting for a thread: at {}s, {}", seconds(wait.at), wait.text)
         }
         (None, None) => {
             format!(

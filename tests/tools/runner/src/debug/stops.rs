@@ -103,7 +103,7 @@ impl Timeline<'_> {
         let mut title = format!("{}: {}", finding.definition(), story.headline);
         if let Some(Origin { place, event: None, .. }) = &self.report.origin {
             title += "\nThis is where the failure was detected.";
-            title.extend(place.as_ref().map(|place| format!(" It originated at {place} during a trial restart.")));
+            title.extend(place.as_ref().map(|place| format!(" It originated at {place}.")));
         }
         let is_blocked = finding.waited_since.is_some()
             || matches!(finding.code, Code::Deadlock | Code::ThreadStuck | Code::TimeLimit);

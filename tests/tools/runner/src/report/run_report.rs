@@ -15,11 +15,12 @@ pub(super) const SCREEN_LINES: usize = 40;
 /// The number of screen lines that a report leaves free for cargo's output, or for the typed command and the shell's
 /// prompt.
 const LINES_OF_OTHERS: usize = 8;
-/// The largest number of lines in a report's note with the further details of a finding. It also limits the list of
-/// faults of a saved run.
+/// The largest number of lines in a report's note with the further details of a finding, such as the blocked threads.
+const DETAIL_LINES_MAX: usize = 12;
+/// The largest number of lines for a warning that precedes a report, and for the faults of a saved run.
 const FACT_LINES_MAX: usize = 8;
-/// The rows below the marked source line. Two are enough for a fold and the most relevant statement.
-const SECTION_ROWS_MIN: usize = 2;
+/// The rows below the marked source line. Four are enough for the two most relevant statements and their folds.
+const SECTION_ROWS_MIN: usize = 4;
 const SECTION_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 const NOTES_MAX: usize = 3;
@@ -101,7 +102,7 @@ fn render(
     let mut notes = vec![
         Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
         Note::of("noticed at", traced.and(finding.place.as_ref()), 0),
-        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(FACT_LINES_MAX)),
+        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
@@ -214,7 +215,11 @@ fn rule_of(finding: &Finding) -> Option<String> {
 
 /// Formats the test and the seed of a run, and the thread at fault if one is known.
 fn origin(report: &Report, finding: &Finding) -> String {
-    let smaller = if shrink::has_shrunk(report) { ", shrunk" } else { "" };
+    let smaller = match &report.original {
+        _ if shrink::has_shrunk(report) => ", shrunk",
+        Some(original) if original.decisions.counts != report.run.decisions.counts => ", changed by shrinking",
+        _ => "",
+    };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
     // A finding that leads back to an earlier critical section names no thread.
