@@ -27,6 +27,7 @@
 pub(crate) mod call_results;
 pub(crate) mod cause_chains;
 pub(crate) mod derived_fields;
+mod disk_owners;
 mod elections;
 pub(crate) mod event_descriptions;
 mod ndjson;

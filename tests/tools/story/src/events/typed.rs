@@ -200,6 +200,7 @@ impl<'a> Trace<'a> {
     pub(crate) fn new(record: &'a Record) -> Self {
         let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
         super::elections::mark(&mut events);
+        super::disk_owners::mark(&mut events);
         Self { record, events }
     }
 

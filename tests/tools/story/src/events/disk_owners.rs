@@ -1,0 +1,22 @@
+//! Attributes the writes and syncs inside `Raft::start` to their server.
+//!
+//! A test may call `start` on its own thread. That thread belongs to no node, so its events name none.
+
+use std::collections::BTreeMap;
+
+use super::RaftEvent::{Call, Sync, Write};
+use super::TypedEvent;
+
+/// Sets [`TypedEvent::node`] for each such event.
+pub(super) fn mark(events: &mut [TypedEvent<'_>]) {
+    let mut called = BTreeMap::new();
+    for event in events {
+        let thread = event.raw.thread;
+        match event.what {
+            Call { server, .. } => _ = called.insert(thread, server),
+            Write { .. } | Sync { .. } => event.node = event.node.or(called.get(&thread).copied()),
+            _ if event.raw.kind == "return" => _ = called.remove(&thread),
+            _ => {}
+        }
+    }
+}
