@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use course::bank::{self, Assertions, Bug, Edit, ScratchCopy, make_edits};
-use course::habits;
+use course::bank::{self, Assertions, Bug, Edit, ScratchCopy};
+use course::mutants;
 use parking_lot::Mutex;
 
 struct Report {
@@ -59,14 +59,12 @@ impl Report {
     }
 }
 
-/// Builds `lab` with a bug in the reference solution, or in another solution that then takes its place.
+/// Builds `lab` with a bug in the reference solution, or in the Raft that follows the handouts.
 fn build(copy: &ScratchCopy, bug: &Bug) -> Result<PathBuf, String> {
-    let mut others = habits::programs().iter().filter(|program| program.folder != program.replaces);
-    match others.find(|program| Path::new(&bug.edits[0].file).starts_with(program.folder)) {
-        Some(other) => {
-            copy.build_changed(|files| make_edits(files, &bug.edits).and_then(|()| other.stand_in(files, &[])))
-        }
-        None => copy.build(bug, Assertions::Removed),
+    if bug.edits[0].file.contains("/solutions/handout/") {
+        copy.build_changed(|files| mutants::stand_in(&bug.edits, files))
+    } else {
+        copy.build(bug, Assertions::Removed)
     }
 }
 
@@ -187,4 +185,51 @@ fn a_deadlock_between_servers_shows_both_locks() {
         .says("held during an RPC")
         .says("seed 0, changed by shrinking");
     assert_eq!(report.text.matches("holds a lock that blocks").count(), 2);
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_wrong_state_after_a_restart_is_not_blamed_on_the_first_lock() {
+    let report = Report::of("log-committed-at-start", "run figure8_2c --seed 0").says("= origin: unknown");
+    assert_eq!(report.marked, "");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_unsaved_change_is_traced_to_the_handler_that_made_it() {
+    Report::of("installed-snapshot-not-saved", "run 2d --seeds 1 --search-steps 0").says("fn install_snapshot");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_applier_that_never_wakes_is_named() {
+    Report::of("applier-not-notified", "run basic_agree_2b --seed 0")
+        .says("`applier` of S")
+        .says("waiting on a Condvar");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_save_inside_start_is_part_of_the_story() {
+    Report::of("entries-shifted", "run adversary_2b --seed 0").says("to its log, and syncs");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_log_with_the_wrong_length_is_traced_to_its_compaction() {
+    Report::of("compaction-off-by-one", "run snapshot_all_crash_2d --seed 0")
+        .says("state.take_snapshot(")
+        .says("implied index");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_mislabeled_snapshot_is_traced_to_its_sender() {
+    Report::of("snapshot-mislabeled", "run snapshot_install_2d --seed 0").marks("\"InstallSnapshot\"");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_stale_vote_is_shown_without_a_view() {
+    Report::of("old-vote-without-view", "run adversary_2a --seed 2").says("reply arrives");
 }

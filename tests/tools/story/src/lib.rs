@@ -74,6 +74,7 @@ mod highlights;
 mod ignored_terms;
 mod index_failures;
 mod log_failures;
+mod log_mismatches;
 mod membership_failures;
 mod mistyped_calls;
 mod narrated_events;
@@ -272,7 +273,9 @@ impl Story {
         let mut story =
             narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));
         needed_faults::add(&mut story.steps, record, servers, finding);
-        story.beside.extend(blocked_calls::describe(&Trace::new(record), finding));
+        let trace = Trace::new(record);
+        story.beside.extend(log_mismatches::describe(&trace, finding));
+        story.beside.extend(blocked_calls::describe(&trace, finding));
         story
     }
 

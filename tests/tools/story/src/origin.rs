@@ -8,7 +8,9 @@ use labsim::record::Record;
 use serde::{Deserialize, Serialize};
 
 use super::failed_run::{Event, FailedRun};
-use super::{answer_origins, blocked_calls, blocked_locks, explainers, mistyped_calls, narrated_events};
+use super::{
+    answer_origins, blocked_calls, blocked_locks, explainers, log_mismatches, mistyped_calls, narrated_events,
+};
 use crate::events::RaftEvent::{Crash, End, Sync, Write};
 use crate::events::{GroupRecord, Trace};
 
@@ -33,6 +35,9 @@ impl Origin {
             && finding.thread.is_none()
         {
             return Self::at(refusal, "place", "the server has no method with this name");
+        }
+        if let Some(origin) = log_mismatches::origin(&trace, finding) {
+            return Some(origin);
         }
         if finding.blame.is_some() {
             return from_check(&trace, finding);
@@ -78,11 +83,14 @@ fn from_explainer(record: &Record, servers: usize, finding: &Finding) -> Option<
     if matches!(finding.code, Code::TwoLeaders | Code::TooFewVotes | Code::StaleVotesCounted) && !failed.has_views() {
         return Some(Origin::unknown("check the code that makes a server the leader, or publish a `View`"));
     }
+    if finding.code == Code::CommitUnjustified && !failed.has_views() {
+        return Some(Origin::unknown("check the code that advances the commit index, or publish a `View`"));
+    }
     explainers::explain(&failed);
     failed.origin.take().or_else(|| {
         // Any critical section may be the first one to show what a server has read from its disk.
         let boot = failed.restart_shown_by(failed.end)?;
-        let is_marked = boot.raw.text_of("place")? == finding.place.as_deref()?;
+        let is_marked = boot.raw.thread == failed.end.raw.thread && finding.place.is_some();
         is_marked.then(|| Origin::unknown("check the code that saves and restores the state"))
     })
 }

@@ -81,6 +81,11 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
         }
         Some(_) => {}
     }
+    // A handler that has already replied will not save its change later.
+    let request = failed.trace.origin(change).filter(|_| change.raw.thread != failed.end.raw.thread);
+    if disk.is_none() && request.and_then(|request| failed.reply_to(request)).is_some() {
+        failed.origin.set(Origin::at(change, "place", "this critical section's change is not saved"));
+    }
     let later = disk.filter(|disk| disk.number > change.number).and_then(on_disk);
     let confirmation = failed.just(server, is!(Commit { .. })).and_then(|commit| failed.occasion(commit));
     let story = about_entry(failed.story([occasion, Some(made), later, confirmation]), failed.finding.index);

@@ -21,11 +21,12 @@ pub(super) fn trace_back(failed: &FailedRun<'_>) -> Option<Story> {
         holder = sender(arrival, index)?;
         let call = arrival.arrived()?.call;
         let sent = failed.last_before(holder, arrival, |event| event.sent().is_some_and(|sent| sent.call == call))?;
-        source = failed.last_before(holder, sent, |event| sets_base(event, index))?;
+        let made = failed.last_before(holder, sent, |event| sets_base(event, index));
         arrivals.push(arrival);
-        if let Some(story) = mixed_request(failed, source, sent, &arrivals) {
+        if let Some(story) = mixed_request(failed, made, sent, &arrivals) {
             return Some(story);
         }
+        source = made?;
     }
 
     // Later restarts only read again what an interrupted save has left.
@@ -53,19 +54,28 @@ pub(super) fn trace_back(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { steps, hint: Some(hint), ..failed.story([]) })
 }
 
-/// Explains the request `sent`, if it pairs the index of the snapshot from `source` with the data of another snapshot of
-/// its sender. `arrivals` are the deliveries of that request and of its later copies.
-fn mixed_request(failed: &FailedRun<'_>, source: Event<'_>, sent: Event<'_>, arrivals: &[Event<'_>]) -> Option<Story> {
+/// Explains the request `sent`, if its data belongs to a snapshot of its sender with a different index. `source` is the
+/// event at which the sender got a snapshot with the request's index, if it ever had one. `arrivals` are the deliveries of
+/// that request and of its later copies.
+fn mixed_request(
+    failed: &FailedRun<'_>,
+    source: Option<Event<'_>>,
+    sent: Event<'_>,
+    arrivals: &[Event<'_>],
+) -> Option<Story> {
     let leader = sent.node?;
     let index = failed.finding.index?;
-    let data_index = failed.finding.actual.filter(|actual| *actual > index)?;
-    let newer =
-        failed.last_before(leader, sent, |event| event.number > source.number && sets_base(event, data_index))?;
+    let data_index = failed.finding.actual.filter(|actual| *actual > index || source.is_none())?;
+    let since = source.map_or(0, |source| source.number);
+    let newer = failed.last_before(leader, sent, |event| event.number > since && sets_base(event, data_index))?;
     let text = format!("{leader} sends snapshot data up to entry {data_index} but labels it with index {index}");
     failed.origin.set(Origin::at(sent, "site", "the snapshot's data and index first disagree in this request"));
-    let steps = [source, newer].into_iter().chain(arrivals.iter().copied()).map(|event| failed.described(event));
-    let hint = "read a snapshot's index, term and data in one critical section".to_owned();
-    Some(Story { hint: Some(hint), ..failed.story(steps.chain([Some(step(sent, text))])) })
+    let steps = source.into_iter().chain([newer]).chain(arrivals.iter().copied()).map(|event| failed.described(event));
+    let hint = match source {
+        Some(_) => "read a snapshot's index, term and data in one critical section",
+        None => "send the index and term of the snapshot's last entry",
+    };
+    Some(Story { hint: Some(hint.to_owned()), ..failed.story(steps.chain([Some(step(sent, text))])) })
 }
 
 /// Returns true if a server's snapshot ends at `index` from this event on.

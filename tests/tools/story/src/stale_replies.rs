@@ -7,7 +7,7 @@ use crate::events::Message;
 /// Builds the explanation of a failure in which a server counted a reply to a request from an earlier term.
 pub(super) fn stale(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
-    let now = failed.now(server)?.term;
+    let now = if failed.has_views() { failed.now(server)?.term } else { failed.finding.term? };
     // A wrong match index may be noticed only after further replies.
     let is_meant = |reply: &Message<'_>| !reply.is_request && failed.peer().is_none_or(|peer| reply.from == peer);
     let (arrival, asked, request) = failed.events_of(server).rev().find_map(|arrival| {

@@ -127,11 +127,19 @@ pub(super) fn not_applied(failed: &FailedRun<'_>) -> Option<Story> {
         let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(failed, &all);
         end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
     });
-    let steps = [
-        applied.and_then(|applied| failed.described(applied)),
-        applier,
-        failed.described_last(server, is!(Commit { .. })),
-    ];
+    let commit = failed.described_last(server, is!(Commit { .. }));
+    let mut steps = vec![applied.and_then(|applied| failed.described(applied)), applier];
+    // The applier is unknown until it has applied something, so show the threads that the commit did not wake.
+    if let (None, Some(commit)) = (applied, &commit) {
+        let asleep = all.iter().filter(|thread| thread.node == Some(server) && thread.at() <= commit.at);
+        steps.extend(
+            asleep
+                .filter(|thread| thread.name != "service")
+                .take(WAITING_SHOWN)
+                .map(|thread| thread.wait(failed, &all)),
+        );
+    }
+    steps.push(commit);
     Some(Story { since_us: failed.finding.since.and_then(micros), ..failed.story(steps) })
 }
 

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::events::RaftEvent::{Call, Commit, Crash, Invoke, Link, Write};
 use crate::events::event_descriptions::{listed, machine, seconds};
-use grading::check::Code;
+use grading::check::{Code, Rule};
 use grading::measurement_labels;
 
 /// How many of the first elections a story lists if a test timed out while waiting. The last election is listed as
@@ -90,6 +90,9 @@ pub(super) fn elections(failed: &FailedRun<'_>) -> Option<Story> {
     let (finding, since) = (failed.finding, failed.finding.waited_since?);
     if finding.code == Code::NoProgress && !failed.has_views() {
         return wrong_commits::last_deliveries(failed);
+    }
+    if finding.code == Code::NoProgress && finding.rule == Some(Rule::Stuck) && failed.server().is_some() {
+        return thread_failures::not_applied(failed);
     }
     if finding.code == Code::NoProgress && finding.term.is_some() {
         return log_failures::offered(failed)

@@ -10,5 +10,5 @@ mod list;
 mod trial;
 
 pub use self::list::{FILE, Mutant, MutantList, Verdict};
-pub use self::trial::Grader;
 pub(crate) use self::trial::RAFT;
+pub use self::trial::{Grader, stand_in};

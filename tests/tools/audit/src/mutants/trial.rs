@@ -10,7 +10,7 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
-use crate::bank::{Accuracy, ScratchCopy, make_edits};
+use crate::bank::{Accuracy, Edit, ScratchCopy, make_edits};
 use crate::habits::Program;
 
 /// The Raft that is mutated.
@@ -58,7 +58,7 @@ impl Grader {
     /// Returns the verdict on `mutant`, and its result in words. The result names the first failure, or else the first
     /// warning, with its run. For a survivor it has the number of runs. A failure also has the accuracy of its report.
     pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
-        match self.copy.build_changed(|files| stand_in(mutant, files)) {
+        match self.copy.build_changed(|files| stand_in(&mutant.edits, files)) {
             Ok(lab) => self.run(&lab, mutant),
             Err(error) if error.contains(&format!("--> {}/", RAFT.replaces)) => {
                 Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None))
@@ -93,10 +93,10 @@ impl Grader {
     }
 }
 
-/// Puts `mutant` in place of the solution's Raft in `files`. The crates on top of Raft are built again for each
-/// mutant and never run, so their skeletons take the place of their solutions.
-fn stand_in(mutant: &Mutant, files: &mut Files) -> Result<(), String> {
-    make_edits(files, &mutant.edits)?;
+/// Applies `edits` to the Raft that follows the handouts, and puts it in place of the solution's Raft in `files`. The
+/// crates on top of Raft are rebuilt each time and never run, so their skeletons take the place of their solutions.
+pub fn stand_in(edits: &[Edit], files: &mut Files) -> Result<(), String> {
+    make_edits(files, edits)?;
     let mut replacements = std::collections::BTreeSet::from([(RAFT.folder.to_owned(), RAFT.replaces.to_owned())]);
     for part in &grading::suites::course().parts {
         let sources = format!("{}/src", part.package);
@@ -149,7 +149,7 @@ mod tests {
             ("raft/src/peer.rs", ""),
         ];
         let mut files: Files = sources.into_iter().map(|(path, text)| (path.into(), text.into())).collect();
-        stand_in(&mutant, &mut files).unwrap();
+        stand_in(&mutant.edits, &mut files).unwrap();
         files.retain(|path, _| path.starts_with("raft"));
         assert_eq!(Vec::from_iter(files), [("raft/src/lib.rs".into(), b"a > b".to_vec())]);
     }

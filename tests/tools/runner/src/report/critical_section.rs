@@ -4,7 +4,8 @@
 const SECTION_LINES_MAX: usize = 200;
 
 /// For each part of a server's state, the words that finding codes and programs use for it.
-const FIELDS: [&[&str]; 7] = [
+const FIELDS: [&[&str]; 8] = [
+    &["save", "persist", "sync"],
     &["vote"],
     &["term"],
     &["commit"],
@@ -70,12 +71,13 @@ pub(super) fn rank(line: &str, finding: &str) -> usize {
     }
 }
 
-/// Returns true if `code` calls a method that is not a well-known one from a library.
+/// Returns true if `code` calls a method that is not a well-known one from a library, or lends out a value mutably.
 fn calls_own_method(code: &str) -> bool {
     let code = code.replace("..", " ");
     let methods = code.split('.').skip(1).filter_map(|rest| Some(rest.split_once('(')?.0));
     let mut methods = methods.filter(|name| name.chars().all(|letter| letter.is_alphanumeric() || letter == '_'));
-    methods.any(|name| !name.is_empty() && !LIBRARY_METHODS.iter().any(|known| name.starts_with(known)))
+    code.contains("(&mut ")
+        || methods.any(|name| !name.is_empty() && !LIBRARY_METHODS.iter().any(|known| name.starts_with(known)))
 }
 
 /// Returns the variable to which a statement binds a guard, from a lock or from a helper such as `self.state()`.

@@ -13,6 +13,7 @@
 //! | `state` | all of a server's state, and `saved`, `saved_term`, `saved_vote` | now and then, so that a fold can begin in the middle |
 //! | `term`, `role`, `vote` | `term`, `role`, `candidate` | the value has changed |
 //! | `truncate` | `from`, `to` | entries were removed |
+//! | `log_mismatch` | `last`, `expected` | the last index stopped agreeing with the published changes |
 //! | `append` | `from`, `terms`, `digests` | entries were added |
 //! | `snapshot` | `index`, `term` | its snapshot now ends there |
 //! | `members` | `index`, `configuration` in words; its `stage`, and its `old` and `new` servers | another configuration is the latest in its log |

@@ -72,7 +72,12 @@ impl Recorder {
             return;
         };
         changes(node, last, view);
+        let had_same_end = last.last.index == log.last().index;
         log.fold(view);
+        if had_same_end && view.last.index != log.last().index {
+            let fields = vec![("last", view.last.index.into()), ("expected", log.last().index.into())];
+            shows(Class::Milestone, "log_mismatch", node, fields);
+        }
         *last = kept;
         // Data that was synced since its last view may have been created in this critical section.
         if is_synced {
