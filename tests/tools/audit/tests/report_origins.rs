@@ -233,3 +233,15 @@ fn a_mislabeled_snapshot_is_traced_to_its_sender() {
 fn a_stale_vote_is_shown_without_a_view() {
     Report::of("old-vote-without-view", "run adversary_2a --seed 2").says("reply arrives");
 }
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_torn_save_is_traced_to_its_first_sync() {
+    Report::of("143", "run adversary_2c --seed 2").marks("disk.sync()");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_reply_from_the_saver_thread_is_traced_to_its_handler() {
+    Report::of("67", "run fail_no_agree_2b --seed 0").marks("handle_append_entries");
+}

@@ -90,7 +90,11 @@ fn from_explainer(record: &Record, servers: usize, finding: &Finding) -> Option<
     failed.origin.take().or_else(|| {
         // Any critical section may be the first one to show what a server has read from its disk.
         let boot = failed.restart_shown_by(failed.end)?;
-        let is_marked = boot.raw.thread == failed.end.raw.thread && finding.place.is_some();
+        let place = finding.place.as_deref()?;
+        // The check may already have traced the state to a save.
+        let mut saves = failed.before.iter().filter(is!(Write { .. } | Sync { .. }));
+        let is_traced = saves.any(|save| save.raw.text_of("place") == Some(place));
+        let is_marked = boot.raw.thread == failed.end.raw.thread && !is_traced;
         is_marked.then(|| Origin::unknown("check the code that saves and restores the state"))
     })
 }

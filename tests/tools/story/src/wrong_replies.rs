@@ -45,16 +45,18 @@ pub(super) fn answered(failed: &FailedRun<'_>) -> Option<Story> {
     Some(about_entry(failed.story(steps), index))
 }
 
-/// Finds the critical section that has handled a request, if the handler then saved its state in a separate step.
+/// Finds the critical section that has handled a request, if a separate step or thread then saved the state.
 fn section_before_save(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<Origin> {
-    let handler =
+    let mut handler =
         failed.before.iter().filter(|event| event.number > arrival.number && event.raw.thread == arrival.raw.thread);
-    let change = handler.clone().rfind(is!(Term { .. }
-        | Vote { .. }
-        | Append { .. }
-        | Truncate(_)
-        | Commit { .. }
-        | Deadline(_)))?;
-    handler.filter(|event| event.number > change.number).find(is!(Sync { .. }))?;
+    let change =
+        handler.rfind(is!(Term { .. } | Vote { .. } | Append { .. } | Truncate(_) | Commit { .. } | Deadline(_)))?;
+    let is_saved_by_replier = |sync: &Event<'_>| [arrival.raw.thread, failed.end.raw.thread].contains(&sync.raw.thread);
+    failed
+        .before
+        .iter()
+        .filter(|event| event.number > change.number)
+        .filter(is!(Sync { .. }))
+        .find(is_saved_by_replier)?;
     Origin::at(change, "place", "in the critical section that begins here")
 }
