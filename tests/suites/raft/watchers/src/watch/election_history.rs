@@ -150,7 +150,8 @@ impl Candidacy {
                 Ballot::Granted => return format!("{who} voted for it"),
                 Ballot::HigherTerm(term) => format!(" (already in term {term})"),
                 Ballot::VotedFor(candidate) => format!(" (already voted for {candidate})"),
-                Ballot::VotedForItself => " (also campaigning)".to_owned(),
+                Ballot::VotedForItself if voters.len() == 1 => " (already voted for itself)".to_owned(),
+                Ballot::VotedForItself => " (already voted for themselves)".to_owned(),
                 Ballot::NewerLog => " (more up-to-date log)".to_owned(),
                 Ballot::Refused => String::new(),
             };
