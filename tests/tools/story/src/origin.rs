@@ -1,7 +1,8 @@
 //! Finds the source line at which a failure began, if that is not where a check noticed it.
 //!
 //! The origin is the first event at which a value is known to be wrong. It comes from the first of these that has one:
-//! the check itself, the explainer that has traced the value for the story, and the last message before the failure.
+//! a mismatch in a published log, the check itself, the story's explainer, and the last message before the failure.
+//! Other failures originate at a call with the wrong method or types, or at a thread that waits while holding a lock.
 
 use grading::check::{Class, Code, Finding};
 use labsim::record::Record;

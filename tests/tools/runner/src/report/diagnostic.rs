@@ -138,7 +138,7 @@ pub(super) enum SourceLines {
     /// Shows only the source line that the diagnostic points at.
     Marked,
     /// Shows the source line that the diagnostic points at, and the lines around it. A fold counts as a row.
-    Around { rows_below: usize },
+    Around { extra_rows: usize },
 }
 
 /// An error or a warning.
@@ -175,7 +175,7 @@ impl Diagnostic<'_> {
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(excerpt)) => {
-                let rows = if let SourceLines::Around { rows_below } = self.source_lines { rows_below } else { 0 };
+                let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
                 let fitted = FittedExcerpt::new(excerpt, self.code, COLUMNS - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
                 let context = fitted.context.into_iter().filter(|_| rows > 0);
@@ -229,7 +229,7 @@ mod tests {
             title: &title,
             place: Some(place),
             label: Some("in the critical section that begins here"),
-            source_lines: SourceLines::Around { rows_below: 8 },
+            source_lines: SourceLines::Around { extra_rows: 8 },
             notes: vec![Note::of("rule", ["x".repeat(200)], 0), Note::of("nothing", None::<&str>, 0)],
         };
         diagnostic.render_with(Excerpt::within(file.as_bytes(), place).as_ref(), style)

@@ -22,7 +22,7 @@ pub(super) struct FittedExcerpt {
 
 impl FittedExcerpt {
     /// Fits `excerpt` into `width` columns, and keeps the lines that matter most for the finding with this `code`.
-    pub(super) fn new(excerpt: &Excerpt, code: &str, width: usize, rows_below: usize) -> Self {
+    pub(super) fn new(excerpt: &Excerpt, code: &str, width: usize, extra_rows: usize) -> Self {
         let Excerpt { above, marked: [before, word, after], below, .. } = excerpt;
         let indent = removable_indent(excerpt, width);
         let mut source = String::new();
@@ -43,7 +43,7 @@ impl FittedExcerpt {
 
         spans.push(line);
         spans.extend(below.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
-        let mut context = Vec::from_iter(unfolded(excerpt, code, rows_below).into_iter().map(|row| spans[row].clone()));
+        let mut context = Vec::from_iter(unfolded(excerpt, code, extra_rows).into_iter().map(|row| spans[row].clone()));
         context.retain(|line| !line.is_empty());
         Self { source, mark, mark_end: display_width(&before) + display_width(word), context }
     }

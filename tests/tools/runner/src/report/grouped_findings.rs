@@ -3,7 +3,7 @@
 //! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
 //! mistake is the last report, since the end of the output is what a reader sees. If it is an error, the warnings follow
 //! in a few lines. Of the steps of the handouts, those after the
-//! first red step are not reported: their tasks are yet to be done.
+//! first red step are not reported: their tasks are yet to be done. Runs that reach a stub get one line per part.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -19,7 +19,7 @@ const LINES_OF_OTHERS: usize = 8;
 const DETAIL_LINES_MAX: usize = 12;
 /// The largest number of lines for a warning that precedes a report, and for the faults of a saved run.
 const FACT_LINES_MAX: usize = 8;
-/// The rows below the marked source line. Four are enough for the two most relevant statements and their folds.
+/// The rows around the marked source line. Four are enough for the two most relevant statements and their folds.
 const SECTION_ROWS_MIN: usize = 4;
 const SECTION_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
@@ -144,13 +144,13 @@ fn render(
         title: if is_moved { &headline } else { &sentence },
         place: traced.map_or(&finding.place, |traced| &traced.place).as_deref(),
         label: traced.map(|traced| &*traced.label).or_else(|| run_facts::label(&report.run, finding)),
-        source_lines: SourceLines::Around { rows_below: style.limit(SECTION_ROWS_MAX) },
+        source_lines: SourceLines::Around { extra_rows: style.limit(SECTION_ROWS_MAX) },
         notes,
     };
     if let Some(height) = height {
         let excess = diagnostic.render(style).lines().count().saturating_sub(height);
-        let rows_below = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
-        diagnostic.source_lines = SourceLines::Around { rows_below };
+        let extra_rows = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
+        diagnostic.source_lines = SourceLines::Around { extra_rows };
     }
     let mut room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
     let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
