@@ -69,7 +69,8 @@ pub struct ClusterModel {
 /// The first commit of a log index by any server, which decides which entry is committed there.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit {
-    pub(super) entry: Shown,
+    /// The entry, or `None` if it was missing from that server's published log, for example because of a snapshot.
+    pub(super) entry: Option<Shown>,
     pub(super) by: ServerId,
     /// The term that the committing server was in.
     pub(super) in_term: Term,
@@ -299,9 +300,7 @@ impl ClusterModel {
         // After a violation, a commit index may be any number.
         let commit_index = if self.is_intact() { commit_index } else { commit_index.min(log.last().index) };
         for index in self.highest_commit() + 1..=commit_index {
-            // An entry that is only in a snapshot was shown by no server.
-            let entry = log.at(index).unwrap_or(Shown { term: 0, digest: 0 });
-            self.commits.push(Commit { entry, by, in_term, at: moment });
+            self.commits.push(Commit { entry: log.at(index), by, in_term, at: moment });
         }
     }
 

@@ -39,8 +39,8 @@ impl Watcher for Committed {
         let log = &model.server(me).log;
         for index in from + 1..=commit_index.min(model.highest_commit()) {
             let (Some(own), Some(first)) = (log.at(index), item_after(&model.commits, 0, index)) else { continue };
-            if own != first.entry {
-                return Err(differs(moment, model, view, index, own, first));
+            if let Some(committed) = first.entry.filter(|committed| *committed != own) {
+                return Err(differs(moment, model, view, index, [own, committed], first));
             }
         }
         if model.commits_first(diff, view) { judge_right(moment, model, me, commit_index) } else { Ok(()) }
@@ -55,8 +55,15 @@ impl Watcher for Committed {
     }
 }
 
-fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, own: Shown, first: &Commit) -> Finding {
-    let (code, why) = if own.term == first.entry.term {
+fn differs(
+    moment: Duration,
+    model: &ClusterModel,
+    view: &View,
+    index: Index,
+    [own, committed]: [Shown; 2],
+    first: &Commit,
+) -> Finding {
+    let (code, why) = if own.term == committed.term {
         (Code::CommandCommittedDiffers, ": the index and term match, but the commands differ".to_owned())
     } else if view.role == RoleName::Leader {
         (Code::LeaderCommitsOtherEntry, String::new())
@@ -64,7 +71,7 @@ fn differs(moment: Duration, model: &ClusterModel, view: &View, index: Index, ow
         why_a_follower(model, view)
     };
     let finding = Finding::of(code, view.server, moment).peer(first.by).term(view.term).index(index).since(first.at);
-    finding.actual(own.term).expected(first.entry.term).detail(why).evidence([first.at, moment])
+    finding.actual(own.term).expected(committed.term).detail(why).evidence([first.at, moment])
 }
 
 /// Explains why a follower has committed a wrong entry, from the AppendEntries that it is answering. Returns the most
@@ -273,6 +280,15 @@ mod tests {
         let other = judged(&mut cluster, &follows(&[1, 1, 1], 3)).unwrap_err();
         assert_eq!(other.0, "AppendEntries.5", "{}", other.1);
         assert!(other.1.starts_with("S1 committed entry 2 of term 1"), "{}", other.1);
+    }
+
+    #[test]
+    fn an_entry_that_no_view_has_shown_conflicts_with_nothing_2d() {
+        let mut cluster = cluster(3, 3);
+        let compacted = view(S0, 2, &[1, 2, 2]).leads().with_snapshot(id(2, 2));
+        judged(&mut cluster, &compacted.commits(3)).unwrap();
+        cluster.publish(&view(S1, 2, &[1, 2, 2]));
+        judged(&mut cluster, &view(S1, 2, &[1, 2, 2]).commits(3)).unwrap();
     }
 
     /// Shows that a commit index in a message is checked even before the leader publishes it, as a thread spawned under

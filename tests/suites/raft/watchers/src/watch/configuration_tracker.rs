@@ -99,7 +99,7 @@ impl ClusterModel {
     pub(super) fn configurations(&self, server: ServerId) -> impl Iterator<Item = ActiveConfiguration> {
         let log = &self.server(server).log;
         let at = move |index: Index| {
-            let entry = log.at(index).or_else(|| Some(self.commits.get(usize::try_from(index - 1).ok()?)?.entry))?;
+            let entry = log.at(index).or_else(|| self.commits.get(usize::try_from(index - 1).ok()?)?.entry)?;
             Some(ActiveConfiguration { index, configuration: Arc::clone(self.members.by_digest.get(&entry.digest)?) })
         };
         let last = if self.has_changes() { log.last().index } else { 0 };

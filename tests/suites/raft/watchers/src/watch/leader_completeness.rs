@@ -21,8 +21,8 @@ impl Watcher for LeaderCompleteness {
         // Nearly always the last commit: the leader of a term commits after those of earlier terms.
         let Some(slot) = model.commits.iter().rposition(|commit| commit.in_term < term) else { return Ok(()) };
         let (index, commit, log) = (slot as Index + 1, model.commits[slot], &model.server(me).log);
-        let committed = commit.entry.term;
-        if log.contains(EntryId { term: committed, index }) || committed == 0 {
+        let Some(committed) = commit.entry.map(|entry| entry.term) else { return Ok(()) };
+        if log.contains(EntryId { term: committed, index }) {
             return Ok(());
         }
         let has = match log.term_at(index) {
