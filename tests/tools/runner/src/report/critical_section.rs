@@ -51,9 +51,20 @@ pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> 
     })
 }
 
+/// Ranks each of `lines` with [`rank`]. A condition is as relevant as the most relevant line that it guards.
+pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<usize> {
+    let own = Vec::from_iter(lines.iter().map(|line| rank(line, finding)));
+    let with_block = (0..lines.len()).filter_map(|start| {
+        let is_condition = code_of(lines[start]).starts_with("if ");
+        let count = if is_condition { length(&lines[start..]) } else { 1 };
+        own[start..start + count].iter().copied().min()
+    });
+    with_block.collect()
+}
+
 /// Ranks a source line for the finding with this code, where 0 is the most relevant. Changes of the affected field come
 /// first, then its other uses. Calls of the program's own methods are preferred, because they may hide such a change.
-pub(super) fn rank(line: &str, finding: &str) -> usize {
+fn rank(line: &str, finding: &str) -> usize {
     let code = code_of(line);
     // The name of a type, such as `AppendEntriesReply`, does not refer to a field.
     let words = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');

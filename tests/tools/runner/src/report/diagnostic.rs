@@ -9,6 +9,8 @@ use super::source_excerpt::{Excerpt, split_place};
 
 /// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
+/// The width at which `--verbose` shortens a source line.
+const VERBOSE_SOURCE_COLUMNS: usize = 200;
 /// The number of columns that line numbers and the bar after them take up.
 const GUTTER: usize = 7;
 /// The largest number of lines in the title of a diagnostic. A longer title is truncated, except with `--verbose`.
@@ -176,7 +178,8 @@ impl Diagnostic<'_> {
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(excerpt)) => {
                 let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
-                let fitted = FittedExcerpt::new(excerpt, self.code, COLUMNS - GUTTER, rows);
+                let columns = if style.is_verbose { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
+                let fitted = FittedExcerpt::new(excerpt, self.code, columns - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
                 let context = fitted.context.into_iter().filter(|_| rows > 0);
                 let snippet = Snippet::source(fitted.source).path(path).line_start(excerpt.first_line);
@@ -266,6 +269,22 @@ mod tests {
         let text = rendered(&file, "a.rs:2:22", Style::default());
         assert!(text.contains("let mut s = self.lock();") && text.contains("23 |     s.role = Leader;"), "{text}");
         assert!(!text.contains("t.role") && text.lines().count() < 25, "{text}");
+    }
+
+    #[test]
+    fn folding_keeps_the_condition_that_guards_a_change() {
+        let filler = "    s.other();\n".repeat(20);
+        let file =
+            format!("{{\n    let mut s = self.lock();\n{filler}    if won {{\n        s.role = Leader;\n    }}\n}}");
+        let text = rendered(&file, "a.rs:2:22", Style::default());
+        assert!(text.contains("if won {") && text.contains("s.role = Leader;"), "{text}");
+    }
+
+    #[test]
+    fn a_verbose_report_shows_wide_lines_in_full() {
+        let file = format!("let s = self.lock();\nif {}is_last {{}}", "a && ".repeat(18));
+        let text = rendered(&file, "a.rs:1:14", Style { is_verbose: true, ..Style::default() });
+        assert!(text.contains("is_last {}"), "{text}");
     }
 
     #[test]

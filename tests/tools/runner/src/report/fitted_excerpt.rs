@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use textwrap::core::display_width;
 
-use super::critical_section::rank;
+use super::critical_section::ranks;
 use super::source_excerpt::Excerpt;
 
 /// Stands for the part of a line that is left out, which is never its start.
@@ -75,13 +75,15 @@ fn start_of(text: &str, width: usize) -> &str {
 /// into `rows`. Each run of hidden lines takes one row.
 fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
     let marked = excerpt.above.len();
-    let above = excerpt.above.iter().enumerate().skip(1);
-    let mut candidates = Vec::from_iter(above.chain((marked + 1..).zip(&excerpt.below)));
-    candidates.sort_by_cached_key(|(_, line)| rank(line, code));
+    let marked_line = excerpt.marked.concat();
+    let lines = Vec::from_iter(excerpt.above.iter().chain([&marked_line]).chain(&excerpt.below).map(String::as_str));
+    let ranks = ranks(&lines, code);
+    let mut candidates = Vec::from_iter((1..lines.len()).filter(|row| *row != marked));
+    candidates.sort_by_key(|row| ranks[*row]);
 
     let mut shown = vec![0, marked];
     let rows_max = rows.saturating_add(shown.len());
-    for (row, _) in candidates {
+    for row in candidates {
         shown.push(row);
         let folds = shown.iter().filter(|row| **row > 0 && !shown.contains(&(**row - 1))).count();
         if shown.len() + folds > rows_max {
