@@ -212,16 +212,28 @@ fn an_applier_that_never_wakes_is_named() {
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
-fn a_save_inside_start_is_part_of_the_story() {
-    Report::of("entries-shifted", "run adversary_2b --seed 0").says("to its log, and syncs");
+fn entries_from_the_wrong_index_are_traced_to_the_leader() {
+    Report::of("entries-shifted", "run adversary_2b --seed 0")
+        .says("to its log, and syncs")
+        .says("let requests = state.requests();")
+        .says("as entry 2; `entries` must begin");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_silent_leader_is_traced_to_the_thread_that_holds_its_lock() {
+    Report::of("poll-under-lock", "run swarm_2d --seed 0 --strict=heartbeat-late --no-shrink")
+        .marks("thread::sleep(")
+        .says("holds a lock that blocks");
 }
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_log_with_the_wrong_length_is_traced_to_its_compaction() {
-    Report::of("compaction-off-by-one", "run snapshot_all_crash_2d --seed 0")
+    let report = Report::of("compaction-off-by-one", "run snapshot_all_crash_2d --seed 0")
         .says("state.take_snapshot(")
         .says("implied index");
+    assert!(!report.text.contains("of term 0"));
 }
 
 #[test]

@@ -3,13 +3,14 @@
 //! The thread that a check reports as stuck is usually a victim. The bug is in the thread that holds its lock.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use grading::check::Finding;
+use grading::check::{Class, Code, Finding};
 
 use super::Origin;
 use super::blocked_calls::{BLOCKED_MIN, lacks_progress};
 use super::thread_failures::{Held, Thread};
-use crate::events::RaftEvent::End;
+use crate::events::RaftEvent::{End, Warning};
 use crate::events::Trace;
 use crate::events::event_descriptions::{machine, source_line};
 
@@ -42,7 +43,8 @@ pub(super) fn origin(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
 }
 
 fn find(trace: &Trace<'_>, finding: &Finding) -> Vec<BlockedLock> {
-    let Some(end) = trace.events.iter().rfind(is!(End)).filter(|_| lacks_progress(finding)) else { return Vec::new() };
+    let Some(end) = trace.events.iter().rfind(is!(End)) else { return Vec::new() };
+    let Some(wait_min) = wait_min(finding) else { return Vec::new() };
     let mut threads: Vec<Thread> = end.structure("threads").unwrap_or_default();
     threads.sort_by_key(Thread::at);
 
@@ -50,22 +52,45 @@ fn find(trace: &Trace<'_>, finding: &Finding) -> Vec<BlockedLock> {
     for holder in threads.iter().filter(|thread| thread.place.is_some() && thread.lock.is_none()) {
         for held in &holder.holds {
             let waiters = Vec::from_iter(threads.iter().filter(|thread| thread.lock == Some(held.lock)).cloned());
-            if waiters.first().is_some_and(|first| first.at() + BLOCKED_MIN <= end.at) {
+            if waiters.first().is_some_and(|first| first.at() + wait_min <= end.at) {
                 locks.push(BlockedLock { holder: holder.clone(), held: held.clone(), waiters });
             }
         }
     }
     // A holder is not at fault if it waits only briefly, or for a disk that the test has slowed down.
-    let is_stuck = |holder: &Thread| !holder.waits_for_time() && holder.at() + BLOCKED_MIN <= end.at;
-    locks.retain(|lock| lock.is_in_call() || is_stuck(&lock.holder));
+    let is_stuck = |holder: &Thread| !holder.waits_for_time() && holder.at() + wait_min <= end.at;
+    locks.retain(|lock| lock.is_in_call() || is_stuck(&lock.holder) || has_warning(trace, &lock.holder));
+    locks.retain(|lock| lacks_progress(finding) || lock.blocks_server_of(finding));
     locks.sort_by_key(|lock| !lock.explains(finding));
     locks
 }
 
+/// Returns how long a lock must have been needed to explain `finding`, or `None` if no lock can explain it.
+fn wait_min(finding: &Finding) -> Option<Duration> {
+    if lacks_progress(finding) {
+        return Some(BLOCKED_MIN);
+    }
+    // A server missed a deadline. The thread that should have acted may have slept for part of that time.
+    let since = finding.since.filter(|_| finding.is_omission && finding.class() == Class::Warning)?;
+    Some(finding.at.saturating_sub(since) / 3)
+}
+
+/// Returns true if the run has a warning about the line at which `holder` waits. This identifies a loop of short sleeps.
+fn has_warning(trace: &Trace<'_>, holder: &Thread) -> bool {
+    let mut warnings = trace.events.iter().filter(is!(Warning)).filter_map(|event| event.structure("finding"));
+    warnings.any(|warning: Finding| warning.code == Code::WaitUnderLock && warning.place == holder.place)
+}
+
 impl BlockedLock {
-    /// Returns true if the lock blocks the test itself, or the line that `finding` reports.
+    /// Returns true if the lock blocks the test itself, or the line or server that `finding` reports.
     fn explains(&self, finding: &Finding) -> bool {
-        self.waiters.iter().any(|thread| thread.node.is_none() || thread.place == finding.place)
+        self.blocks_server_of(finding)
+            || self.waiters.iter().any(|thread| thread.node.is_none() || thread.place == finding.place)
+    }
+
+    fn blocks_server_of(&self, finding: &Finding) -> bool {
+        // In a named group, server numbers differ from node numbers.
+        finding.group.is_none() && self.holder.node.is_some_and(|node| finding.node == Some(node.0))
     }
 
     fn is_in_call(&self) -> bool {
@@ -78,6 +103,10 @@ impl BlockedLock {
         let waiters =
             waiters.filter_map(|thread| Some(format!("`{}` ({})", thread.name, source_line(thread.place.as_ref()?))));
         let node = self.holder.node.map_or(String::new(), |node| format!(" of {}", machine(trace.record, node)));
-        format!("`{}`{node} holds a lock that blocks {}", self.holder.name, Vec::from_iter(waiters).join(", "))
+        format!(
+            "`{}`{node} holds a lock that blocks {}; the tests cannot see its changes until it unlocks",
+            self.holder.name,
+            Vec::from_iter(waiters).join(", ")
+        )
     }
 }

@@ -76,6 +76,7 @@ mod index_failures;
 mod log_failures;
 mod log_mismatches;
 mod membership_failures;
+mod misplaced_entries;
 mod mistyped_calls;
 mod narrated_events;
 mod needed_faults;
@@ -274,7 +275,9 @@ impl Story {
             narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));
         needed_faults::add(&mut story.steps, record, servers, finding);
         let trace = Trace::new(record);
-        story.beside.extend(log_mismatches::describe(&trace, finding));
+        story
+            .beside
+            .extend(log_mismatches::describe(&trace, finding).or_else(|| misplaced_entries::describe(&trace, finding)));
         story.beside.extend(blocked_calls::describe(&trace, finding));
         story
     }

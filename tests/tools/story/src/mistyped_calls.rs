@@ -2,6 +2,8 @@
 //!
 //! The panic occurs inside labrpc, so its location does not identify the call.
 
+use grading::check::Finding;
+
 use super::failed_run::Event;
 use super::{FailedRun, Origin, Story, step};
 use crate::events::RaftEvent::End;
@@ -12,7 +14,7 @@ use crate::events::event_descriptions::{machine, source_line};
 const MESSAGES: [&str; 2] = ["cannot decode the arguments of ", "cannot decode the reply to "];
 
 /// Returns the location of the call, if the run failed because one of its messages could not be decoded.
-pub(super) fn origin(trace: &Trace<'_>) -> Option<Origin> {
+pub(super) fn origin(trace: &Trace<'_>, _: &Finding) -> Option<Origin> {
     Origin::at(request(trace)?, "site", "the types of this call do not match those of the method's handler")
 }
 

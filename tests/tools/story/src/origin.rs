@@ -1,8 +1,7 @@
 //! Finds the source line at which a failure began, if that is not where a check noticed it.
 //!
-//! The origin is the first event at which a value is known to be wrong. It comes from the first of these that has one:
-//! a mismatch in a published log, the check itself, the story's explainer, and the last message before the failure.
-//! Other failures originate at a call with the wrong method or types, or at a thread that waits while holding a lock.
+//! The origin is the first event at which a value is known to be wrong. Several tracers look for it in turn, starting
+//! with the one that has the strongest evidence.
 
 use grading::check::{Class, Code, Finding};
 use labsim::record::Record;
@@ -10,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::failed_run::{Event, FailedRun};
 use super::{
-    answer_origins, blocked_calls, blocked_locks, explainers, log_mismatches, mistyped_calls, narrated_events,
+    answer_origins, blocked_calls, blocked_locks, explainers, log_mismatches, misplaced_entries, mistyped_calls,
+    narrated_events,
 };
 use crate::events::RaftEvent::{Crash, End, Sync, Write};
 use crate::events::{GroupRecord, Trace};
@@ -28,29 +28,32 @@ pub struct Origin {
     pub event: Option<u64>,
 }
 
+/// Looks for one kind of origin.
+type Tracer<'a> = &'a dyn Fn(&Trace<'_>, &Finding) -> Option<Origin>;
+
 impl Origin {
     /// Traces `finding` back through the record of its run. Returns `None` if its own location is the best one.
     pub fn of(record: &Record, servers: usize, finding: &Finding) -> Option<Self> {
         let trace = Trace::new(record);
-        if let Some(refusal) = blocked_calls::unknown_method(&trace, finding)
-            && finding.thread.is_none()
-        {
-            return Self::at(refusal, "place", "the server has no method with this name");
-        }
-        if let Some(origin) = log_mismatches::origin(&trace, finding) {
-            return Some(origin);
-        }
-        if finding.blame.is_some() {
-            return from_check(&trace, finding);
-        }
-        if finding.class() != Class::Safety {
-            return mistyped_calls::origin(&trace).or_else(|| blocked_locks::origin(&trace, finding));
-        }
-        let traced = match narrated_events::cited(record, finding) {
-            Some(_) => reply_before_sync(&trace, finding).or_else(|| answer_origins::across_groups(&trace, finding)),
-            None => from_explainer(record, servers, finding),
+        let tracers: &[Tracer<'_>] = match finding.class() {
+            Class::Safety => &[
+                &log_mismatches::origin,
+                &misplaced_entries::origin,
+                &from_check,
+                &|trace, finding| from_story(trace, servers, finding),
+                &last_request,
+                &without_location,
+            ],
+            _ => &[&unknown_method, &from_check, &mistyped_calls::origin, &blocked_locks::origin],
         };
-        traced.or_else(|| last_request(&trace, finding))
+        tracers.iter().find_map(|tracer| tracer(&trace, finding))
+    }
+
+    /// Returns the critical section in which the request in `send` was probably built.
+    pub(super) fn of_request(send: Event<'_>) -> Self {
+        let label = "the last critical section before the request is sent";
+        let origin = Self::at(send, "section", label).or_else(|| Self::at(send, "waker_section", label));
+        origin.unwrap_or_else(|| Self::unknown("check the code that builds this request"))
     }
 
     /// Returns the location in the given field of an event.
@@ -64,6 +67,16 @@ impl Origin {
     }
 }
 
+fn unknown_method(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
+    let refusal = blocked_calls::unknown_method(trace, finding).filter(|_| finding.thread.is_none())?;
+    Origin::at(refusal, "place", "the server has no method with this name")
+}
+
+fn without_location(_: &Trace<'_>, finding: &Finding) -> Option<Origin> {
+    finding.place.is_none().then(|| Origin::unknown("check the code that handles the events in the story"))
+}
+
+/// Returns the origin that the check itself has named.
 fn from_check(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
     let blame = finding.blame.as_ref()?;
     match (blame.at, &blame.place) {
@@ -74,6 +87,14 @@ fn from_check(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
         }
         (None, Some(place)) => Some(Origin { place: Some(place.clone()), label: blame.label.clone(), event: None }),
         (None, None) => Some(Origin::unknown(&blame.label)),
+    }
+}
+
+/// Traces the events that the check cites, or else the ones that an explainer selects.
+fn from_story(trace: &Trace<'_>, servers: usize, finding: &Finding) -> Option<Origin> {
+    match narrated_events::cited(trace.record, finding) {
+        Some(_) => reply_before_sync(trace, finding).or_else(|| answer_origins::across_groups(trace, finding)),
+        None => from_explainer(trace.record, servers, finding),
     }
 }
 
@@ -118,9 +139,5 @@ fn last_request(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
     let mut own =
         trace.events.iter().rev().filter(|event| event.raw.thread == end.raw.thread && event.number < end.number);
     let send = own.find(|event| event.raw.field("narration").is_none())?;
-    if !send.sent()?.is_request || send.raw.field("section").is_some() {
-        return None;
-    }
-    Origin::at(send, "waker_section", "the last critical section before the request is sent")
-        .or_else(|| Some(Origin::unknown("check the code that builds this request")))
+    (send.sent()?.is_request && send.raw.field("section").is_none()).then(|| Origin::of_request(send))
 }

@@ -13,7 +13,7 @@ use crate::events::RaftEvent::{
     Append, Boot, Commit, Crash, Deliver, Send, Snapshot, Sync, Term, Truncate, Vote, Write,
 };
 use crate::events::ServerState;
-use crate::events::event_descriptions::span;
+use crate::events::event_descriptions::{source_line, span};
 use grading::check::Code;
 
 /// The most writes and syncs that a story shows of one save.
@@ -89,7 +89,12 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     let later = disk.filter(|disk| disk.number > change.number).and_then(on_disk);
     let confirmation = failed.just(server, is!(Commit { .. })).and_then(|commit| failed.occasion(commit));
     let story = about_entry(failed.story([occasion, Some(made), later, confirmation]), failed.finding.index);
-    Some(Story { headline: format!("{server} makes a promise before persisting it"), ..story })
+    // A leader may save in the background, so either the append or the commit can be at fault.
+    let append = change.raw.text_of("place").filter(|_| failed.finding.code == Code::OwnUnsavedEntryCounted);
+    let hint = append.map(source_line).map(|append| {
+        format!("save the entry when it is appended ({append}), or count the leader's copy only after it is synced")
+    });
+    Some(Story { headline: format!("{server} makes a promise before persisting it"), hint, ..story })
 }
 
 /// Explains a failure in which a server restarted without a term, vote or log entry that it had before its crash.

@@ -244,6 +244,7 @@ fn fields_of(contents: &Contents) -> Vec<Field> {
                 ("leader_commit", commit),
             ]);
             fields.push(("terms", terms.into()));
+            fields.extend(args.entries.first().map(|first| digested(&first.command)));
             fields
         }
         Contents::AppendEntriesReply(reply) => {
