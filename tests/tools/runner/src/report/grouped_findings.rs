@@ -232,9 +232,14 @@ impl Mistakes {
         let other_lines = card.lines().count() + others.sum::<usize>() + 1;
         reports.push(
             match found.filter(|(_, finding)| !worst.is_warning || finding.definition().name() == worst.name) {
-                Some((report, finding)) => {
-                    screen(report, finding, worst.is_warning, worst.elsewhere(), other_lines, style)
-                }
+                Some((report, finding)) => screen(
+                    report,
+                    finding,
+                    worst.is_warning,
+                    worst.elsewhere(finding.place.as_deref()),
+                    other_lines,
+                    style,
+                ),
                 None => worst.short(SourceLines::Marked, style),
             },
         );
@@ -312,8 +317,9 @@ impl Mistake {
     fn brief(&self) -> String {
         let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
         let level = if self.is_warning { "warning" } else { "error" };
-        let place =
-            place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!(" ({file}:{line})"));
+        let noticed = if self.class == Class::Safety { "noticed at " } else { "" };
+        let place = place.as_deref().and_then(split_place);
+        let place = place.map_or(String::new(), |(file, line, _)| format!(" ({noticed}{file}:{line})"));
         let title = wrapped(&format!("{level}[{}]: {sentence}{place}", self.name), COLUMNS, 2).join("\n");
         format!("{title}\n  = report: cargo lab run {arguments}{flags}\n")
     }
@@ -334,20 +340,22 @@ impl Mistake {
     /// Formats a short report of the mistake from the stored data, without running the test again.
     fn short(&self, source_lines: SourceLines, style: Style) -> String {
         let first = &self.occurrences[0];
-        let mut notes = Vec::new();
+        let mut place = first.place.as_deref();
+        // Only a full report traces a violation to its origin, so this line may not be at fault.
+        let mut notes = vec![Note::of("noticed at", place.take_if(|_| self.class == Class::Safety), 0)];
         if self.class == Class::Warning {
             notes.push(Note::of("why", CodeDefinition::find(&self.name).map(CodeDefinition::reason), 0));
         }
-        notes.extend(self.elsewhere());
+        notes.extend(self.elsewhere(None));
         notes.push(Note::verbatim("report", [format!("cargo lab run {}{}", first.arguments, first.flags)]));
-        let (title, place) = (&first.sentence, first.place.as_deref());
+        let title = &first.sentence;
         Diagnostic { is_warning: self.is_warning, code: &self.name, title, place, label: None, source_lines, notes }
             .render(style)
     }
 
     /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
-    /// and at which other source lines or with which other measurements.
-    fn elsewhere(&self) -> Vec<Note> {
+    /// and at which other source lines or with which other measurements. `reported` is a location that the report already has.
+    fn elsewhere(&self, reported: Option<&str>) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),
             many => format!("{} tests", many.len()),
@@ -361,10 +369,11 @@ impl Mistake {
             };
             format!("{what} ({})", case.arguments)
         };
-        let others = &self.occurrences[1..];
+        let mut others = Vec::from_iter(&self.occurrences[1..]);
+        others.retain(|case| self.is_warning || reported.is_none() || case.place.as_deref() != reported);
         let shown = if self.is_warning { others.len() } else { others.len().min(PLACES_SHOWN) };
         let more = (shown < others.len()).then(|| format!("at {} more lines", others.len() - shown));
-        vec![Note::of("seen", seen, 0), Note::of("also", others[..shown].iter().map(other).chain(more), 2)]
+        vec![Note::of("seen", seen, 0), Note::of("also", others[..shown].iter().copied().map(other).chain(more), 2)]
     }
 }
 
