@@ -23,7 +23,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 use super::late_replies::is_late;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
-use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
+use super::{ClusterModel, FindingLog, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
 use crate::student::student;
 use testbed::check::{Code, Finding};
 
@@ -173,6 +173,8 @@ impl Watcher for Terms {
         let (sent, received) = (terms.sent.settled(moment, late), terms.received.settled(moment, late));
         // A message that leaves just after a pause may have been built before that pause.
         let sent = if model.excuses.was_paused(me, moment.saturating_sub(late)) { Default::default() } else { sent };
+        // The thread with the higher term may still be waiting for the lock.
+        let received = if term < received.0 && has_waited_under_lock() { Default::default() } else { received };
         terms.sent.note(term, moment, late);
         let finding = |code, (higher, since)| {
             Finding::of(code, me, moment)
@@ -214,6 +216,11 @@ impl Watcher for Terms {
         }
         Ok(())
     }
+}
+
+#[cold]
+fn has_waited_under_lock() -> bool {
+    FindingLog::installed().is_some_and(|log| log.warnings().iter().any(|warning| warning.code == Code::WaitUnderLock))
 }
 
 /// Returns the name of the RPC to which a request or a reply belongs.

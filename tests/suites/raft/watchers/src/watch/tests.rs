@@ -522,6 +522,34 @@ fn a_snapshot_may_be_declined_or_deferred_if_the_leader_does_not_count_it() {
 }
 
 #[test]
+fn a_server_that_waits_under_its_lock_may_adopt_a_term_late() {
+    for (has_waited, expected) in [(false, Code::HigherTermNotAdopted), (true, Code::WaitUnderLock)] {
+        let found = play(move |play| {
+            if has_waited {
+                play.log.admit(Finding::new(Code::WaitUnderLock))?;
+            }
+            play.pass(300);
+            play.show(candidate(S0, 1))?;
+            let heartbeat = append(2, S1, id(0, 0), &[]);
+            let payload = RaftMessage::AppendEntries(&heartbeat);
+            let at = labsim::elapsed();
+            play.watchers.judge_message(&MessageEvent {
+                at,
+                call: 1,
+                from: S1,
+                to: S0,
+                leaves: false,
+                payload,
+                own: &(),
+            })?;
+            play.pass(150);
+            play.travel(2, S0, S2, RaftMessage::RequestVote(&request_vote(1, S0, id(0, 0))))
+        });
+        assert_eq!(found, (vec![expected], None));
+    }
+}
+
+#[test]
 fn a_long_batch_is_a_warning_and_a_full_one_with_new_entries_is_counted() {
     let found = play(|play| {
         play.elect(vote(1))?;
