@@ -266,7 +266,7 @@ codes! {
         "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
         "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
-         of term {actual}|, but |that entry should be from term {expected}";
+         of term {actual}|, but |its log contains a different entry {index}, of term {expected}";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
         "{node} could not restart from the state on its disk[ at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,
@@ -287,7 +287,8 @@ codes! {
         "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |it stored a different command \
          than that term's leader did";
     CommandCommittedDiffers = "command-committed-differs", Some(Rule::LogMatching), Safety, Safety,
-        OTHER_COMMIT;
+        "{node} committed entry {index} of term {actual}[ at {at}]|, but |{peer} committed a different command \
+         with that index and term[ at {since}]";
     LeaderLacksCommittedEntry = "leader-lacks-committed-entry", Some(Rule::LeaderCompleteness), Safety, Safety,
         "{node} led term {term}[ at {at}] with {subject}|, but |{peer} had committed entry {index} (term {expected})";
     ElectableWithoutEntry = "electable-without-entry", Some(Rule::LeaderCompleteness), Safety, Safety,

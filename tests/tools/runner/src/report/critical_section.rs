@@ -55,11 +55,19 @@ pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> 
 pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<usize> {
     let own = Vec::from_iter(lines.iter().map(|line| rank(line, finding)));
     let with_block = (0..lines.len()).filter_map(|start| {
-        let is_condition = code_of(lines[start]).starts_with("if ");
-        let count = if is_condition { length(&lines[start..]) } else { 1 };
+        let count = guarded_length(&lines[start..]).unwrap_or(1);
         own[start..start + count].iter().copied().min()
     });
     with_block.collect()
+}
+
+/// If the first of `lines` is part of a condition, returns the number of lines up to the end of the block that it guards.
+fn guarded_length(lines: &[&str]) -> Option<usize> {
+    let first = code_of(lines.first()?);
+    ["if ", "} else if ", "while ", "&& ", "|| "].iter().find(|start| first.starts_with(**start))?;
+    let opening = lines.iter().position(|line| code_of(line).contains(['{', ';']))?;
+    let block = [&["{"], &lines[opening + 1..]].concat();
+    code_of(lines[opening]).ends_with('{').then(|| opening + length(&block))
 }
 
 /// Ranks a source line for the finding with this code, where 0 is the most relevant. Changes of the affected field come
@@ -118,6 +126,12 @@ mod tests {
         let lines =
             ["s.log.truncate(1);", "match s.take_entries(a) {", "a.entries.len()", "s.follow();", "AppendReply::new()"];
         assert_eq!(lines.map(|line| rank(line, "entries-removed")), [0, 1, 2, 3, 4]);
+    }
+
+    #[test]
+    fn every_line_of_a_condition_is_as_relevant_as_its_block() {
+        let lines = ["} else if a", "&& b", "{", "s.term = 1;", "}", "if c { d(); }", "s.term = 2;"];
+        assert_eq!(ranks(&lines, "term-falls"), [0, 0, 5, 0, 5, 4, 0]);
     }
 
     #[test]

@@ -354,7 +354,7 @@ impl Mistake {
     }
 
     /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
-    /// and at which other source lines or with which other measurements. `reported` is a location that the report already has.
+    /// and at which other source lines or with which other measurements. `reported` is a location that the report already shows.
     fn elsewhere(&self, reported: Option<&str>) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),
@@ -363,6 +363,7 @@ impl Mistake {
         let seen = (self.runs > 1).then(|| format!("in {} runs of {tests}", self.runs));
         let other = |case: &Occurrence| {
             let what = match (&case.place, case.figure == self.occurrences[0].figure) {
+                (Some(place), true) if self.class == Class::Safety => format!("noticed at {place}"),
                 (Some(place), true) => format!("at {place}"),
                 (Some(place), false) => format!("{}, at {place}", case.sentence),
                 (None, _) => case.sentence.clone(),

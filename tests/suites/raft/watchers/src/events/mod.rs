@@ -5,7 +5,7 @@
 //!
 //! For one of Raft's messages, an event has its fields; for any other, it has `says`, the message
 //! as `Debug` prints it. A `send` also has `nth`, the number by which a scenario file names its call.
-//! An AppendEntries request has the `terms` of its entries and the `digest` of its first command.
+//! The event of an AppendEntries request lists the `terms` of its entries and the `digest` of its first command.
 //! Further kinds, besides those of [`labsim::record`], of labrpc's messages and of the testbed:
 //!
 //! | kind | fields | when |

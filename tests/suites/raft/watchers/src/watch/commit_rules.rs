@@ -64,7 +64,7 @@ fn differs(
     first: &Commit,
 ) -> Finding {
     let (code, why) = if own.term == committed.term {
-        (Code::CommandCommittedDiffers, ": the index and term match, but the commands differ".to_owned())
+        (Code::CommandCommittedDiffers, String::new())
     } else if view.role == RoleName::Leader {
         (Code::LeaderCommitsOtherEntry, String::new())
     } else {

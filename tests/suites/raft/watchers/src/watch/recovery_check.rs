@@ -171,7 +171,7 @@ impl Watcher for RecoveryCheck {
             let Some(stored) = knows.disk.at(index).filter(|stored| *stored != entry) else { continue };
             let finding =
                 Finding::of(Code::DiskInconsistent, server, moment).index(index).subject(knows.disk.base.index);
-            let detail = if stored.term == entry.term { " and contain a different command" } else { "" };
+            let detail = if stored.term == entry.term { "; the commands differ" } else { "" };
             return Err(finding.detail(detail).actual(stored.term).expected(entry.term).evidence([moment]));
         }
         Ok(())
