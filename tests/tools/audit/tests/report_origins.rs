@@ -259,3 +259,21 @@ fn a_torn_save_is_traced_to_its_first_sync() {
 fn a_reply_from_the_saver_thread_is_traced_to_its_handler() {
     Report::of("67", "run fail_no_agree_2b --seed 0").marks("handle_append_entries");
 }
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_start_that_never_returns_is_traced_to_its_wait() {
+    Report::of("start-polls-under-lock", "run basic_agree_2b --seed 0").marks("thread::sleep(");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_request_that_changes_after_a_restart_is_not_blamed_on_the_sender() {
+    Report::of("base-term-restored-wrongly", "run adversary_2d --seed 0 --search-steps 0").says("origin: unknown");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_lack_of_progress_is_traced_to_a_misplaced_entry() {
+    Report::of("last-entry-sent-as-prev", "run basic_agree_2b --seed 0").says("`entries` must begin");
+}

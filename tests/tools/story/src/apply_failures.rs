@@ -23,9 +23,13 @@ pub(super) fn received(failed: &FailedRun<'_>) -> Option<Story> {
         let (server, Apply { index, command, .. }) = (event.node?, &event.what) else { return None };
         Some(entry_fact(event, server, *index, format!("{server} executes {command}")))
     };
+    let arrivals = both.map(|apply| {
+        let (index, _) = command(apply)?;
+        failed.last_before(apply.node?, apply, |event| event.arrived().is_some_and(|it| it.indexes().contains(&index)))
+    });
     Some(Story {
         facts: both.into_iter().filter_map(fact).collect(),
-        ..failed.story(both.map(|event| failed.described(event)))
+        ..failed.story(arrivals.into_iter().flatten().chain(both).map(|event| failed.described(event)))
     })
 }
 

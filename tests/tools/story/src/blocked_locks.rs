@@ -84,13 +84,15 @@ fn has_warning(trace: &Trace<'_>, holder: &Thread) -> bool {
 impl BlockedLock {
     /// Returns true if the lock blocks the test itself, or the line or server that `finding` reports.
     fn explains(&self, finding: &Finding) -> bool {
-        self.blocks_server_of(finding)
+        self.holder.node.is_none()
+            || self.blocks_server_of(finding)
             || self.waiters.iter().any(|thread| thread.node.is_none() || thread.place == finding.place)
     }
 
     fn blocks_server_of(&self, finding: &Finding) -> bool {
         // In a named group, server numbers differ from node numbers.
-        finding.group.is_none() && self.holder.node.is_some_and(|node| finding.node == Some(node.0))
+        finding.group.is_none()
+            && self.waiters.iter().filter_map(|thread| thread.node).any(|node| finding.node == Some(node.0))
     }
 
     fn is_in_call(&self) -> bool {
@@ -104,7 +106,7 @@ impl BlockedLock {
             waiters.filter_map(|thread| Some(format!("`{}` ({})", thread.name, source_line(thread.place.as_ref()?))));
         let node = self.holder.node.map_or(String::new(), |node| format!(" of {}", machine(trace.record, node)));
         format!(
-            "`{}`{node} holds a lock that blocks {}; the tests cannot see its changes until it unlocks",
+            "`{}`{node} holds a lock that blocks {}; changes made under that lock are not shown",
             self.holder.name,
             Vec::from_iter(waiters).join(", ")
         )

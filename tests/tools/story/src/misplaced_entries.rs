@@ -1,10 +1,10 @@
-//! Traces a finding about log entries to a request that contains a command at the wrong index.
+//! Traces a wrong entry, or a lack of progress, to a request that contains a command at the wrong index.
 //!
-//! A follower cannot detect this bug, so it is noticed only when a server commits the entry.
+//! A follower cannot detect this bug, so it is noticed only later.
 
 use std::collections::BTreeMap;
 
-use grading::check::{Class, Finding};
+use grading::check::{Class, Code, Finding};
 use raft_interface::Index;
 
 use super::Origin;
@@ -32,20 +32,21 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Option<String> {
 
 /// Returns the first request that begins with a misplaced command, and the index at which `start` appended that command.
 fn first<'a>(trace: &'a Trace<'a>, finding: &Finding) -> Option<(Event<'a>, Index)> {
-    finding.index.filter(|_| finding.class() == Class::Safety && trace.record.dropped == 0)?;
+    let is_about_an_entry = finding.class() == Class::Safety && finding.index.is_some();
+    if trace.record.dropped > 0 || !(is_about_an_entry || finding.code == Code::NoProgress) {
+        return None;
+    }
     let submitted = submitted_commands(trace);
-    trace
-        .events
-        .iter()
-        .take_while(|event| event.at <= finding.at)
-        .find_map(|send| {
-            let sent_as = send.sent()?.indexes().start;
-            let indexes = submitted.get(&send.raw.number_of("digest")?)?;
-            let is_misplaced = indexes.values().all(|index| index.is_some_and(|index| index != sent_as));
-            let (_, index) = indexes.range(..send.number).next_back().filter(|_| is_misplaced)?;
-            Some((send, (*index)?))
-        })
-        .filter(|(send, index)| has_appended_it(trace, send, *index))
+    let mut earlier = trace.events.iter().take_while(|event| event.at <= finding.at);
+    let (send, index) = earlier.find_map(|send| {
+        let sent_as = send.sent()?.indexes().start;
+        let calls = submitted.get(&send.raw.number_of("digest")?)?;
+        let index = (*calls.range(..send.number).next_back()?.1)?;
+        let is_misplaced = calls.values().all(|index| index.is_some_and(|index| index != sent_as));
+        let is_relevant = finding.index.is_none_or(|wrong| index.min(sent_as) <= wrong);
+        (is_misplaced && is_relevant).then_some((send, index))
+    })?;
+    has_appended_it(trace, send, index).then_some((send, index))
 }
 
 /// Returns true if the sender itself appended `index` in `start` and has not restarted since. Otherwise, the entry may
@@ -56,7 +57,7 @@ fn has_appended_it(trace: &Trace<'_>, send: Event<'_>, index: Index) -> bool {
     source.and_then(|source| trace.origin(source)).is_some_and(is!(Call { .. }))
 }
 
-/// Maps each command's digest to its calls of `start` that were not rejected, by event number. A call has the index at
+/// Maps each command's digest to its calls of `start` that were not rejected, by event number. A call maps to the index at
 /// which it appended the command, or `None` if no view shows that.
 fn submitted_commands(trace: &Trace<'_>) -> BTreeMap<u64, BTreeMap<u64, Option<Index>>> {
     let mut commands = BTreeMap::<_, BTreeMap<_, _>>::new();

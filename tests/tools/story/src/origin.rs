@@ -38,13 +38,19 @@ impl Origin {
         let tracers: &[Tracer<'_>] = match finding.class() {
             Class::Safety => &[
                 &log_mismatches::origin,
-                &misplaced_entries::origin,
                 &from_check,
+                &misplaced_entries::origin,
                 &|trace, finding| from_story(trace, servers, finding),
                 &last_request,
                 &without_location,
             ],
-            _ => &[&unknown_method, &from_check, &mistyped_calls::origin, &blocked_locks::origin],
+            _ => &[
+                &unknown_method,
+                &from_check,
+                &mistyped_calls::origin,
+                &blocked_locks::origin,
+                &misplaced_entries::origin,
+            ],
         };
         tracers.iter().find_map(|tracer| tracer(&trace, finding))
     }

@@ -62,6 +62,8 @@ fn raft_table(failed: &FailedRun<'_>, is_late: bool) -> Vec<String> {
     let has_logs = cluster.states().any(|(_, state)| state.log.last().index > 0);
     let has_disks =
         failed.finding.kind == Kind::PromisedBeforePersisted || failed.before.iter().any(is!(Write { .. } | Crash));
+    // The column assumes that a sync saves the whole log, which a check of the disk may have disproved.
+    let has_disks = has_disks && failed.finding.blame.is_none();
     let is_shown = |column: usize| {
         (has_logs || !OF_LOGS.contains(&column))
             && (has_disks || column != OF_DISKS)
