@@ -201,11 +201,11 @@ pub mod watch;
 
 pub use base::config::Config;
 pub use base::failure::{Failure, FailureKind, ThreadStack};
-#[doc(hidden)]
-pub use base::load;
 pub use base::outcome::{Outcome, Trace, TraceStep};
 pub use base::scheduler::{Preemption, Scheduler};
 pub use base::tolerance_rules::{LeftBehind, Rules};
+#[doc(hidden)]
+pub use base::{load, shared_sort};
 pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};

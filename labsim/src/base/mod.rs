@@ -16,6 +16,7 @@ pub(crate) mod note;
 pub(crate) mod outcome;
 pub(crate) mod random_stream;
 pub(crate) mod scheduler;
+pub mod shared_sort;
 pub(crate) mod stack_traces;
 pub(crate) mod static_addresses;
 pub(crate) mod std_use_hints;

@@ -3,6 +3,7 @@
 //! `sim/ready_queue.rs` implements them.
 
 use super::random_stream::scramble;
+use crate::base::shared_sort;
 
 /// How a run chooses the next thread.
 ///
@@ -61,7 +62,7 @@ impl Scheduler {
         let entries = || Self::USUAL.iter().chain(if delays { Self::DELAYING } else { &[] });
         let count = entries().count() as u64;
         let mut deck: Vec<_> = (1..).map(|card| scramble(scramble(seed / count) ^ card)).zip(entries()).collect();
-        deck.sort_by_key(|(order, _)| *order);
+        shared_sort::by_key(&mut deck, |(order, _)| *order);
         *deck[(seed % count) as usize].1
     }
 

@@ -26,6 +26,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::base::decision::{Decision, Kept, Kind, Name};
+use crate::base::shared_sort;
 
 const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
@@ -182,7 +183,7 @@ impl fmt::Display for RunFile {
         let mut lines = Vec::from_iter(
             decisions.chain(self.comments.iter().map(|(at, text)| (at, '#', format!("  {}", line(text))))),
         );
-        lines.sort_by_key(|(at, ..)| *at);
+        shared_sort::by_key(&mut lines, |(at, ..)| *at);
         lines
             .iter()
             .try_for_each(|(at, mark, text)| writeln!(f, "{mark}{:3}.{:06}  {text}", at.as_secs(), at.subsec_micros()))

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use super::{Runner, ShrinkResult, Trial, TrialResult, Verdict};
 use crate::base::decision::{Kept, Kind, Name, Taken};
+use crate::base::shared_sort;
 
 /// The kinds of removable events that the test's own code causes, in the order in which the search tries to remove
 /// them.
@@ -241,7 +242,7 @@ impl Search<'_> {
     fn neighbour(&mut self) -> Option<Name> {
         let mut names: Vec<Name> =
             self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();
-        names.sort_by_key(|name| match name.kind() {
+        shared_sort::by_key(&mut names, |name| match name.kind() {
             Kind::Operation => 1,
             Kind::Scenario | Kind::Size | Kind::Pause => 2,
             _ => 0,

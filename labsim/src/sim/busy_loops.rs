@@ -11,6 +11,7 @@ use std::fmt::Write;
 use super::core::{Core, Samples};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
+use crate::base::shared_sort;
 
 /// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
@@ -69,7 +70,7 @@ impl Core {
             *by_line.entry((*file, *line)).or_insert(0) += count;
         }
         let mut counts: Vec<u32> = by_line.into_values().collect();
-        counts.sort_unstable_by(|a, b| b.cmp(a));
+        shared_sort::by_key(&mut counts, |count| std::cmp::Reverse(*count));
         let in_few: u32 = counts.iter().take(PLACES).sum();
         let steps = self.steps.get() - self.busy_from.get();
         self.was_idle();
@@ -82,7 +83,7 @@ impl Core {
 
     fn report_busy(&self, seen: &Samples, steps: u64) {
         let mut lines: Vec<_> = seen.iter().collect();
-        lines.sort_by_key(|(thread, (count, _))| (std::cmp::Reverse(*count), **thread));
+        shared_sort::by_key(&mut lines, |(thread, (count, _))| (std::cmp::Reverse(*count), **thread));
         // An iterator over a channel may be called by std.
         let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
         let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");

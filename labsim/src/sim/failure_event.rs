@@ -6,6 +6,7 @@ use super::slot::{Held, Slot, Status, WaitKind};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;
 use crate::base::ids::Life;
+use crate::base::shared_sort;
 use crate::world::recorder::fields_of;
 
 /// The most threads that the `fail` event lists.
@@ -44,7 +45,7 @@ impl Core {
             thread.status != Status::Free && (*slot == current || is_blocked || !thread.held.is_empty())
         };
         let mut threads: Vec<_> = (0..).zip(&schedule.slots).filter(matters).collect();
-        threads.sort_by_key(|(slot, thread)| (*slot != current, thread.held.is_empty(), thread.since));
+        shared_sort::by_key(&mut threads, |(slot, thread)| (*slot != current, thread.held.is_empty(), thread.since));
         Value::List(threads.iter().take(THREADS_MAX).map(|(_, thread)| self.recorded_slot(thread).into()).collect())
     }
 

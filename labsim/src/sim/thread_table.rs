@@ -12,6 +12,7 @@ use super::slot::{Held, Slot, Status, Waiter};
 use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Life};
+use crate::base::shared_sort;
 
 /// Sets when the timer queue is cleared of obsolete timers, whose threads were woken before the time-out. That happens
 /// when its length exceeds this number plus twice its length after the last clearing.
@@ -83,7 +84,7 @@ impl Schedule {
                 Some((slot as u32, held.place))
             })
             .collect();
-        holders.sort_unstable_by_key(|(slot, _)| Reverse(self.slots[*slot as usize].serial));
+        shared_sort::by_key(&mut holders, |(slot, _)| Reverse(self.slots[*slot as usize].serial));
         holders
     }
 
@@ -103,7 +104,7 @@ impl Schedule {
     pub(super) fn alive(&self) -> Vec<u32> {
         let mut alive: Vec<u32> =
             (0..self.slots.len() as u32).filter(|slot| self.slots[*slot as usize].status != Status::Free).collect();
-        alive.sort_unstable_by_key(|slot| self.slots[*slot as usize].serial);
+        shared_sort::by_key(&mut alive, |slot| self.slots[*slot as usize].serial);
         alive
     }
 

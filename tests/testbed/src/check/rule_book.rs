@@ -6,6 +6,7 @@
 use std::fmt;
 use std::sync::LazyLock;
 
+use labsim::shared_sort;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{CodeDefinition, Rule};
@@ -71,7 +72,7 @@ impl RuleBook {
 fn books() -> &'static [&'static RuleBook] {
     static BOOKS: LazyLock<Vec<&RuleBook>> = LazyLock::new(|| {
         let mut books = Vec::from_iter(RULE_BOOKS.iter());
-        books.sort_by_key(|book| book.lab);
+        shared_sort::by_key(&mut books, |book| book.lab);
         books
     });
     &BOOKS

@@ -6,6 +6,7 @@
 //! violation the server may crash, and a second partition makes another majority, which shares a single server with the
 //! first. That majority elects a leader, which is given commands.
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use scenario_file::{Action, Event, Link, Moment, Part, Repeat, Script, Step, Target};
 
@@ -45,7 +46,7 @@ pub fn aimed_faults(
     let mut servers = Vec::from_iter(0..setup.servers);
     rng.shuffle(&mut servers);
     let peer = server(violation.peer).filter(|_| rng.chance(0.7));
-    servers.sort_by_key(|server| (*server != culprit, Some(*server) != peer));
+    shared_sort::by_key(&mut servers, |server| (*server != culprit, Some(*server) != peer));
     // While the members change, any number of the servers may be a majority.
     let (majority, is_any_size) = (setup.servers / 2 + 1, rng.chance(if part == Part::Membership { 0.8 } else { 0.1 }));
     let (first, others) = servers.split_at(if is_any_size { rng.count(1, majority) } else { majority });

@@ -12,6 +12,7 @@
 
 use std::collections::BTreeSet;
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use raft_interface::{Bytes, Index, Term};
 
@@ -69,7 +70,7 @@ pub(super) fn leave_core(lab: &Lab) -> Vec<usize> {
         let away = usize::try_from(lab.below(core.len() as u64)).expect("a few servers");
         core.remove(away);
     }
-    core.sort_unstable();
+    shared_sort::by_key(&mut core, |server| *server);
     if !lab.keeps_fault(|| format!("all servers but {} are cut off", lab.listed(core.iter().copied()))) {
         return (0..lab.count()).collect();
     }

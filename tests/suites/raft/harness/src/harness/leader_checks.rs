@@ -1,5 +1,6 @@
 //! Test helpers that check, as a client would, which servers lead and which terms they are in.
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use raft_interface::Term;
 
@@ -30,7 +31,7 @@ impl RaftGroup {
             self.run_for(Duration::from_millis(wait_ms));
 
             let mut leaders = self.connected_leaders();
-            leaders.sort_unstable();
+            shared_sort::by_key(&mut leaders, |leader| *leader);
             for pair in leaders.windows(2) {
                 if pair[0].0 == pair[1].0 {
                     let ((term, one), (_, other)) = (pair[0], pair[1]);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};
 use raft_interface::{Index, ServerId};
@@ -94,7 +95,7 @@ impl RaftGroup {
             waiting_thread_infos(self.node(server.0 as usize).id()).into_iter().map(move |thread| (server, thread))
         };
         let mut all: Vec<_> = among.iter().flat_map(of).filter(is_blocked).collect();
-        all.sort_by_key(|(server, thread)| {
+        shared_sort::by_key(&mut all, |(server, thread)| {
             (Some(*server) != diagnosis.server, thread.reason != WaitReason::Send, thread.since)
         });
         let mut places = BTreeSet::new();

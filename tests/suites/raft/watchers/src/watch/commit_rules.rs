@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use labsim::shared_sort;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
 use super::configuration_tracker::ActiveConfiguration;
@@ -133,7 +134,7 @@ fn judge_by(
             return Err(finding(Code::WrongMajority).rule(rule).subject(format!("committed index {index} {how}")));
         }
         let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
-        confirmed.sort_unstable_by(|a, b| b.cmp(a));
+        shared_sort::by_key(&mut confirmed, |pair| std::cmp::Reverse(*pair));
         let (code, why) = why_no_majority(model, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} up to {stored}")).collect();
         let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();

@@ -1,5 +1,6 @@
 //! Builds the adversary's fault scenarios that disturb membership changes (§6).
 
+use labsim::shared_sort;
 use raft_config::Configuration;
 
 use super::super::director::{DEAF_LIMIT_MS, Director, NEXT_LIMIT_MS};
@@ -14,7 +15,7 @@ fn some_servers(rng: &mut Rng, context: &ScenarioContext) -> Vec<usize> {
     let mut servers: Vec<usize> = (0..context.servers).collect();
     rng.shuffle(&mut servers);
     servers.truncate(rng.one_of(&[1, 2, 3, 3, 3, 4, 5]));
-    servers.sort_unstable();
+    shared_sort::by_key(&mut servers, |server| *server);
     servers
 }
 

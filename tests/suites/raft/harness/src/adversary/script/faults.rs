@@ -2,6 +2,7 @@
 
 use labrpc::Diversion;
 use labsim::node::Node;
+use labsim::shared_sort;
 use labsim::thread;
 use labsim::time::Duration;
 use scenario_file::{Action, Link, Target};
@@ -129,7 +130,7 @@ impl Injector {
 
     /// Crashes and pauses servers, and the calling thread's own server last.
     pub(super) fn stop_servers(&self, lab: &Lab, mut stops: Vec<(usize, Stop)>, context: Context) {
-        stops.sort_by_key(|(server, _)| Node::current() == Some(lab.node(*server)));
+        shared_sort::by_key(&mut stops, |(server, _)| Node::current() == Some(lab.node(*server)));
         for (server, stop) in stops {
             match stop {
                 Stop::Crash(down) if context.is_in_lock => {

@@ -7,6 +7,7 @@
 
 use std::cmp::Reverse;
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use scenario_file::{Repeat, Step};
 
@@ -93,7 +94,7 @@ impl Stalemate {
         let (lab, mut refusals) = (director.lab, self.refusals(director));
         refusals.retain(|(_, ballots)| ballots.last_refusal - ballots.first_refusal >= declared(REFUSING_MS));
         // A voter that never grants its vote is the likelier cause.
-        refusals.sort_by_key(|(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
+        shared_sort::by_key(&mut refusals, |(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
         let Some(&((voter, _), _)) = refusals.first() else { return false };
         let reached = reached_since(lab, &self.majority, self.since);
         let message = format!("{reached} no leader has been elected; S{voter} keeps refusing its vote");

@@ -1,5 +1,6 @@
 //! Draws the features of a swarm test's script, and the blocks that combine those features freely.
 
+use labsim::shared_sort;
 use labsim::time::Duration;
 use scenario_file::{
     Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target,
@@ -193,7 +194,7 @@ impl Generator {
         let mut servers = Vec::from_iter(0..self.script.servers());
         self.rng.shuffle(&mut servers);
         servers.truncate(count);
-        servers.sort_unstable();
+        shared_sort::by_key(&mut servers, |server| *server);
         servers.into_iter().map(Target::Server).collect()
     }
 
