@@ -82,7 +82,7 @@ fn has_warning(trace: &Trace<'_>, holder: &Thread) -> bool {
 }
 
 impl BlockedLock {
-    /// Returns true if the lock blocks the test itself, or the line or server that `finding` reports.
+    /// Returns true if the test holds or needs the lock, or if it blocks the line or server that `finding` reports.
     fn explains(&self, finding: &Finding) -> bool {
         self.holder.node.is_none()
             || self.blocks_server_of(finding)

@@ -354,7 +354,8 @@ impl Mistake {
     }
 
     /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
-    /// and at which other source lines or with which other measurements. `reported` is a location that the report already shows.
+    /// and at which other source lines or with which other measurements. `reported` is a location that the report
+    /// already shows.
     fn elsewhere(&self, reported: Option<&str>) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),

@@ -2,6 +2,7 @@
 //!
 //! A server that has sent a message in a term, or received one, never again sends a message in a lower term, restarts
 //! included. A message may be built a little before it leaves, because its thread has to wait. So some time is allowed.
+//! After a `wait-under-lock` warning, there is no deadline for adopting a received term.
 //!
 //! A server may ignore a candidate while it hears from a leader, or leads: then the candidate's term does not count as
 //! received (§6, "disruptive servers"). The paper allows this for the minimum election timeout; here a server may also
