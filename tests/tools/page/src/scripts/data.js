@@ -69,6 +69,7 @@ const readRun = (packed) => {
     places.set(number, events.length);
     events.push(event);
   }
-  const commands = new Map(events.filter((event) => event.digest !== undefined).map(({ digest, command }) => [digest, command]));
+  const namesCommand = (event) => event.digest !== undefined && event.command !== undefined;
+  const commands = new Map(events.filter(namesCommand).map(({ digest, command }) => [digest, command]));
   return { header: packed.header, hasNamedGroups: hasNamedGroups(packed.header), columns: columnsOf(packed.header, events), events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
 };
