@@ -22,6 +22,10 @@ pub struct Applies {
     last: Vec<Index>,
     /// For each index from 1 on, the command that was first applied there, the server that applied it, and the time.
     agreed: Vec<(Bytes, ServerId, Duration)>,
+    /// The encodings of the agreed commands, concatenated. Each snapshot copies a prefix of these bytes.
+    encoded: Vec<u8>,
+    /// For each index from 1 on, the position in `encoded` at which its command ends.
+    encoded_ends: Vec<usize>,
     /// The log indexes at which leaders have accepted clients' commands.
     offered: BTreeSet<Index>,
     /// The last indexes of the snapshots that services have made.
@@ -105,6 +109,8 @@ impl Applies {
             // A copy: the code that started the command uses the original to see which servers
             // still hold it.
             self.agreed.push((Bytes::copy_from_slice(command), server, moment));
+            labrpc::encode_into(command, &mut self.encoded);
+            self.encoded_ends.push(self.encoded.len());
             return Ok(());
         };
         if first == command {
@@ -162,8 +168,11 @@ impl Applies {
     pub fn write_snapshot(&self, server: ServerId) -> Vec<u8> {
         let last = self.last(server);
         let count = usize::try_from(last).expect("a log fits in memory");
-        let commands: Vec<&Bytes> = self.agreed[..count].iter().map(|(command, ..)| command).collect();
-        labrpc::encode(&(last, commands))
+        let end = self.encoded_ends[..count].last().copied().unwrap_or(0);
+        // This is the encoding of `(last, commands)`, because a sequence starts with its length.
+        let mut snapshot = labrpc::encode(&(last, count));
+        snapshot.extend_from_slice(&self.encoded[..end]);
+        snapshot
     }
 
     /// How many servers have applied `index`, and which command.
