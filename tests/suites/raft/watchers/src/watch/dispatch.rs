@@ -37,7 +37,7 @@ macro_rules! ask {
         let fatal = 'asking: {
             for_each_watcher!($watchers, |$each| {
                 if let Some(finding) = fatal_finding(|| $judgement, $watchers.log.as_ref(), $model) {
-                    break 'asking Some(finding);
+                    break 'asking rarely(finding);
                 }
             });
             None
@@ -62,6 +62,14 @@ fn fatal_finding(
         Ok(()) => None,
         Err(finding) => admit_boxed(log, model, finding),
     }
+}
+
+/// Marks a branch as rare. Otherwise, the optimizer assumes that few events reach the later watchers, and does not
+/// inline them.
+#[cold]
+#[inline(never)]
+fn rarely(finding: Box<Finding>) -> Option<Box<Finding>> {
+    std::hint::black_box(Some(finding))
 }
 
 #[cold]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raft_interface::{EntryId, Index, ServerId};
 
-use super::{Watchers, admit, fatal_finding};
+use super::{Watchers, admit, fatal_finding, rarely};
 use crate::watch::deferred_events::{DeferredEvent, SentMessage};
 use crate::watch::pre_vote_detection::MessageKind;
 use crate::watch::watcher::{Watcher, for_each_watcher};
