@@ -224,10 +224,10 @@ impl Order {
     /// Decides whether the thread of `unlock` stalls. If it does, returns the random numbers for that stall.
     fn choose(&mut self, unlock: &Unlock<'_>) -> Option<Stream> {
         let is_other = matches!(&self.threads, Threads::Named(name) if name != first_word(unlock.thread));
-        if is_other || layout::is_given(unlock.section.file()) {
+        if is_other {
             return None;
         }
-        let (position, visits) = self.count_visit(unlock);
+        let (position, visits) = self.count_visit(unlock)?;
         let name = unlock.thread.bytes().fold(self.server as u64, |hash, byte| hash.wrapping_mul(31) ^ u64::from(byte));
         let number = name << 32 | position << 20 | visits;
         let seed = labsim::seed().unwrap_or_default();
@@ -248,17 +248,21 @@ impl Order {
     }
 
     /// Returns the position of the unlock's section among the sections of its thread, and the number of its visits so far.
-    fn count_visit(&mut self, unlock: &Unlock<'_>) -> (u64, u64) {
+    /// Returns `None` for a section of the framework.
+    fn count_visit(&mut self, unlock: &Unlock<'_>) -> Option<(u64, u64)> {
         let mut position = 0;
         for section in self.sections.iter_mut().filter(|section| section.thread == unlock.thread) {
             if section.place == unlock.section {
                 section.visits += 1;
-                return (position, section.visits);
+                return Some((position, section.visits));
             }
             position += 1;
         }
+        if layout::is_given(unlock.section.file()) {
+            return None;
+        }
         self.sections.push(Section { thread: unlock.thread.to_owned(), place: unlock.section, visits: 1 });
-        (position, 1)
+        Some((position, 1))
     }
 }
 
