@@ -131,7 +131,6 @@ mod glibc {
             /// # Safety
             ///
             /// The caller must meet the contract of the C library's function of this name.
-            #[inline]
             pub unsafe fn $name($($argument: $type),+) -> $result {
                 static NEXT: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
                 if mode() == Mode::Simulated $simulated

@@ -54,6 +54,12 @@ pub fn change(from: Node, to: Node, change: impl FnOnce(&mut Link)) {
     // On a copy: no table is locked while the caller's code runs.
     let mut link = get(from, to);
     change(&mut link);
+    replace(from, to, link);
+}
+
+/// Stores a link's new settings, and releases its messages if it is no longer held.
+#[track_caller]
+fn replace(from: Node, to: Node, link: Link) {
     let now = link.clone();
     dispatch::on_world(|world| {
         let former = world.links.replace(from.id(), to.id(), link);

@@ -114,9 +114,11 @@ fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOn
 /// emitting code did not know. Does nothing if there is no such event, or it was dropped.
 #[inline]
 pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
-    if number != 0 && is_on() {
-        let fields = fields();
+    fn store(number: u64, fields: Vec<Field>) {
         dispatch::on_world(|world| world.record.lock().amend(number, fields));
+    }
+    if number != 0 && is_on() {
+        store(number, fields());
     }
 }
 

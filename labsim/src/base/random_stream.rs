@@ -56,7 +56,6 @@ impl Stream {
     }
 
     /// The next 64 random bits.
-    #[inline]
     pub fn next_u64(&mut self) -> u64 {
         self.chacha.next_u64()
     }
@@ -68,13 +67,13 @@ impl Stream {
     /// If `n` is 0: there is no such number.
     #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
-        below_with(n, || self.chacha.next_u64())
+        below_with(n, || self.next_u64())
     }
 
     /// Returns true with the probability `p`, which is clamped to the range from 0 to 1.
     #[inline]
     pub fn chance(&mut self, p: f64) -> bool {
-        chance_of(p, self.chacha.next_u64())
+        chance_of(p, self.next_u64())
     }
 
     /// Draws a duration from `range`, to the nanosecond and without its end. An empty range yields its start.

@@ -296,15 +296,8 @@ impl<T> Receiver<T> {
             }),
             ReceiverKind::Never => timers::silent().receive(timeout),
             ReceiverKind::Real(rx, _) => os_threads::receive(rx, timeout),
-            ReceiverKind::RealTimer(rx, as_message) => {
-                os_threads::receive(rx, timeout).map(|moment| as_message(Instant::from_std(moment)))
-            }
-            ReceiverKind::Alarm(..) => {
-                mode_outside();
-                let mut select = Select::new();
-                select.recv(self);
-                Ok(select.run(timeout, place).ok_or(RecvTimeoutError::Timeout)?.recv(self)?)
-            }
+            ReceiverKind::RealTimer(rx, as_message) => os_threads::receive_tick(rx, timeout).map(as_message),
+            ReceiverKind::Alarm(alarm, as_message) => receive_alarm(alarm, timeout).map(as_message),
         }
     }
 
@@ -365,6 +358,17 @@ impl<T> Receiver<T> {
     pub fn try_iter(&self) -> TryIter<'_, T> {
         TryIter { receiver: self }
     }
+}
+
+/// Waits for the tick of a resettable timer on an OS thread.
+#[track_caller]
+fn receive_alarm(alarm: &Arc<Alarm>, timeout: Timeout) -> Result<Instant, RecvTimeoutError> {
+    mode_outside();
+    let ticks = Receiver(ReceiverKind::Alarm(Arc::clone(alarm), |moment| moment));
+    let mut select = Select::new();
+    select.recv(&ticks);
+    let selected = select.run(timeout, Location::caller()).ok_or(RecvTimeoutError::Timeout)?;
+    Ok(selected.recv(&ticks)?)
 }
 
 impl<T> Clone for Sender<T> {

@@ -9,6 +9,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, SendTimeoutError, Sender, se
 use super::mode_outside;
 use crate::base::execution_mode::Mode;
 use crate::sync::Timeout;
+use crate::time::Instant;
 use crate::{dispatch, real};
 
 #[track_caller]
@@ -53,4 +54,10 @@ pub(super) fn receive<T>(rx: &Receiver<T>, timeout: Timeout) -> Result<T, RecvTi
             })
         }
     }
+}
+
+/// Receives a tick from one of crossbeam's timers.
+#[track_caller]
+pub(super) fn receive_tick(rx: &Receiver<std::time::Instant>, timeout: Timeout) -> Result<Instant, RecvTimeoutError> {
+    receive(rx, timeout).map(Instant::from_std)
 }

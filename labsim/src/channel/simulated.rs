@@ -177,13 +177,7 @@ impl<T> Channel<T> {
                     self.wake_offering(core);
                 }
                 if has_undeliverable {
-                    let (serial, mut known) =
-                        (self.owner.in_simulation(core, self.made), core.undeliverable.borrow_mut());
-                    if is_discarded {
-                        known.remove(&serial);
-                    } else {
-                        known.insert(serial, self.made);
-                    }
+                    note_undeliverable(core, &self.owner, self.made, is_discarded);
                 }
             }
         });
@@ -346,6 +340,17 @@ impl<T> Channel<T> {
             },
             Claim::Closed | Claim::Room => Err(RecvTimeoutError::Disconnected),
         }
+    }
+}
+
+/// Records, for deadlock reports, whether a channel without receivers still contains messages.
+fn note_undeliverable(core: &Core, owner: &Owner, made: CallSite, is_discarded: bool) {
+    let serial = owner.in_simulation(core, made);
+    let mut known = core.undeliverable.borrow_mut();
+    if is_discarded {
+        known.remove(&serial);
+    } else {
+        known.insert(serial, made);
     }
 }
 

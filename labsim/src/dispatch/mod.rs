@@ -2,6 +2,7 @@
 //!
 //! Boundary: what all worlds have: a step, a node, a thread name, random numbers. Knows no locks and no channels.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::execution_mode::{Mode, mode};
@@ -39,9 +40,15 @@ pub(crate) fn check() {
 pub(crate) fn with_world<R>(f: impl FnOnce(&World) -> R) -> Option<R> {
     match mode() {
         Mode::Simulated => Some(sim::with(|core| core.with_world(f))),
-        Mode::Real => real::with(|thread| f(&thread.world)),
+        Mode::Real => real_world().map(|world| f(&world)),
         Mode::Outside => None,
     }
+}
+
+/// Returns the shared state of the calling thread's real-time run.
+#[inline(never)]
+fn real_world() -> Option<Arc<World>> {
+    real::with(|thread| Arc::clone(&thread.world))
 }
 
 /// Runs `f` on the shared state of the calling thread's run, such as its nodes and links. Panics outside of a run.

@@ -79,7 +79,9 @@ macro_rules! atomic {
         }
 
         impl$(<$t>)? Word for std::sync::atomic::$name$(<$t>)? {
-            const IS_POINTER: bool = $is_pointer;
+            fn is_pointer(&self) -> bool {
+                $is_pointer
+            }
 
             fn bits(&self) -> u64 {
                 $to_bits(self.load(Ordering::SeqCst))

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use castaway::cast;
-use parking_lot::Mutex;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
@@ -168,9 +168,8 @@ resettable!(u64 usize i64 isize, |integer| Some(*integer as _));
 /// and the initial value points to memory that a run may have freed. `integers` extracts the numbers in the data that
 /// could be such pointers.
 fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T) -> Vec<u64>) -> Reset {
-    IS_IN_USE.store(true, Ordering::Relaxed);
-    let (address, mut locks) = (std::ptr::from_ref(data).addr(), LOCKS.lock());
-    let entry = locks.entry(address).or_insert_with(|| {
+    let address = std::ptr::from_ref(data).addr();
+    let entry = initial_data(address, &|| {
         Box::new(InitialData {
             value: data.clone(),
             has_pointer: static_addresses::contains_allocated_address(&integers(data)),
@@ -185,6 +184,13 @@ fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T)
     }
     data.clone_from(value); // Equal values may still differ: 0.0 and -0.0 do.
     if is_changed { Reset::Done(address) } else { Reset::Unneeded }
+}
+
+/// Returns the entry of [`LOCKS`] for `address`. If there is none, `save` creates it.
+#[inline(never)]
+fn initial_data(address: usize, save: &dyn Fn() -> Box<dyn Any + Send>) -> MappedMutexGuard<'static, dyn Any + Send> {
+    IS_IN_USE.store(true, Ordering::Relaxed);
+    MutexGuard::map(LOCKS.lock(), |locks| &mut **locks.entry(address).or_insert_with(save))
 }
 
 /// Holds the state `S` of a `Once` or `OnceLock`. If the object is in a static, each simulated run gets a fresh
@@ -237,10 +243,12 @@ impl<S> PerRun<S> {
 /// Gives uniform access to std's atomic types, by reading and writing their value as a `u64`. It lets a static atomic
 /// be saved and copied for each run.
 pub(super) trait Word {
-    const IS_POINTER: bool;
+    fn is_pointer(&self) -> bool;
     fn bits(&self) -> u64;
     fn set_bits(&self, bits: u64);
-    fn of_bits(bits: u64) -> Self;
+    fn of_bits(bits: u64) -> Self
+    where
+        Self: Sized;
 }
 
 /// Tells whether an operation on an atomic reads the old value, as `load` and `fetch_add` do, or only overwrites it, as
@@ -281,13 +289,30 @@ pub(super) fn on_copy<W: Word, R>(
     place: CallSite,
     operation: impl Fn(&W) -> R,
 ) -> R {
-    let (result, reset) = sim::with(|core| {
+    let copy = W::of_bits(0);
+    let mut result = None;
+    let copy = Operand { word: &copy, apply: &mut || result = Some(operation(&copy)) };
+    let shared = Operand { word, apply: &mut || _ = operation(word) };
+    apply_to_both(copy, shared, address, kind, place);
+    result.expect("the operation is always applied to the copy")
+}
+
+/// An atomic of any type, with an operation on it.
+struct Operand<'a> {
+    word: &'a dyn Word,
+    apply: &'a mut dyn FnMut(),
+}
+
+/// The part of [`on_copy`] that is not generic.
+fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: Operation, place: CallSite) {
+    let word = shared.word;
+    let reset = sim::with(|core| {
         core.lease_statics(); // The atomic may be a spin lock around data that all runs share.
         IS_IN_USE.store(true, Ordering::Relaxed);
         let (mut words, mut copies, present) = (WORDS.lock(), core.statics.borrow_mut(), word.bits());
         let history = words.entry(address).or_default();
         if history.left != Some(present) {
-            let is_allocated = if W::IS_POINTER {
+            let is_allocated = if word.is_pointer() {
                 static_addresses::may_be_freed(present as usize)
             } else {
                 static_addresses::contains_allocated_address(&[present])
@@ -304,18 +329,18 @@ pub(super) fn on_copy<W: Word, R>(
             Operation::Reads if own.is_none() && bits != present => (bits, Reset::Done(address)),
             Operation::Reads | Operation::Overwrites => (bits, Reset::Unneeded),
         };
-        let copy = W::of_bits(bits);
-        let result = operation(&copy);
-        copies.insert(address, (history.version, copy.bits()));
+        copy.word.set_bits(bits);
+        (copy.apply)();
+        let new_bits = copy.word.bits();
+        copies.insert(address, (history.version, new_bits));
         match reset {
             Reset::Refused(_) if !core.must_not_switch() => {} // The thread stops, and its operation has no effect.
-            _ if !W::IS_POINTER && !history.is_allocated => _ = operation(word),
-            _ if kind == Operation::Overwrites || copy.bits() != bits => word.set_bits(copy.bits()),
+            _ if !word.is_pointer() && !history.is_allocated => (shared.apply)(),
+            _ if kind == Operation::Overwrites || new_bits != bits => word.set_bits(new_bits),
             _ => {}
         }
         history.left = Some(word.bits());
-        (result, reset)
+        reset
     });
     sim::with(|core| reset.report(core, place));
-    result
 }
