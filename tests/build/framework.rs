@@ -6,17 +6,17 @@ include!("source_list.rs");
 fn main() {
     let Some((root, package)) = locate() else { return };
     let mut lists = received_lists();
-    let is_listed = |folder: &String| lists.values().any(|list| list.contains(&format!(" {folder}/Cargo.toml")));
+    let is_listed = |folder: &String| lists.iter().any(|(_, list)| list.contains(&format!(" {folder}/Cargo.toml")));
     let mut unlisted = dependency_folders(&root, &package);
     unlisted.retain(|folder| !is_listed(folder));
     // What is left at the top, such as a crate with an old manifest, is listed as it is now and under its own name.
     if package == "tests" {
         for folder in unlisted.drain(..) {
-            lists.insert(folder.clone(), list(&root, &folder, &[]));
+            insert(&mut lists, &folder, list(&root, &folder, &[]));
         }
     }
     let mut all = vec![list(&root, &package, &unlisted)];
-    all.extend(lists.into_values());
+    all.extend(lists.into_iter().map(|(_, list)| list));
     if package == "tests" {
         println!("cargo::rustc-env=LAB_SOURCES={}", all.join("\t"));
     }
@@ -27,15 +27,17 @@ fn main() {
 const SEPARATOR: &str = "\t\t";
 
 /// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
-fn received_lists() -> BTreeMap<String, String> {
+fn received_lists() -> SortedMap<String> {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let mut lists = BTreeMap::new();
+    let mut lists = SortedMap::new();
     for (_, value) in variables.filter(|(name, _)| name.starts_with("DEP_RAFTLAB_") && name.ends_with("_SOURCES")) {
         for list in value.split(SEPARATOR) {
             // The folder is followed by a space and a time.
             let head = list.split('\t').next().and_then(|head| head.rsplit_once(' '));
-            lists.extend(head.map(|(folder, _)| (folder.to_owned(), list.to_owned())));
+            if let Some((folder, _)) = head {
+                insert(&mut lists, folder, list.to_owned());
+            }
         }
     }
     lists

@@ -1,6 +1,5 @@
 // What the build scripts share. `main.rs` describes them.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};
@@ -9,6 +8,17 @@ use std::time::UNIX_EPOCH;
 /// Makes this build script depend on an environment variable that identifies the workspace (set in
 /// `.cargo/config.toml`). Cargo then reruns the script when another workspace uses the same target folder.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
+/// Pairs sorted by their unique keys. A `BTreeMap` would make each crate's build script much slower to compile.
+type SortedMap<T> = Vec<(String, T)>;
+
+/// Adds a pair to `map`, or replaces the value of an existing key.
+fn insert<T>(map: &mut SortedMap<T>, key: &str, value: T) {
+    match map.binary_search_by(|(other, _)| other.as_str().cmp(key)) {
+        Ok(position) => map[position].1 = value,
+        Err(position) => map.insert(position, (key.to_owned(), value)),
+    }
+}
 
 /// Returns the root of the workspace and the folder of this package in it. For a crate outside of a workspace of the labs,
 /// it returns `None`, and tells cargo that there is nothing to watch.
@@ -27,7 +37,7 @@ fn locate() -> Option<(PathBuf, String)> {
 /// crates in the folders `further`.
 fn list(root: &Path, package: &str, further: &[String]) -> String {
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
-    let mut files = BTreeMap::new();
+    let mut files = SortedMap::new();
     for folder in [package].into_iter().chain(further.iter().map(String::as_str)) {
         read(root, &format!("{folder}/Cargo.toml"), &mut files);
         read_below(root, &format!("{folder}/src"), &mut files);
@@ -49,7 +59,7 @@ fn list(root: &Path, package: &str, further: &[String]) -> String {
 
 /// Reads a crate's sources below `folder` into `files`: all `.rs` files, and any other file whose name they mention, as
 /// in `include_str!`. Skips hidden files such as those of editors, and `src/bin`, which is not part of the library.
-fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) {
+fn read_below(root: &Path, folder: &str, files: &mut SortedMap<Vec<u8>>) {
     let mut folders = vec![folder.to_owned()];
     let mut others = Vec::new();
     while let Some(folder) = folders.pop() {
@@ -64,13 +74,13 @@ fn read_below(root: &Path, folder: &str, files: &mut BTreeMap<String, Vec<u8>>) 
             }
         }
     }
-    others.retain(|(name, _)| files.values().any(|text| String::from_utf8_lossy(text).contains(name)));
+    others.retain(|(name, _)| files.iter().any(|(_, text)| String::from_utf8_lossy(text).contains(name)));
     others.iter().for_each(|(_, path)| read(root, path, files));
 }
 
-fn read(root: &Path, path: &str, files: &mut BTreeMap<String, Vec<u8>>) {
+fn read(root: &Path, path: &str, files: &mut SortedMap<Vec<u8>>) {
     if let Ok(bytes) = fs::read(root.join(path)) {
-        files.insert(path.to_owned(), bytes);
+        insert(files, path, bytes);
     }
 }
 
