@@ -138,7 +138,9 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
 /// Saves a failed run for replay, in cargo's target folder or else in the temporary folder. Returns the file's path.
 fn write(file: &RunFile) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
-    let profile = program.ancestors().find(|folder| folder.join(".cargo-lock").exists());
+    // Cargo locks each profile's folder. The second name marks a separate `build.build-dir`.
+    let is_profile = |folder: &&Path| folder.join(".cargo-lock").exists() || folder.join(".cargo-build-lock").exists();
+    let profile = program.ancestors().find(is_profile);
     let folder = profile.and_then(Path::parent).map_or_else(std::env::temp_dir, |target| target.join("labsim"));
     // Tests of two programs may have one name.
     let name = format!("{}-{}", program.file_stem()?.to_str()?.split('-').next()?, file.test.replace("::", "-"));

@@ -2,6 +2,7 @@
 //!
 //! The layout inside a profile's folder changes between releases of cargo, so nothing may assume it. A tool that starts
 //! a build reads the paths from cargo's [`Artifact`] messages. A running program calls [`profile_folder`].
+//! labsim is published without this crate, so its `failure_report.rs` repeats that search.
 
 use std::path::{Path, PathBuf};
 
