@@ -12,7 +12,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread::spawn;
 
 const PAGES: [&str; 9] = [
     "labsim/docs/inside.md",
@@ -103,11 +102,21 @@ fn line_matches(quoted: &str, printed: &str) -> bool {
 }
 
 #[test]
-#[ignore = "the example `failures` waits for real timeouts"]
 fn quoted_output_is_what_the_example_prints() {
-    // Some examples wait for a limit on real time, so all run at once.
-    let running = EXAMPLES.map(|(example, package)| (example, spawn(move || paragraphs_of(package, example))));
-    let printed_by = BTreeMap::from(running.map(|(example, thread)| (example, thread.join().unwrap())));
+    check_quotes(|example| example != "failures");
+}
+
+#[test]
+#[ignore = "the example `failures` waits for real timeouts"]
+fn quoted_failures_are_what_the_example_prints() {
+    check_quotes(|example| example == "failures");
+}
+
+/// Runs the selected examples, and compares their output with the quotes in the pages.
+fn check_quotes(is_selected: fn(&str) -> bool) {
+    let selected = EXAMPLES.into_iter().filter(|(example, _)| is_selected(example));
+    let printed_by: BTreeMap<_, _> =
+        selected.map(|(example, package)| (example, paragraphs_of(package, example))).collect();
     let examples = BTreeMap::from(EXAMPLES);
     for name in PAGES {
         for (example, quoted) in quotes(&page(name)) {
@@ -115,7 +124,7 @@ fn quoted_output_is_what_the_example_prints() {
                 continue; // Some reports are shorter there: see `systems.md`.
             }
             let package = examples.get(&*example).unwrap_or_else(|| panic!("{name}: `{example}` is not in the list"));
-            let printed = &printed_by[&*example];
+            let Some(printed) = printed_by.get(&*example) else { continue };
             for quote in &quoted {
                 assert!(
                     printed.iter().any(|printed| is_quote(quote, printed)),
