@@ -317,6 +317,14 @@ mod tests {
     }
 
     #[test]
+    fn a_lagging_servers_snapshot_contains_only_what_it_applied_2d() {
+        let mut applies = applied();
+        assert_eq!(applies.write_snapshot(B), labrpc::encode(&(0u64, Vec::<Bytes>::new())));
+        applies.command(Duration::ZERO, B, 1, &command("x")).unwrap();
+        assert_eq!(applies.write_snapshot(B), labrpc::encode(&(1u64, vec![command("x")])));
+    }
+
+    #[test]
     fn a_snapshot_that_changes_nothing_is_a_warning_2d() {
         let snapshot = applied().write_snapshot(A);
         let code =
