@@ -289,9 +289,9 @@ pub(super) fn on_copy<W: Word, R>(
     place: CallSite,
     operation: impl Fn(&W) -> R,
 ) -> R {
-    let copy = W::of_bits(0);
+    let copied_word = W::of_bits(0);
     let mut result = None;
-    let copy = Operand { word: &copy, apply: &mut || result = Some(operation(&copy)) };
+    let copy = Operand { word: &copied_word, apply: &mut || result = Some(operation(&copied_word)) };
     let shared = Operand { word, apply: &mut || _ = operation(word) };
     apply_to_both(copy, shared, address, kind, place);
     result.expect("the operation is always applied to the copy")

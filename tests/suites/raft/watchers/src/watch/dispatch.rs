@@ -65,7 +65,7 @@ fn fatal_finding(
 }
 
 /// Marks a branch as rare. Otherwise, the optimizer assumes that few events reach the later watchers, and does not
-/// inline them.
+/// inline them. `black_box` keeps it from removing the call, and the hint with it.
 #[cold]
 #[inline(never)]
 fn rarely(finding: Box<Finding>) -> Option<Box<Finding>> {
