@@ -25,8 +25,8 @@ use super::watchdog::{Ended, Pulse};
 use crate::base::config::Config;
 use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind, RawStack};
-use crate::base::ids::{CallSite, Life};
-use crate::base::node_clock::nanos;
+use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::node_clock::{NodeClock, nanos};
 use crate::base::outcome::Trace;
 use crate::base::random_stream::scramble;
 use crate::base::scheduler::Scheduler;
@@ -97,6 +97,8 @@ pub(crate) struct Core {
     /// The callback, set by `stall::at_unlocks`, that decides whether a thread stalls after an unlock.
     pub(super) stall_policy: RefCell<Option<StallPolicy>>,
     pub(super) has_stall_policy: Cell<bool>,
+    /// Copies of the node clocks that have been changed, so that reading the time does not lock the node table.
+    pub(super) changed_clocks: RefCell<BTreeMap<NodeId, NodeClock>>,
     pub(super) moment_observer: Cell<Option<super::moments::Observer>>,
     /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
@@ -183,6 +185,7 @@ impl Core {
             hazard_listener: RefCell::default(),
             stall_policy: RefCell::default(),
             has_stall_policy: Cell::default(),
+            changed_clocks: RefCell::default(),
             moment_observer: Cell::default(),
             has_waited_under_lock: Cell::default(),
             unwinding_steps: Cell::default(),

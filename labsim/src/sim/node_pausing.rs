@@ -47,11 +47,12 @@ impl Core {
 
     #[cold]
     pub(super) fn own_clock(&self) -> NodeClock {
-        self.life().map_or_else(NodeClock::default, |life| self.world.nodes.lock().clock(life.node))
+        self.life().and_then(|life| self.changed_clocks.borrow().get(&life.node).copied()).unwrap_or_default()
     }
 
     /// Moves a node's timers after its clock has changed, so that each fires when the new clock shows its deadline.
     pub(crate) fn clock_changed(&self, node: NodeId, former: NodeClock, clock: NodeClock) {
+        self.changed_clocks.borrow_mut().insert(node, clock);
         let mut schedule = self.schedule.borrow_mut();
         schedule.move_timers(node, |due| clock.when(if due == u64::MAX { due } else { former.reading(due) }));
         self.next_due.set(schedule.next_due());
