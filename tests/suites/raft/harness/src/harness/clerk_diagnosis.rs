@@ -42,7 +42,9 @@ impl Tries {
         let tries = self.0.entry(message.caller.id()).or_default();
         if message.moment == CallPhase::RequestLeaves {
             let sent_at = labsim::elapsed();
-            tries.drain(..tries.partition_point(|old| old.sent_at + MEMORY < sent_at));
+            while tries.front().is_some_and(|oldest| oldest.sent_at + MEMORY < sent_at) {
+                tries.pop_front();
+            }
             tries.push_back(Try { call: message.call, sent_at, server, is_handled: false });
         } else if let Some(known) = tries.iter_mut().rfind(|known| known.call == message.call) {
             known.is_handled = message.moment == CallPhase::RequestArrives;

@@ -107,7 +107,7 @@ struct Shared {
     paused: Vec<AtomicBool>,
     /// For each server, the time until which the test's own service takes no message.
     stalled_until: Vec<Mutex<Duration>>,
-    thread_stalls: Mutex<thread_stalls::ThreadStalls>,
+    thread_stalls: Arc<Mutex<thread_stalls::ThreadStalls>>,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
@@ -219,7 +219,7 @@ impl RaftGroup {
                 staggers_snapshots,
                 paused: (0..setup.servers).map(|_| AtomicBool::new(false)).collect(),
                 stalled_until: (0..setup.servers).map(|_| Mutex::default()).collect(),
-                thread_stalls: Mutex::default(),
+                thread_stalls: Arc::default(),
                 clients: Clients::default(),
                 snapshot_receivers: Arc::default(),
                 watchers: Arc::new(Mutex::new(watchers)),

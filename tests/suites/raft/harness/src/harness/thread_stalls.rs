@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
+use std::sync::Arc;
 
 use course_config::layout;
 use labsim::decision::{self, Kind, Name};
@@ -104,17 +105,39 @@ impl RaftGroup {
             is_done: false,
         });
         if !std::mem::replace(&mut stalls.is_installed, true) {
-            let (of_unlocks, of_views) = (self.downgrade(), self.downgrade());
-            stall::at_unlocks(move |unlock| of_unlocks.get()?.stall_after(unlock));
-            // The watchers have subscribed earlier, so their model has each view before this listener runs.
-            student().subscribe(Box::new(move |_, _, _| of_views.get().iter().for_each(Self::end_awaited_stalls)));
+            self.start_stalls_at_unlocks();
+            self.end_stalls_at_views();
         }
+    }
+
+    fn start_stalls_at_unlocks(&self) {
+        let (group, layout) = (self.downgrade(), self.layout().clone());
+        let stalls = Arc::clone(&self.shared.thread_stalls);
+        stall::at_unlocks(move |unlock| {
+            let server = layout.server(unlock.node?)? as usize;
+            // This runs at every unlock, and upgrading `group` costs more than the check.
+            if !stalls.lock().has_order_for(server) {
+                return None;
+            }
+            group.get()?.stall_after(server, unlock)
+        });
+    }
+
+    fn end_stalls_at_views(&self) {
+        let group = self.downgrade();
+        let stalls = Arc::clone(&self.shared.thread_stalls);
+        // The watchers have subscribed earlier, so their model has each view before this listener runs.
+        student().subscribe(Box::new(move |_, _, _| {
+            let is_awaited = stalls.lock().stalled.iter().any(|thread| thread.awaited.is_some());
+            if is_awaited && let Some(group) = group.get() {
+                group.end_awaited_stalls();
+            }
+        }));
     }
 
     /// Returns true if a thread of `server` may stall now.
     pub(crate) fn may_stall(&self, server: usize) -> bool {
-        let is_in_force = |order: &Order| order.server == server && !order.is_done && labsim::elapsed() < order.end;
-        self.shared.thread_stalls.lock().orders.iter().any(is_in_force)
+        self.shared.thread_stalls.lock().has_order_for(server)
     }
 
     /// Ends the orders for `server`, and lets its stalled threads go on.
@@ -131,9 +154,8 @@ impl RaftGroup {
     }
 
     /// Returns for how long the thread of `unlock` stalls, if it does.
-    fn stall_after(&self, unlock: &Unlock<'_>) -> Option<Duration> {
-        let server = self.layout().server(unlock.node?)? as usize;
-        if !self.may_stall(server) || unlock.is_visit && unlock.thread != START_THREAD {
+    fn stall_after(&self, server: usize, unlock: &Unlock<'_>) -> Option<Duration> {
+        if unlock.is_visit && unlock.thread != START_THREAD {
             return None;
         }
         let (now, mut stalls) = (labsim::elapsed(), self.shared.thread_stalls.lock());
@@ -207,6 +229,10 @@ impl RaftGroup {
 }
 
 impl ThreadStalls {
+    fn has_order_for(&self, server: usize) -> bool {
+        self.orders.iter().any(|order| order.server == server && !order.is_done && labsim::elapsed() < order.end)
+    }
+
     /// Forgets the stalled threads of a server that crashes. Returns true if one of them was still stalled.
     pub(super) fn forget(&mut self, server: usize) -> bool {
         let was_stalled = labsim::elapsed() < self.end_of(server);

@@ -36,10 +36,10 @@ impl Injector {
         let [of_events, of_messages, of_views, of_syncs] = [(); 4].map(|()| Arc::clone(&injector));
         lab.on_event_for_script(move |event| of_events.observe(event));
 
-        let (group, weak) = (lab.layout().clone(), lab.downgrade());
+        let (group, testbed) = (lab.layout().clone(), lab.weak());
         let party = move |node: Node| match group.server(node.id()) {
             Some(server) => Some(Party::Server(server as usize)),
-            None => weak.get()?.client_number(node).map(Party::Client),
+            None => testbed.get()?.client_number(node).map(Party::Client),
         };
         lab.network().observe(move |message| {
             if let Some((caller, server)) = party(message.caller).zip(party(message.server)) {

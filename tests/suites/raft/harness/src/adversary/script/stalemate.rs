@@ -49,11 +49,12 @@ impl StalemateWatcher {
     }
 
     pub(super) fn sample(&mut self, director: &Director<'_>) {
-        let (lab, now, last_leader) = (director.lab, labsim::elapsed(), director.last_leader());
+        let now = labsim::elapsed();
         if now < self.next_sample {
             return;
         }
         self.next_sample = now + SAMPLE_INTERVAL;
+        let (lab, last_leader) = (director.lab, director.last_leader());
         if last_leader.is_some_and(|leader| reaches_majority(lab, leader.server)) || !is_judgeable(director) {
             self.present = None;
             return;
