@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::lab_command::solution;
+use super::root;
 use super::scenario_steps::{Played, ms, with_leader};
 
 /// Returns the times at which the only stall of a run begins and ends.
@@ -47,9 +48,12 @@ fn no_check_of_time_blames_a_candidate_whose_election_thread_stalls() {
 fn drawn_stalls_reach_the_threads_of_raft_and_of_a_service() {
     let round = "stall some threads of all for 300ms\nwrite at A\nwrite at A\nwait 400ms\n";
     let run = with_leader(&round.repeat(6));
-    for folder in ["\"raft/src/", "\"kvraft/"] {
-        let stalls = run.all(&json!({"kind": "stall"}));
-        assert!(stalls.iter().any(|stall| stall["place"].to_string().starts_with(folder)), "{folder}");
+    let stalls = run.all(&json!({"kind": "stall"}));
+    // Rust 1.89 uses an absolute path for generic code that another crate instantiates. `join` accepts both forms.
+    let root = root().canonicalize().expect("the workspace exists");
+    let places = Vec::from_iter(stalls.iter().map(|stall| root.join(stall["place"].as_str().expect("it is text"))));
+    for folder in ["raft/src", "kvraft"] {
+        assert!(places.iter().any(|place| place.starts_with(root.join(folder))), "{folder}: {places:?}");
     }
 }
 

@@ -89,6 +89,8 @@ impl Desk {
         command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
         // This selects the build layout of Cargo 1.100 in earlier releases.
         command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
+        // Cargo 1.89 has no such layout, and rejects that variable unless this one is also set.
+        command.env("CARGO_UNSTABLE_BUILD_DIR", "true");
         if words.starts_with("grade") && !words.contains("--kit gradescope") {
             command.arg("--cache").arg(cache());
         }
