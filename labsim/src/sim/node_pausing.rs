@@ -4,7 +4,7 @@
 //! enter the list of ready threads: its status is `Paused` until the node is resumed. So code that
 //! wakes a thread need not know whether it is frozen.
 //!
-//! `node_clock_drift.rs` computes what clocks show.
+//! `base/node_clock.rs` computes what clocks show.
 
 use super::core::Core;
 use super::slot::{Status, WaitKind, Waiter};
@@ -50,7 +50,7 @@ impl Core {
         self.life().and_then(|life| self.changed_clocks.borrow().get(&life.node).copied()).unwrap_or_default()
     }
 
-    /// Moves a node's timers after its clock has changed, so that each fires when the new clock shows its deadline.
+    /// Records a node's new clock and moves its timers, so that each fires when the new clock shows its deadline.
     pub(crate) fn clock_changed(&self, node: NodeId, former: NodeClock, clock: NodeClock) {
         self.changed_clocks.borrow_mut().insert(node, clock);
         let mut schedule = self.schedule.borrow_mut();

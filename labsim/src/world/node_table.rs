@@ -19,6 +19,7 @@ pub(crate) struct NodeEntry {
     pub(crate) name: Arc<str>,
     pub(crate) up: bool,
     pub(crate) paused: bool,
+    /// A simulation keeps a copy, so call `Core::clock_changed` after every change.
     pub(crate) clock: NodeClock,
     pub(crate) life: u32,
     pub(crate) start_delay: Range<Duration>,

@@ -115,8 +115,8 @@ impl RaftGroup {
         let stalls = Arc::clone(&self.shared.thread_stalls);
         stall::at_unlocks(move |unlock| {
             let server = layout.server(unlock.node?)? as usize;
-            // This runs at every unlock, and upgrading `group` costs more than the check.
-            if !stalls.lock().has_order_for(server) {
+            // Most unlocks have no active order, so look for one before upgrading `group`, which is slower.
+            if !stalls.lock().has_active_order_for(server) {
                 return None;
             }
             group.get()?.stall_after(server, unlock)
@@ -137,7 +137,7 @@ impl RaftGroup {
 
     /// Returns true if a thread of `server` may stall now.
     pub(crate) fn may_stall(&self, server: usize) -> bool {
-        self.shared.thread_stalls.lock().has_order_for(server)
+        self.shared.thread_stalls.lock().has_active_order_for(server)
     }
 
     /// Ends the orders for `server`, and lets its stalled threads go on.
@@ -153,7 +153,7 @@ impl RaftGroup {
         }
     }
 
-    /// Returns for how long the thread of `unlock` stalls, if it does.
+    /// Returns for how long the thread of `unlock` stalls, if it does. `server` must have an active order.
     fn stall_after(&self, server: usize, unlock: &Unlock<'_>) -> Option<Duration> {
         if unlock.is_visit && unlock.thread != START_THREAD {
             return None;
@@ -229,7 +229,7 @@ impl RaftGroup {
 }
 
 impl ThreadStalls {
-    fn has_order_for(&self, server: usize) -> bool {
+    fn has_active_order_for(&self, server: usize) -> bool {
         self.orders.iter().any(|order| order.server == server && !order.is_done && labsim::elapsed() < order.end)
     }
 
