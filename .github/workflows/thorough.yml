@@ -1,0 +1,36 @@
+# Runs every stage of .ci/run once a week, including the slow stages that a change does not wait for.
+name: thorough
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  thorough:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # .ci/run installs Debian's packages, which requires root. The debugger tests trace a process.
+    container:
+      image: rust:1-bookworm
+      options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The upgrade check builds an earlier release from the history.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Let git use the checkout, which belongs to another user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run thorough
