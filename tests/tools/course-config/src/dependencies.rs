@@ -30,10 +30,27 @@ impl HandInRules {
     }
 
     fn advice(&self, path: &str, name: &str) -> String {
+        let is_for_logging = name.starts_with("tracing") || name.ends_with("log") || name.ends_with("logger");
+        let logging =
+            if is_for_logging { ". To log, use the `log` crate without a logger, or `labsim::note!`" } else { "" };
         format!(
             "{path}: the grader does not have the crate `{name}`; remove it, or move it to [dev-dependencies] if \
-             only your tests use it. Besides the starter's crates, you may use: {}",
+             only your tests use it. Besides the starter's crates, you may use: {}{logging}",
             self.dependencies.join(", ")
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Course;
+
+    #[test]
+    fn the_advice_for_a_logging_crate_names_the_alternatives() {
+        let advice = |name| Course::default().hand_in.advice("raft/Cargo.toml", name);
+        for name in ["tracing", "tracing-subscriber", "slog", "env_logger"] {
+            assert!(advice(name).contains("`log` crate") && advice(name).contains("`labsim::note!`"), "{name}");
+        }
+        assert!(!advice("anyhow").contains("note!"));
     }
 }
