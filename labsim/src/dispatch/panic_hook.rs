@@ -38,9 +38,9 @@ pub(crate) fn install() {
 
 fn describe(info: &PanicHookInfo<'_>) -> Failure {
     let message = message(info.payload());
-    // A run is recorded to find out how it came to fail.
+    // A run is recorded to explain its failure, and a report must not depend on the user's environment.
     let is_recorded = dispatch::in_simulation(|core| core.config.record) == Some(true);
-    let wanted = std::env::var_os("RUST_BACKTRACE").map_or(is_recorded, |value| value != "0");
+    let wanted = is_recorded || std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
     Failure {
         place: info.location().map(ToString::to_string),
         addresses: if wanted { stack_traces::addresses() } else { Vec::new() },
