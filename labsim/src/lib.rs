@@ -205,7 +205,7 @@ pub use base::outcome::{Outcome, Trace, TraceStep};
 pub use base::scheduler::{Preemption, Scheduler};
 pub use base::tolerance_rules::{LeftBehind, Rules};
 #[doc(hidden)]
-pub use base::{load, shared_sort};
+pub use base::{load, shared_sort, test_command};
 pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};

@@ -10,6 +10,7 @@ use crate::base::failure::{Failure, ThreadStack};
 use crate::base::node_clock::{Seconds, nanos};
 use crate::base::outcome::{Outcome, TraceStep};
 use crate::base::std_use_hints::hints_near;
+use crate::base::test_command::cargo_test;
 use crate::decision::{Decision, Kept, Taken};
 use crate::shrink::RunFile;
 use crate::sync::is_refused_reset;
@@ -29,6 +30,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
     }
     let caveat = if failure.follows_static_reset { on_earlier_runs(first_seed, seed) } else { String::new() };
     let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
+    let whole_run = [("LAB_SHRINK", "0".to_owned()), ("LAB_SEED", seed.to_string())];
     let small = is_wanted.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
     if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
         println!("-- seed {seed} fails; output of the shrunk run follows --");
@@ -44,7 +46,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
         {
             let _ = writeln!(text, "the shrunk run fails in `{}`: {}", own.thread, own.message);
         }
-        let whole = command(&format!("LAB_SHRINK=0 LAB_SEED={seed}"));
+        let whole = command(&whole_run);
         return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
     }
     if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
@@ -64,9 +66,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
                  uses std's types, or HashMap iteration order without `labsim::interpose!();`\n";
         }
     }
-    text + &caveat
-        + "run it again: "
-        + &command(&format!("{}LAB_SEED={seed}", if is_wanted { "" } else { "LAB_SHRINK=0 " }))
+    text + &caveat + "run it again: " + &command(if is_wanted { &whole_run[1..] } else { &whole_run })
 }
 
 /// Returns a warning that the failure may not repeat when its seed runs alone, because earlier runs have used a
@@ -77,7 +77,7 @@ fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     if first_seed == seed {
         return format!("{warning}; the static was used before this check, perhaps by another test\n");
     }
-    let seeds = format!("LAB_SEEDS={first_seed}..{}", seed.saturating_add(1));
+    let seeds = [("LAB_SEEDS", format!("{first_seed}..{}", seed.saturating_add(1)))];
     format!("{warning}\nto include the earlier runs: {}\n", command(&seeds))
 }
 
@@ -154,10 +154,7 @@ fn write(file: &RunFile) -> Option<PathBuf> {
 }
 
 fn again(path: &Path) -> String {
-    let path = path.to_string_lossy();
-    let is_plain = path.chars().all(|char| char.is_alphanumeric() || "/._-".contains(char));
-    let word = if is_plain { path.into_owned() } else { format!("'{}'", path.replace('\'', "'\\''")) };
-    format!("run it again: {}", command(&format!("LAB_RUN={word}")))
+    format!("run it again: {}", command(&[("LAB_RUN", path.to_string_lossy().into_owned())]))
 }
 
 /// Returns the name of the calling test. The test runner names each thread after its test.
@@ -166,11 +163,14 @@ fn test_name() -> Option<String> {
 }
 
 /// Returns the shell command that runs the calling test with these environment variables.
-fn command(variables: &str) -> String {
-    let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!(" -p {name}"));
+fn command(variables: &[(&str, String)]) -> String {
+    let package = std::env::var("CARGO_PKG_NAME").map_or(String::new(), |name| format!("-p {name} "));
     match test_name() {
-        Some(test) => format!("{variables} cargo test{package} -- --exact {test}"),
-        None => format!("the same command, prefixed with {variables}"),
+        Some(test) => cargo_test(variables, &format!("{package}-- --exact {test}")),
+        None => {
+            let assignments = Vec::from_iter(variables.iter().map(|(name, value)| format!("{name}={value}")));
+            format!("the same command, with the environment {}", assignments.join(" "))
+        }
     }
 }
 

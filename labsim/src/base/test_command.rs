@@ -1,0 +1,74 @@
+//! Formats a `cargo test` command whose environment variables apply to that command only.
+//!
+//! A variable that stayed set would silently change later commands. For example, `LAB_RUN` skips all other tests.
+
+/// Returns the command that runs `cargo test ARGUMENTS` with these `variables`, for the shells of this platform.
+pub fn cargo_test(variables: &[(&str, String)], arguments: &str) -> String {
+    if cfg!(windows) {
+        with_cargo_config(variables, arguments, |name| std::env::var(name).ok())
+    } else {
+        with_assignments(variables, arguments)
+    }
+}
+
+/// Uses the `NAME=value command` syntax of sh, bash, zsh and fish.
+fn with_assignments(variables: &[(&str, String)], arguments: &str) -> String {
+    let mut command = String::new();
+    for (name, value) in variables {
+        if value.chars().all(|char| char.is_alphanumeric() || "/._-:,=".contains(char)) && !value.starts_with('=') {
+            command += &format!("{name}={value} ");
+        } else {
+            command += &format!("{name}='{}' ", value.replace('\'', r"'\''"));
+        }
+    }
+    format!("{command}cargo test {arguments}")
+}
+
+/// Uses cargo's `[env]` table, because PowerShell and cmd cannot set a variable for a single command. The quoting is
+/// valid in both shells, and in Git Bash. `current` returns the value that a variable has now.
+fn with_cargo_config(variables: &[(&str, String)], arguments: &str, current: fn(&str) -> Option<String>) -> String {
+    let mut command = "cargo test".to_owned();
+    for (name, value) in variables {
+        // TOML's literal strings have no escapes, so they keep the backslashes of a path.
+        let quote = if value.contains('\'') { "'''" } else { "'" };
+        let literal = format!("{quote}{value}{quote}");
+        // Cargo replaces a variable of the shell only if it is forced to.
+        if current(name).is_some_and(|current| current != *value) {
+            command += &format!(" --config \"env.{name}.value={literal}\" --config \"env.{name}.force=true\"");
+        } else {
+            command += &format!(" --config \"env.{name}={literal}\"");
+        }
+    }
+    format!("{command} {arguments}")
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::fs;
+    use std::process::Command;
+
+    use super::*;
+
+    /// Runs both forms with the real cargo, in a package whose only test is a program that prints its variables.
+    #[test]
+    fn both_forms_set_the_variables_for_the_test_and_leave_none_behind() {
+        let package = tempfile::tempdir().unwrap();
+        let manifest = "package = { name = 'echo', edition = '2024' }\nworkspace = {}\n\
+                        test = [{ name = 'echo', path = 'echo.rs', harness = false }]";
+        let source = r#"fn main() { for name in ["FILE", "LEVEL"] { println!("{}", std::env::var(name).unwrap()) } }"#;
+        fs::write(package.path().join("Cargo.toml"), manifest).unwrap();
+        fs::write(package.path().join("echo.rs"), source).unwrap();
+
+        let path = r"C:\it's mine\a & b.run";
+        let variables = [("FILE", path.to_owned()), ("LEVEL", "warn,raft::log=debug".to_owned())];
+        let current = |name: &str| (name == "LEVEL").then(|| "off".to_owned());
+        for command in [with_assignments(&variables, "-q"), with_cargo_config(&variables, "-q", current)] {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", &format!("{command}; echo \"$FILE|$LEVEL\"")]).current_dir(package.path());
+            shell.env("LEVEL", "off").env_remove("FILE").env("CARGO_TARGET_DIR", package.path().join("target"));
+            let output = shell.output().unwrap();
+            let expected = format!("{path}\nwarn,raft::log=debug\n|off\n");
+            assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{command}: {output:?}");
+        }
+    }
+}
