@@ -7,6 +7,7 @@
 //! Boundary: stores lines. Whether they are shown, and how, is the caller's choice.
 
 use std::fmt;
+use std::sync::atomic::Ordering;
 use std::time::UNIX_EPOCH;
 
 use crate::base::execution_mode::{Mode, mode};
@@ -17,7 +18,8 @@ pub use crate::base::note::Note;
 pub use crate::sim::PRINTED;
 
 /// How many notes a run keeps; older ones are dropped.
-const NOTES_KEPT: usize = 1000;
+#[doc(hidden)]
+pub const NOTES_KEPT: usize = 1000;
 
 /// The longest text or topic of a note, in bytes; the rest is cut off.
 const TEXT_BYTES_MAX: usize = 500;
@@ -78,6 +80,9 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
             }
         }
         Mode::Simulated | Mode::Real => dispatch::on_world(|world| {
+            if world.prints_notes.load(Ordering::Relaxed) {
+                println!("{note}");
+            }
             let mut notes = world.notes.lock();
             if notes.len() == NOTES_KEPT {
                 notes.pop_front();
@@ -85,6 +90,12 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
             notes.push_back(note);
         }),
     }
+}
+
+/// Prints each further note of the calling thread's run with `println!` as soon as it is written.
+#[doc(hidden)]
+pub fn print_as_written() {
+    dispatch::on_world(|world| world.prints_notes.store(true, Ordering::Relaxed));
 }
 
 fn shortened(mut text: String) -> String {

@@ -64,6 +64,8 @@ pub(crate) struct World {
     pub(crate) disks: Mutex<BTreeMap<NodeId, DiskEntry>>,
     /// The latest log lines (notes) that code in the run has written. They end up in the run's outcome.
     pub(crate) notes: Mutex<VecDeque<Note>>,
+    /// Whether each note is also printed when it is written.
+    pub(crate) prints_notes: AtomicBool,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
     /// Restricts the run to a chosen set of faults and preemptions, as when a failure is being shrunk, and lists those
@@ -104,6 +106,7 @@ impl World {
             links: LinkTable::default(),
             disks: Mutex::default(),
             notes: Mutex::default(),
+            prints_notes: AtomicBool::new(false),
             watchers: Mutex::default(),
             environment: Mutex::default(),
             decisions: OnceLock::new(),

@@ -123,6 +123,7 @@ programs! {
 /// Returns a `Cli` that restarts this test binary with the misbehaving programs enabled, in strict and verbose mode.
 fn cli() -> Cli {
     let cli = Cli::new(std::env::current_exe().unwrap(), env!("CARGO_TARGET_TMPDIR"));
+    let cli = cli.with("CARGO_PKG_NAME", "course").with("RUST_LOG", "");
     cli.with(ENABLED, "1").with("LAB_SEEDS", "1").with("LAB_STRICT", "1").with("LAB_VERBOSE", "1")
 }
 
@@ -225,7 +226,11 @@ fn assert_reports_and_ends(cli: &Cli, program: &Program) {
 fn the_last_line_after_a_death_names_the_run() {
     for name in programs(UnderCargo::Dies).map(|program| program.test.name) {
         let output = run(&cli(), name);
-        assert!(output.code != Some(0) && output.stderr.ends_with(&format!("run {name} --seed 0\n")), "{output}");
+        let commands = format!(
+            "LAB_SEED=0 LAB_STRICT=1 cargo test -p course {name} -- --exact --nocapture\n\
+             for a report: cargo lab run {name} --seed 0 --strict\n"
+        );
+        assert!(output.code != Some(0) && output.stderr.ends_with(&commands), "{output}");
     }
 }
 
@@ -251,7 +256,7 @@ fn a_test_that_passes_prints_nothing_but_each_warning_once() {
         "/locks.rs:",
         "thread::sleep(",
         "= why: ",
-        "across_sleep_locks --seed 0 --strict=wait-under-lock\n",
+        "LAB_SEED=0 LAB_STRICT=wait-under-lock cargo test -p course across_sleep_locks -- --exact\n",
     ]);
 }
 
@@ -260,4 +265,5 @@ fn a_mistake_that_fails_two_tests_has_one_full_report() {
     let output = run_plainly("drop_panics crash_panics thread_panics");
     let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
     assert_eq!(counts, [3, 2, 1], "{output}");
+    output.prints(&["= report: LAB_SEED=0 cargo test -p course "]);
 }

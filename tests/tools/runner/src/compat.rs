@@ -298,6 +298,7 @@ impl From<Run> for Report {
             symptom: result.symptom.and_then(|(id, at)| Some((RuleId::find(id)?, at))),
             isolated_ending: result.alone,
             origin: None,
+            transcript: None,
             scenario: None,
         }
     }

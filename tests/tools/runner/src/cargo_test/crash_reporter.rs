@@ -1,14 +1,16 @@
 //! Prints which test and seed were running if the `cargo test` process dies.
 //!
-//! A process that is killed cannot print. So a shell beside it reads the name of each run from a pipe, and prints the
-//! last name when the pipe closes. A test that comes to its end kills the shell before that.
+//! A process that is killed cannot print. So a shell beside it reads the commands for each run from a pipe, and prints
+//! the last ones when the pipe closes. A test that comes to its end kills the shell before that.
 //!
 //! Where there is no shell, each run is announced as it begins.
 
 use std::io::Write;
 use std::process::Child;
 
-use crate::report;
+use crate::report::{self, Runs};
+use crate::run::sources::quoted;
+use crate::run::{Job, strictness};
 
 /// A child shell that prints the name of the current run if this process dies.
 pub(super) struct CrashReporter(Option<Child>);
@@ -19,8 +21,9 @@ impl CrashReporter {
         use std::os::unix::process::CommandExt;
         use std::process::{Command, Stdio};
 
-        const SCRIPT: &str = r#"while read -r line; do run=$line; done
-            [ -z "$run" ] || printf '\nthe process ended during this run: cargo lab run %s\n' "$run" >&2"#;
+        const SCRIPT: &str = r#"while read -r first && read -r second; do again=$first run=$second; done
+            [ -z "$run" ] || printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' \
+                "$again" "$run" >&2"#;
         let mut shell = Command::new("/bin/sh");
         // In a group of its own it survives Ctrl-C.
         shell.args(["-c", SCRIPT]).stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0);
@@ -32,11 +35,22 @@ impl CrashReporter {
         Self(None)
     }
 
-    /// Announces the run that begins now to the child shell, which prints it if this process dies. `arguments` are
-    /// those with which `cargo lab run` repeats that run.
-    pub(super) fn begins(&mut self, arguments: &str) {
+    /// Announces the run that begins now to the child shell, which prints it if this process dies. The run is that of
+    /// the `.run` file at `saved`, if there is one.
+    pub(super) fn begins(&mut self, job: Job, saved: Option<&str>) {
+        let again = report::test_command(job, saved.map_or(Runs::Seed, Runs::Saved), true);
+        let arguments = saved.map_or_else(|| job.to_string(), quoted) + &strictness::flag(job.strictness);
+        self.send(&again, &arguments);
+    }
+
+    /// Announces a `step` that runs in order to explain the run `failed`, whose command therefore repeats it.
+    pub(super) fn begins_step(&mut self, step: Job, failed: Job) {
+        self.send(&report::test_command(failed, Runs::Seed, true), &step.to_string());
+    }
+
+    fn send(&mut self, again: &str, arguments: &str) {
         let pipe = self.0.as_mut().and_then(|shell| shell.stdin.as_mut());
-        if pipe.is_none_or(|pipe| pipe.write_all(format!("{arguments}\n").as_bytes()).is_err()) {
+        if pipe.is_none_or(|pipe| pipe.write_all(format!("{again}\n{arguments}\n").as_bytes()).is_err()) {
             report::to_stderr(&format!("run {arguments}\n"));
         }
     }

@@ -4,6 +4,7 @@
 
 mod closing_note;
 mod crash_reporter;
+mod output_labels;
 mod stub_notice;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +15,7 @@ use std::time::Duration;
 use grading::check::{CodeDefinition, Signature};
 use grading::suites::{self, LabTest, Registry};
 use parking_lot::Mutex;
+use plumbing::process_status::ProcessStatus;
 
 use self::crash_reporter::CrashReporter;
 use crate::report::{self, Style};
@@ -96,21 +98,28 @@ pub fn cargo_test_of(test: &'static LabTest) {
     });
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
-    if let Some(report) = failed {
+    if let Some(failed) = failed {
         if suites::find(test.name).is_some() {
             closing_note::arrange(test.name);
         }
-        fail(report, crash_reporter);
+        fail(failed, crash_reporter);
     }
 }
 
-/// Runs `test` with its saved runs and seeds, as the `LAB_` environment variables select them, and returns the report
-/// of the first run that fails. Returns `Err` for an invalid variable or `.run` file.
+/// The first failed run of a test.
+struct Failed {
+    report: Report,
+    /// The seeds that have run, the last of which has failed, or `None` if a saved run has failed.
+    seeds: Option<SeedRange>,
+}
+
+/// Runs `test` with its saved runs and seeds, as the `LAB_` environment variables select them, and returns the
+/// first run that fails. Returns `Err` for an invalid variable or `.run` file.
 fn first_failure(
     test: &'static LabTest,
     registry: &Registry,
     crash_reporter: &mut CrashReporter,
-) -> Result<Option<Report>, String> {
+) -> Result<Option<Failed>, String> {
     let (seeds, case, strictness) = (chosen_seeds()?, chosen_case(test)?, strictness::from_environment()?);
     let (files, seeds) = match variable("LAB_RUN") {
         Some(path) => {
@@ -126,17 +135,17 @@ fn first_failure(
     for saved in files {
         let Some(saved) = Some(saved?).filter(|saved| saved.belongs_to(case)) else { continue };
         let job = saved.find_job(registry, strictness)?;
-        crash_reporter.begins(&saved.path);
-        let report = worker::execute(job, Mode::Simulated, &Task::Replay(saved));
+        crash_reporter.begins(job, Some(&saved.path));
+        let report = replay(job, saved);
         if report.run.failure().is_some() {
-            return Ok(Some(report));
+            return Ok(Some(Failed { report, seeds: None }));
         }
-        report::to_stderr(&report::file_verdict(&report));
+        report::to_stderr(&report::file_verdict_in(&report, Style::default().under_cargo_test(false)));
         print_new_warnings(&report);
     }
     for job in seeds.iter().map(|seed| Job { case, seed, strictness }) {
-        crash_reporter.begins(&job.to_string());
-        announce_if_uncaptured(job);
+        crash_reporter.begins(job, None);
+        output_labels::announce(&job.to_string());
         let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
             // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
@@ -146,7 +155,7 @@ fn first_failure(
             print!("{}", report::remarks(&report.run));
         }
         if report.run.failure().is_some() {
-            return Ok(Some(report));
+            return Ok(Some(Failed { report, seeds: Some(SeedRange { end: job.seed + 1, ..seeds }) }));
         }
         print_new_warnings(&report);
         if report.run.process.is_thread_abandoned() {
@@ -156,24 +165,39 @@ fn first_failure(
     Ok(None)
 }
 
-/// If output is shown, says which run prints the lines that follow, and once how to get their servers and times.
-fn announce_if_uncaptured(job: Job) {
-    let has_flag = std::env::args().any(|word| ["--nocapture", "--no-capture", "--show-output"].contains(&&*word));
-    if !has_flag && variable("RUST_TEST_NOCAPTURE").is_none_or(|value| value == "0") {
-        return;
-    }
-    static NOTED: Once = Once::new();
-    if suites::find(job.case.test.name).is_some() {
-        NOTED.call_once(|| println!("note: `cargo lab replay {job}` shows each printed line with its server and time"));
-    }
-    println!("-- run {job}");
+/// Replays a saved run. A worker can label the run's output with servers and times, so it is preferred, unless the user
+/// watches this process.
+fn replay(job: Job, saved: Saved) -> Report {
+    let is_watched = output_labels::is_uncaptured() || ProcessStatus::own().is_traced;
+    let in_worker = worker_pool(job).filter(|_| !is_watched).and_then(|mut pool| pool.replay(job, &saved));
+    in_worker.filter(|report| report.run.has_ended_cleanly()).unwrap_or_else(|| {
+        output_labels::announce(&saved.path);
+        worker::execute(job, Mode::Simulated, &Task::Replay(saved))
+    })
+}
+
+/// Returns a pool whose worker is this very `#[test]` in another process. The output of its runs is not shown, they
+/// stop at no breakpoint, and a run that dies harms no other test.
+///
+/// The test runner names each thread after its test. Returns `None` if that name is not the name of the lab test,
+/// because such a `#[test]` may run several lab tests, and the worker would serve only the first.
+fn worker_pool(job: Job) -> Option<Pool> {
+    let thread = std::thread::current();
+    let name = thread.name().filter(|name| name.ends_with(job.case.test.name))?;
+    Some(Pool::of_test(&Setting::of(1), name))
 }
 
 /// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
 fn chosen_seeds() -> Result<SeedRange, String> {
     match (variable("LAB_SEED"), variable("LAB_SEEDS")) {
-        (Some(_), Some(_)) => Err("both LAB_SEED and LAB_SEEDS are set; unset one of them".to_owned()),
-        (Some(seed), None) => parse_seed(&seed).map(SeedRange::only).map_err(|error| format!("LAB_SEED: {error}")),
+        // A report's command must work in a shell that has exported `LAB_SEEDS`.
+        (Some(seed), seeds) => {
+            static NOTED: Once = Once::new();
+            if seeds.is_some() {
+                NOTED.call_once(|| report::to_stderr("note: LAB_SEEDS is ignored because LAB_SEED is set\n"));
+            }
+            parse_seed(&seed).map(SeedRange::only).map_err(|error| format!("LAB_SEED: {error}"))
+        }
         (None, Some(seeds)) => seeds.parse().map_err(|error| format!("LAB_SEEDS: {error}")),
         (None, None) => Ok(CARGO_TEST_SEEDS),
     }
@@ -192,7 +216,8 @@ fn chosen_case(test: &'static LabTest) -> Result<TestCase, String> {
 fn print_new_warnings(report: &Report) {
     static PRINTED: Mutex<BTreeSet<Signature>> = Mutex::new(BTreeSet::new());
     let mut printed = PRINTED.lock();
-    let text = report::warnings(report, Style::for_stderr(false), |warning| printed.insert(warning.signature()));
+    let style = Style::for_stderr(false).under_cargo_test(false);
+    let text = report::warnings(report, style, |warning| printed.insert(warning.signature()));
     if !text.is_empty() {
         report::to_stderr(&format!("\n{text}"));
     }
@@ -200,17 +225,12 @@ fn print_new_warnings(report: &Report) {
 
 /// Reduces a failed run to a smaller one that still fails, for its report. If shrinking is off or not possible, repeats
 /// the run with event recording.
-///
-/// This very `#[test]` runs the trials in another process. So their output is not shown, they stop at no breakpoint,
-/// and a trial that dies harms no other test. The test runner names each thread after its test.
 fn investigate(run: Run) -> Report {
-    let thread = std::thread::current();
-    let is_wanted = variable("LAB_SHRINK").is_none_or(|value| value != "0");
-    let name = thread.name().filter(|name| is_wanted && name.ends_with(run.job.case.test.name));
-    let (mut trials, mut here) = (name.map(|name| Pool::of_test(&Setting::of(1), name)), worker::pool(&Setting::of(0)));
-    let shrunk = trials.as_mut().and_then(|pool| pool.shrink(&run));
-    let mut report = shrunk.map_or_else(|| here.explain(run.clone()), |shrunk| shrunk.report);
-    trials.unwrap_or(here).add_scenario(&mut report, &run, ShrinkBudget::REPORT);
+    let mut pool = worker_pool(run.job);
+    let shrunk = pool.as_mut().filter(|_| report::is_shrinking_wanted()).and_then(|pool| pool.shrink(&run));
+    let mut pool = pool.unwrap_or_else(|| worker::pool(&Setting::of(0)));
+    let mut report = shrunk.map_or_else(|| pool.explain(run.clone()), |shrunk| shrunk.report);
+    pool.add_scenario(&mut report, &run, ShrinkBudget::REPORT);
     report
 }
 
@@ -226,18 +246,21 @@ fn reported_by(run: &Run) -> Option<String> {
     (first != own).then_some(first)
 }
 
-fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
+fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashReporter) -> ! {
     let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
     let must_exit = failed.run.process.must_exit();
     let may_be_brief = !style.is_verbose && !must_exit;
     let notice = if may_be_brief { stub_notice::notice(&failed.run, &mut crash_reporter) } else { None };
     let report = notice.unwrap_or_else(|| {
-        let report = match reported_by(&failed.run).filter(|_| may_be_brief) {
-            Some(first) => report::repeated(&failed, &first, style),
-            None if failed.saved.is_some() => report::full_report(&failed, style),
-            None => report::full_report(&investigate(failed.run), style),
+        let first = reported_by(&failed.run).filter(|_| may_be_brief);
+        let reported = if first.is_some() || failed.saved.is_some() { failed } else { investigate(failed.run) };
+        let preface = output_labels::preface(&reported, seeds);
+        let style = style.under_cargo_test(preface.has_output);
+        let report = match first {
+            Some(first) => report::repeated(&reported, &first, style),
+            None => report::full_report(&reported, style),
         };
-        report + &report::std_use_reminder()
+        preface.text + &report + &report::std_use_reminder()
     });
     drop(crash_reporter);
     if must_exit {
@@ -250,6 +273,10 @@ fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
 
 /// Prints `why` to standard error, past the test runner's output capture, and exits the process.
 fn end_process(why: &str) -> ! {
-    report::to_stderr(&format!("{why}  this failure ended the test process, so the remaining tests did not run\n"));
+    let lost =
+        if output_labels::is_uncaptured() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
+    report::to_stderr(&format!(
+        "{why}{lost}  this failure ended the test process, so the remaining tests did not run\n"
+    ));
     labsim::exit(101)
 }

@@ -11,7 +11,7 @@ use guide::stub::Stub;
 use parking_lot::Mutex;
 
 use super::crash_reporter::CrashReporter;
-use super::end_process;
+use super::{end_process, output_labels};
 use crate::report::{self, Style};
 use crate::run::{Job, Mode, Run, TestCase, sources};
 
@@ -57,7 +57,8 @@ fn first_failing_step(part: &str, failed: Job, crash_reporter: &mut CrashReporte
             return Some(step);
         }
         let job = Job { case: TestCase::whole(&step.test), ..failed };
-        crash_reporter.begins(&job.to_string());
+        crash_reporter.begins_step(job, failed);
+        output_labels::announce(&job.to_string());
         let run = Run::once(job, Mode::Simulated);
         if run.process.must_exit() {
             end_process(&report::full_report(&run.into(), Style::for_stdout(false)));

@@ -18,17 +18,22 @@ const TITLE_LINES_MAX: usize = 5;
 /// The width of a timestamp and the space after it. Wrapped lines of a timestamped step are indented by this much.
 pub(super) const MOMENT_WIDTH: usize = 6;
 
-/// The display options of reports: verbosity and colour.
+/// The display options of reports.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Style {
     /// True if the user wants reports with all their notes, and the long form of the score card.
     pub(crate) is_verbose: bool,
+    /// True if the user has run `cargo test`, so that a report's commands use it too.
+    pub(crate) is_cargo_test: bool,
+    /// True if the run's whole output is directly above the report, which therefore does not quote it.
+    pub(crate) follows_output: bool,
     has_colour: bool,
 }
 
 impl Style {
     /// The style of `--verbose`, without colour.
-    pub(crate) const VERBOSE: Self = Self { is_verbose: true, has_colour: false };
+    pub(crate) const VERBOSE: Self =
+        Self { is_verbose: true, is_cargo_test: false, follows_output: false, has_colour: false };
 
     /// Returns the limit on the length of a list, which is `most` unless the style is verbose.
     pub(super) fn limit(self, most: usize) -> usize {
@@ -43,10 +48,15 @@ impl Style {
         Self::for_stream(&std::io::stderr(), is_verbose)
     }
 
+    /// Returns this style for a report under `cargo test`. `follows_output` is true if the run's output precedes it.
+    pub(crate) fn under_cargo_test(self, follows_output: bool) -> Self {
+        Self { is_cargo_test: true, follows_output, ..self }
+    }
+
     fn for_stream(stream: &impl IsTerminal, is_verbose: bool) -> Self {
         let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
-        Self { is_verbose, has_colour: stream.is_terminal() && !is_refused }
+        Self { is_verbose, has_colour: stream.is_terminal() && !is_refused, ..Self::default() }
     }
 }
 
@@ -75,6 +85,7 @@ fn marked_as_cut(line: &str) -> String {
 }
 
 /// A note below the source lines, such as `= rule: ..`. A note without lines is not shown.
+#[derive(Clone)]
 pub(super) struct Note {
     pub(super) name: &'static str,
     lines: Vec<String>,

@@ -3,13 +3,12 @@
 use grading::check::Finding;
 use story::Story;
 
-use super::diagnostic::{MOMENT_WIDTH, Note};
+use super::diagnostic::{MOMENT_WIDTH, Note, Style};
+use super::test_command::{Runs, test_command};
 use super::{run_facts, shrink};
-use crate::run::{Output, ProcessState, Report, Run, strictness};
-use crate::units::{seconds, timestamp};
+use crate::run::{ProcessState, Report, Run, strictness};
+use crate::units::seconds;
 
-/// How many of the program's last `labsim::note!` messages are shown. The run's page has all messages.
-const NOTES_MAX: usize = 15;
 /// How many of the last faults, repairs and preemptions are shown. A whole run may have thousands.
 pub(super) const FAULT_LINES_MAX: usize = 30;
 
@@ -33,34 +32,19 @@ pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story) -> Ve
     faults.into_iter().chain(others).collect()
 }
 
-/// Returns the commands that shrink a shrunk run further, and that repeat its whole run.
-pub(super) fn commands(report: &Report) -> Vec<Note> {
+/// Returns the commands that shrink a shrunk run further, and that repeat its whole run. Under `cargo test`, even a
+/// short report has the second command, which shows how to select a seed.
+pub(super) fn commands(report: &Report, style: Style) -> Vec<Note> {
     let Some(original) = &report.original else { return Vec::new() };
     let job = report.run.job;
-    let longer = (!original.is_fully_shrunk).then(|| format!("cargo lab shrink {}", report.command_arguments()));
-    let whole = format!("cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness));
-    vec![Note::verbatim("shrink further", longer), Note::verbatim("whole run", [whole])]
-}
-
-/// Formats the last `labsim::note!` messages of a failed run with their threads, or says how to leave such a message.
-pub(super) fn program_notes(run: &Run) -> Vec<String> {
-    let Some(failure) = run.failure().filter(|_| !run.process.has_died()) else { return Vec::new() };
-    if failure.notes.is_empty() {
-        return vec!["none; add one with labsim::note!(\"topic\", \"..\")".to_owned()];
-    }
-    let earlier = failure.notes.len().saturating_sub(NOTES_MAX);
-    let mut lines = Vec::from_iter((earlier > 0).then(|| format!(".. {earlier} earlier notes")));
-    for note in &failure.notes[earlier..] {
-        let node = note.node.as_deref().unwrap_or("-");
-        lines.push(format!("{} {node} `{}` {}: {}", timestamp(note.at), note.thread, note.topic, note.text));
-    }
-    lines
-}
-
-/// Formats the first and the last lines that the run has printed, which are all that is kept of its output.
-pub(super) fn printed(output: &Output) -> Vec<String> {
-    let gap = (output.left_out > 0).then(|| format!(".. {} lines ..", output.left_out));
-    output.first.iter().cloned().chain(gap).chain(output.last.iter().cloned()).collect()
+    let can_shrink = style.is_verbose && !original.is_fully_shrunk;
+    let longer = can_shrink.then(|| format!("cargo lab shrink {}", report.command_arguments()));
+    let whole = if style.is_cargo_test {
+        Some(test_command(job, Runs::WholeSeed, false))
+    } else {
+        style.is_verbose.then(|| format!("cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness)))
+    };
+    vec![Note::verbatim("shrink further", longer), Note::verbatim("whole run", whole)]
 }
 
 /// Says when the run has failed, and which thread was running in which function.

@@ -8,16 +8,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use grading::check::{Class, Code, CodeDefinition, Finding, Kind};
+use grading::check::{Class, Code, CodeDefinition, Finding, Harm, Kind};
 use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
 use guide::stub::Stub;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
-use super::run_facts::command;
+use super::run_facts::{command, runs_of};
 use super::run_json::{FindingFields, RunSummary};
 use super::run_report::screen;
 use super::source_excerpt::split_place;
+use super::test_command::test_command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
 /// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules: then all errors but
@@ -34,7 +35,20 @@ const OCCURRENCES_MAX: usize = 64;
 /// The findings of several runs, grouped so that those with the same code and rule count as one mistake. The mistakes
 /// are in the order in which they were found.
 #[derive(Debug, Default)]
-pub(crate) struct Mistakes(Vec<Mistake>);
+pub(crate) struct Mistakes {
+    all: Vec<Mistake>,
+    /// The codes of the findings that have led to harm in some run.
+    harmful: BTreeSet<String>,
+}
+
+/// How close a finding has come to harm, the worst case first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Danger {
+    Harm,
+    /// No run has shown harm yet, but the search that follows the report is likely to.
+    NearHarm,
+    Unknown,
+}
 
 #[derive(Debug)]
 struct Mistake {
@@ -76,7 +90,7 @@ impl Mistakes {
     pub(crate) fn add(&mut self, report: Report) {
         let (file, run) = (report.saved.as_ref().map(|_| report.arguments()), &report.run);
         if let Some(new) = self.add_findings(&run.into(), file.as_deref(), run.job.strictness, run.stats.is_real) {
-            self.0[new].report = Some(report);
+            self.all[new].report = Some(report);
         }
     }
 
@@ -111,25 +125,30 @@ impl Mistakes {
         for warning in &run.warnings {
             let name = warning.finding.code.as_deref().unwrap_or_default();
             let number = self.find_or_add(name, &warning.rule, Class::Warning, true, None);
-            self.0[number]
+            self.all[number]
                 .add(case(&warning.finding, &warning.message, format!(" --strict={name}")), !counted.contains(&number));
             counted.push(number);
         }
         let name = run.finding.code.as_deref().or(run.rule.as_deref()).or(run.kind.map(Kind::name))?;
         let class = run.class().filter(|_| name != Code::NotTried.name())?;
+        let continuation = run.continuation.as_ref();
+        if run.harm.is_some() || continuation.is_some_and(|continuation| continuation.harm.is_some()) {
+            let cause = continuation.and_then(|continuation| continuation.harm_from.as_deref());
+            self.harmful.insert(cause.unwrap_or(name).to_owned());
+        }
         let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
         let message = run.message.as_deref().unwrap_or_default();
         let stub = Stub::find(message, run.finding.place.as_deref());
         let number = self.find_or_add(name, &run.rule, class, false, stub);
-        self.0[number].add(case(&run.finding, message, strictness::flag(strictness) + twice), true);
-        (self.0[number].runs == 1).then_some(number)
+        self.all[number].add(case(&run.finding, message, strictness::flag(strictness) + twice), true);
+        (self.all[number].runs == 1).then_some(number)
     }
 
     /// Returns true if `test` is a step of a handout, and an earlier step has failed. Runs are added in the order of the
     /// steps.
     fn is_after_red_step(&self, test: &str) -> bool {
         let position = |name: &str| handout_steps().position(|step| step.test.name == name);
-        let failed = || self.0.iter().filter(|mistake| !mistake.is_warning).flat_map(|mistake| &mistake.tests);
+        let failed = || self.all.iter().filter(|mistake| !mistake.is_warning).flat_map(|mistake| &mistake.tests);
         position(test).is_some_and(|own| failed().filter_map(|name| position(name)).any(|red| red < own))
     }
 
@@ -141,14 +160,14 @@ impl Mistakes {
         is_warning: bool,
         stub: Option<Stub>,
     ) -> usize {
-        let known = self.0.iter().position(|known| match (&known.stub, &stub) {
+        let known = self.all.iter().position(|known| match (&known.stub, &stub) {
             (None, None) => (&*known.name, &known.rule, known.is_warning) == (name, rule, is_warning),
             (Some(known), Some(stub)) => known.part == stub.part,
             _ => false,
         });
         known.unwrap_or_else(|| {
             let (name, rule) = (name.to_owned(), rule.clone());
-            self.0.push(Mistake {
+            self.all.push(Mistake {
                 name,
                 rule,
                 class,
@@ -159,42 +178,54 @@ impl Mistakes {
                 occurrences: Vec::new(),
                 report: None,
             });
-            self.0.len() - 1
+            self.all.len() - 1
         })
     }
 
     /// Formats the first error briefly, for a sweep that goes on. Returns `None` if there is no error yet.
     pub(crate) fn first_error(&self) -> Option<String> {
-        let error = self.0.iter().find(|mistake| !mistake.is_warning && mistake.stub.is_none())?;
+        let error = self.all.iter().find(|mistake| !mistake.is_warning && mistake.stub.is_none())?;
         Some(error.brief() + "  = note: the remaining runs continue; press Ctrl-C to stop\n")
     }
 
     /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
     pub(crate) fn keep_warnings(&mut self) {
-        self.0.retain(|mistake| mistake.is_warning);
+        self.all.retain(|mistake| mistake.is_warning);
     }
 
-    /// Returns the indexes of the mistakes, the worst first. Of two equally bad ones, the one with more runs is worse.
+    /// Returns the indexes of the mistakes, the worst first: by class, then by harm, and then by the number of runs.
     /// Stubs are omitted, because there is nothing to investigate.
     fn ranked(&self) -> Vec<usize> {
-        let mut numbers = Vec::from_iter((0..self.0.len()).filter(|number| self.0[*number].stub.is_none()));
+        let mut numbers = Vec::from_iter((0..self.all.len()).filter(|number| self.all[*number].stub.is_none()));
+        numbers.sort_by_key(|number| {
+            let mistake = &self.all[*number];
+            (mistake.class, mistake.is_warning, self.danger_of(&mistake.name), Reverse(mistake.runs))
+        });
         numbers
-            .sort_by_key(|number| (self.0[*number].class, self.0[*number].is_warning, Reverse(self.0[*number].runs)));
-        numbers
+    }
+
+    fn danger_of(&self, code: &str) -> Danger {
+        if self.harmful.contains(code) {
+            Danger::Harm
+        } else if Code::ALL.iter().any(|known| known.name() == code && Harm::is_near(&Finding::new(*known))) {
+            Danger::NearHarm
+        } else {
+            Danger::Unknown
+        }
     }
 
     /// Removes and returns the report of the first run that failed with the most severe mistake. Returns `None` if that
     /// run passed, or was read from stored results.
     pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
-        self.0[worst].report.take()
+        self.all[worst].report.take()
     }
 
     /// Returns a job that reproduces the most severe mistake: the test and the seed that first showed it. If the
     /// mistake is a warning, the job makes that warning fail the run. Otherwise it keeps `strictness`, the setting of
     /// the original runs.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
-        let worst = &self.0[*self.ranked().first()?];
+        let worst = &self.all[*self.ranked().first()?];
         let strictness =
             if worst.is_warning { Strictness::only(CodeDefinition::find(&worst.name)?) } else { strictness };
         Some(Job {
@@ -208,7 +239,7 @@ impl Mistakes {
     /// report of `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room
     /// on the screen.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
-        let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.0[number]));
+        let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.all[number]));
         let notice = self.stub_notice();
         let Some((worst, others)) = ranked.split_first() else {
             return notice.map_or(String::new(), |notice| format!("\n{notice}"));
@@ -248,7 +279,7 @@ impl Mistakes {
 
     /// Lists the parts that are not implemented yet, if the runs reached any stubs.
     fn stub_notice(&self) -> Option<String> {
-        let stubs = Vec::from_iter(self.0.iter().filter_map(|mistake| mistake.stub.as_ref()));
+        let stubs = Vec::from_iter(self.all.iter().filter_map(|mistake| mistake.stub.as_ref()));
         let lines = String::from_iter(stubs.iter().map(|stub| format!("{stub}\n")));
         Some(format!("{lines}{}\n", stubs.first()?.next_step()))
     }
@@ -339,6 +370,12 @@ impl Mistake {
 
     /// Formats a short report of the mistake from the stored data, without running the test again.
     fn short(&self, source_lines: SourceLines, style: Style) -> String {
+        let Occurrence { arguments, flags, .. } = &self.occurrences[0];
+        self.short_with(format!("cargo lab run {arguments}{flags}"), source_lines, style)
+    }
+
+    /// Formats a short report that ends with `command`, which prints the full report.
+    fn short_with(&self, command: String, source_lines: SourceLines, style: Style) -> String {
         let first = &self.occurrences[0];
         let mut place = first.place.as_deref();
         // Only a full report traces a violation to its origin, so this line may not be at fault.
@@ -347,7 +384,7 @@ impl Mistake {
             notes.push(Note::of("why", CodeDefinition::find(&self.name).map(CodeDefinition::reason), 0));
         }
         notes.extend(self.elsewhere(None));
-        notes.push(Note::verbatim("report", [format!("cargo lab run {}{}", first.arguments, first.flags)]));
+        notes.push(Note::verbatim("report", [command]));
         let title = &first.sentence;
         Diagnostic { is_warning: self.is_warning, code: &self.name, title, place, label: None, source_lines, notes }
             .render(style)
@@ -388,7 +425,18 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
     let mut mistakes = Mistakes::default();
     let run = Run { warnings, outcome: Default::default(), ..report.run.clone() };
     mistakes.add(Report { saved: report.saved.clone(), ..run.into() });
-    mistakes.0.iter().map(|mistake| mistake.short(SourceLines::Marked, style) + "\n").collect()
+    let mut text = String::new();
+    for mistake in &mistakes.all {
+        text += &match CodeDefinition::find(&mistake.name).filter(|_| style.is_cargo_test) {
+            Some(code) => {
+                let job = Job { strictness: Strictness::only(code), ..report.run.job };
+                mistake.short_with(test_command(job, runs_of(report), false), SourceLines::Marked, style)
+            }
+            None => mistake.short(SourceLines::Marked, style),
+        };
+        text += "\n";
+    }
+    text
 }
 
 /// Formats a brief report of a failed run that refers to `first_test`, where the same mistake is reported in full.
@@ -396,7 +444,9 @@ pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> Strin
     let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");
     let (code, place) = (finding.definition().name(), finding.place.as_deref());
-    let notes = vec![Note::verbatim("report", [command(report)])];
+    let command =
+        if style.is_cargo_test { test_command(report.run.job, runs_of(report), false) } else { command(report, style) };
+    let notes = vec![Note::verbatim("report", [command])];
     Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
         .render(style)
 }
@@ -404,6 +454,7 @@ pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::run::Continuation;
 
     fn finding(code: Code, line: u32) -> Finding {
         let mut finding = Finding::quoting(code, format!("words of {code}"));
@@ -456,6 +507,29 @@ mod tests {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
+    }
+
+    #[test]
+    fn a_finding_with_harm_outranks_a_more_frequent_one() {
+        // Each run is given as its violation, the violations in its continuation, and the end of that continuation.
+        let worst = |runs: &[(Code, &[Code], Option<Code>)]| {
+            let mut mistakes = Mistakes::default();
+            (0..5).for_each(|seed| mistakes.add(run(0, seed, Some(finding(Code::TermNotSaved, 1)), Vec::new())));
+            for (violation, later, end) in runs {
+                let mut report = run(1, 0, Some(finding(*violation, 2)), Vec::new());
+                let later = [*violation].into_iter().chain(later.iter().copied()).map(Finding::new).collect();
+                Continuation::attach(&mut report.run, run(1, 0, end.map(Finding::new), later).run);
+                mistakes.add(report);
+            }
+            mistakes.take_worst_run().unwrap().run.finding().unwrap().code
+        };
+        let harm = Some(Code::CommandsAppliedDiffer);
+        assert_eq!(worst(&[(Code::GapAccepted, &[], None)]), Code::TermNotSaved);
+        assert_eq!(worst(&[(Code::GapAccepted, &[], harm)]), Code::GapAccepted);
+        assert_eq!(worst(&[(Code::TooFewVotes, &[], None)]), Code::TooFewVotes);
+        assert_eq!(worst(&[(Code::TooFewVotes, &[], None), (Code::GapAccepted, &[], harm)]), Code::GapAccepted);
+        let two_bugs = [(Code::TermNotSaved, &[Code::TooFewVotes][..], harm), (Code::TooFewVotes, &[], None)];
+        assert_eq!(worst(&two_bugs), Code::TooFewVotes);
     }
 
     #[test]

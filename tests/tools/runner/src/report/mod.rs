@@ -7,6 +7,8 @@
 //! | `grouped_findings.rs` | the findings of many runs, grouped by mistake |
 //! | `run_report.rs` | the report of one run |
 //! | `run_facts.rs`, `extra_notes.rs` | the words of its notes, and the notes that `--verbose` adds |
+//! | `own_output.rs` | the program's printed lines, log records and notes |
+//! | `test_command.rs` | the `cargo test` commands that repeat a run |
 //! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |
 //! | `duplicate_reports.rs` | the reports and remarks that an earlier run has had |
 //! | `handout_step.rs` | what reports say about a step of a handout |
@@ -31,6 +33,7 @@ mod handout_step;
 mod harm;
 mod history_page;
 mod json;
+mod own_output;
 mod part_safety;
 mod points;
 mod possible_causes;
@@ -43,6 +46,7 @@ mod service_failures;
 mod shrink;
 mod source_excerpt;
 mod std_use_warnings;
+mod test_command;
 
 use std::io::Write;
 
@@ -57,14 +61,16 @@ pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;
 pub use self::json::test_line;
 pub(crate) use self::json::{ShardLabel, sweep_summary};
+pub(crate) use self::own_output::transcript;
 pub use self::points::PartPoints;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
 pub(crate) use self::run_report::{full_report, guided_report};
 pub(crate) use self::scenario::command as scenario_command;
-pub(crate) use self::shrink::file_verdict;
+pub(crate) use self::shrink::{file_verdict, file_verdict_in};
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
+pub(crate) use self::test_command::{Runs, is_shrinking_wanted, test_command};
 
 /// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.
 pub fn announce(test: &str, seed: u64) {

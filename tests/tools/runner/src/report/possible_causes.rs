@@ -3,6 +3,8 @@
 //! Most warnings are habits that a program shows in every run, so their presence says nothing. A warning is offered as a
 //! cause only if it concerns the same server or the same call as the failure, and is of a kind that can lead to it.
 
+use std::time::Duration;
+
 use grading::check::{Class, Code, Finding, Kind, Rule};
 
 use super::source_excerpt::split_place;
@@ -11,15 +13,64 @@ use crate::units::seconds;
 
 /// How many of the warnings before a failure are listed.
 const WARNINGS_SHOWN: usize = 3;
+/// The longest time from an event to the check that objects to it.
+const CHECK_DELAY_MAX: Duration = Duration::from_millis(100);
+
+/// The warnings about behavior that can by itself make a server miss a test's expectation. Each has the part and the
+/// task after which a program must be free of it. Until then, it only shows that the task is still to be done.
+const DISRUPTIONS: [(Code, (&str, u32)); 12] = [
+    (Code::ElectionTooEarly, ("2a", 2)),
+    (Code::NoElection, ("2a", 2)),
+    (Code::NoNewElection, ("2a", 2)),
+    (Code::TimeoutNotRedrawn, ("2a", 2)),
+    (Code::VoteRefused, ("2a", 3)),
+    (Code::VoteLeftOver, ("2a", 3)),
+    (Code::MajorityNotUsed, ("2a", 4)),
+    (Code::AppendRefused, ("2a", 5)),
+    (Code::CandidateIgnoresLeader, ("2a", 5)),
+    (Code::NeedlessStepDown, ("2a", 5)),
+    (Code::HigherTermIgnored, ("2a", 6)),
+    (Code::LostRequestNotResent, ("2b", 5)),
+];
+
+/// Returns the warning that explains why a test's expectation was missed, if there is one. A report begins with it.
+pub(super) fn explanation(run: &Run) -> Option<&Finding> {
+    let failure = run.finding().filter(|failure| failure.class() != Class::Safety && failure.code != Code::Panic)?;
+    let is_step = run.job.case.test.handout_step().is_some();
+    let blocking = run.warnings.iter().find(|warning| is_step && blocks_test(run, warning));
+    blocking.or_else(|| run.warnings.iter().find(|warning| disrupts(run, failure, warning)))
+}
 
 /// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
-    earlier_warnings(run, true)
+    earlier_warnings(run, |warning| may_cause(run, warning))
 }
 
-/// Formats the warnings of a run that are not offered as causes.
-pub(super) fn other_warnings(run: &Run) -> Vec<String> {
-    earlier_warnings(run, false)
+/// Formats the possible causes for a report that begins with the warning `leading`.
+pub(super) fn further_causes(run: &Run, leading: Option<&Finding>) -> Vec<String> {
+    earlier_warnings(run, |warning| may_cause(run, warning) && !is_like(warning, leading))
+}
+
+/// Formats the warnings of a run that are not offered as causes, for a report that begins with the warning `leading`.
+pub(super) fn other_warnings(run: &Run, leading: Option<&Finding>) -> Vec<String> {
+    earlier_warnings(run, |warning| !may_cause(run, warning) && !is_like(warning, leading))
+}
+
+fn is_like(warning: &Finding, other: Option<&Finding>) -> bool {
+    other.is_some_and(|other| other.definition() == warning.definition())
+}
+
+/// True if `warning` is one of the [`DISRUPTIONS`], and happened where and when the test expected something else.
+fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
+    let Some((_, due)) = DISRUPTIONS.iter().find(|(code, _)| *code == warning.code) else { return false };
+    let test = run.job.case.test;
+    let is_due = test.handout_step().is_none_or(|step| (test.part.name, step.task) >= *due);
+    let is_expectation = failure.code == Code::ExpectationMissed || failure.waited_since.is_some();
+    // An expectation without a wait is checked within moments of the event that violates it.
+    let since = failure.waited_since.unwrap_or(failure.at.saturating_sub(CHECK_DELAY_MAX));
+    let is_in_group = failure.group.is_none() || failure.group == warning.group;
+    let is_there = if failure.node.is_some() { is_same_server(run, failure, warning) } else { is_in_group };
+    is_due && is_expectation && is_there && warning.at >= since
 }
 
 /// True if the warning can make the test of `run` fail, whichever task that test is about.
@@ -33,12 +84,11 @@ fn holds_up_server(warning: &Finding) -> bool {
     matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
 }
 
-fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
+fn earlier_warnings(run: &Run, is_listed: impl Fn(&Finding) -> bool) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
     // Only a run that goes on after a violation has violations among its warnings, and they explain more.
     let worst = run.warnings.iter().map(Finding::class).min();
-    let warnings =
-        run.warnings.iter().filter(|warning| Some(warning.class()) == worst && may_cause(run, warning) == are_causes);
+    let warnings = run.warnings.iter().filter(|warning| Some(warning.class()) == worst && is_listed(warning));
     for warning in warnings.clone().take(1).chain(warnings.rev()) {
         if causes.len() < WARNINGS_SHOWN && causes.iter().all(|known| known.definition() != warning.definition()) {
             causes.push(warning);
@@ -55,7 +105,7 @@ fn earlier_warnings(run: &Run, are_causes: bool) -> Vec<String> {
 
 fn may_cause(run: &Run, warning: &Finding) -> bool {
     let Some(failure) = run.finding() else { return false };
-    if warning.class() != Class::Warning {
+    if warning.class() != Class::Warning || failure.class() != Class::Safety && disrupts(run, failure, warning) {
         return true;
     }
     // A step fails because its task is not done, and most warnings are about other tasks.
@@ -127,8 +177,6 @@ fn is_same_call(failure: &Finding, warning: &Finding) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     fn of(code: Code, server: Option<u32>, at_s: u64) -> Finding {
@@ -140,7 +188,7 @@ mod tests {
 
     fn is_offered(failure: &Finding, warning: Finding) -> bool {
         let run = Run { warnings: vec![warning], ..Run::sample("reelection_2a", 0, Some(failure.clone())) };
-        assert_eq!(possible_causes(&run).len() + other_warnings(&run).len(), 1);
+        assert_eq!(possible_causes(&run).len() + other_warnings(&run, None).len(), 1);
         !possible_causes(&run).is_empty()
     }
 
@@ -167,6 +215,21 @@ mod tests {
         under_lock.place = Some("a.rs:7:1".to_owned());
         wait.notes.push("`applier` of S0 waits at a.rs:7:1".to_owned());
         assert!(is_offered(&wait, under_lock), "S0 waits in the same call");
+    }
+
+    #[test]
+    fn a_missed_expectation_is_explained_only_by_a_recent_disruption_whose_task_is_due() {
+        let explains = |test, code, at_s| {
+            let failure = of(Code::ExpectationMissed, None, 9);
+            let run = Run { warnings: vec![of(code, Some(1), at_s)], ..Run::sample(test, 0, Some(failure)) };
+            explanation(&run).is_some()
+        };
+        assert!(explains("step_follows_2a", Code::ElectionTooEarly, 9));
+        assert!(explains("reelection_2a", Code::NeedlessStepDown, 9));
+        assert!(!explains("step_follows_2a", Code::ElectionTooEarly, 2));
+        assert!(!explains("step_follows_2a", Code::Thrift, 9));
+        assert!(!explains("step_one_vote_2a", Code::MajorityNotUsed, 9), "counting votes is a later task");
+        assert!(explains("step_leads_2a", Code::MajorityNotUsed, 9));
     }
 
     #[test]

@@ -5,6 +5,8 @@ use grading::check::{Class, Code, Finding, Kind};
 use labsim::ThreadStack;
 use story::{Step, Story};
 
+use super::diagnostic::Style;
+use super::test_command::{Runs, test_command};
 use crate::run::{Report, Run};
 use crate::units::{seconds, timestamp};
 
@@ -110,10 +112,20 @@ pub(super) fn page(report: &Report) -> Option<String> {
 }
 
 /// Returns the command that repeats the run.
-pub(super) fn command(report: &Report) -> String {
+pub(super) fn command(report: &Report, style: Style) -> String {
+    if style.is_cargo_test {
+        // Without a transcript, only the uncaptured output of a run is complete.
+        let has_transcript = report.transcript.as_ref().is_some_and(|transcript| transcript.includes_prints);
+        return test_command(report.run.job, runs_of(report), !has_transcript);
+    }
     // A single run would pass: only two runs can differ.
     let twice = if report.run.kind() == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
     format!("cargo lab run {}{twice}", report.command_arguments())
+}
+
+/// Returns what a `cargo test` command selects in order to repeat the run.
+pub(super) fn runs_of(report: &Report) -> Runs<'_> {
+    report.saved.as_ref().map_or(Runs::Seed, |saved| Runs::Saved(&saved.path))
 }
 
 /// Returns the command that opens a failed run in a debugger, if that run was recorded.

@@ -1,13 +1,15 @@
 //! Formats a run's report. It shows the finding, its source lines, the events that led to it, the path of its HTML page,
-//! and the command to repeat it. The report fits one screen. With `--verbose` it has all notes, and any height.
+//! and the command to repeat it. The report fits one screen, and says what it omits. With `--verbose` it has all
+//! notes, and any height.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
-use super::possible_causes::{blocks_test, other_warnings, possible_causes};
-use super::{extra_notes, handout_step, run_facts, scenario, service_failures, shrink};
-use crate::run::{Report, Run};
+use super::own_output::Excerpts;
+use super::possible_causes::{blocks_test, explanation, further_causes, other_warnings};
+use super::{extra_notes, handout_step, run_facts, scenario, shrink};
+use crate::run::Report;
 use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
@@ -23,8 +25,9 @@ const FACT_LINES_MAX: usize = 8;
 const SECTION_ROWS_MIN: usize = 4;
 const SECTION_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
-const NOTES_MAX: usize = 3;
-const OUTPUT_LINES_MAX: usize = 4;
+/// The height of the note that says what a report omits.
+const OMITTED_LINES_MAX: usize = 3;
+
 /// Formats the full report of a failed run.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
@@ -36,7 +39,7 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
     let Some(finding) = report.run.finding() else { return String::new() };
     let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
     let is_shown = |note: &Note| ["note", "noticed", "noticed at", "run", "see", "page", "again"].contains(&note.name);
-    render(report, finding, false, elsewhere, None, is_shown, style)
+    render(report, finding, Layout { elsewhere, ..Layout::default() }, is_shown, style)
 }
 
 /// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
@@ -44,21 +47,33 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
 pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
-    let cause = report.run.warnings.iter().find(|warning| !is_explained && blocks_test(&report.run, warning));
-    let cause = cause.map_or(String::new(), |cause| {
-        let notes = vec![
-            Note::of("note", cause.message().lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
-            Note::of("help", ["fix this warning first: it may cause the error below"], 0),
-        ];
-        let (code, title, place) = (cause.definition().name(), &cause.headline(), cause.place.as_deref());
-        let source_lines = SourceLines::Marked;
-        Diagnostic { is_warning: true, code, title, place, label: None, source_lines, notes }.render(Style::default())
-            + "\n"
-    });
+    let blocking = report.run.warnings.iter().find(|warning| !is_explained && blocks_test(&report.run, warning));
+    let leading = blocking.or_else(|| explanation(&report.run));
     let is_shown = |note: &Note| !["step", "hints", "after a fix"].contains(&note.name);
-    cause
-        + &render(report, finding, false, Vec::new(), None, is_shown, Style::default())
+    leading_warning(leading, Style::default())
+        + &render(report, finding, Layout { leading, ..Layout::default() }, is_shown, Style::default())
         + &run_facts::stacks(&report.run)
+}
+
+/// Formats the warning with which a report begins because it may explain the failure.
+fn leading_warning(warning: Option<&Finding>, style: Style) -> String {
+    let Some(warning) = warning else { return String::new() };
+    let headline = warning.headline();
+    let message = Some(warning.message()).filter(|message| *message != headline).unwrap_or_default();
+    let notes = vec![
+        Note::of("note", message.lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
+        Note::of("help", ["fix this warning first: it may cause the error below"], 0),
+    ];
+    let diagnostic = Diagnostic {
+        is_warning: true,
+        code: warning.definition().name(),
+        title: &headline,
+        place: warning.place.as_deref(),
+        label: None,
+        source_lines: SourceLines::Marked,
+        notes,
+    };
+    diagnostic.render(style) + "\n"
 }
 
 /// Formats the report of a finding, on one screen unless `style` is verbose. `elsewhere` lists the other runs and
@@ -71,21 +86,36 @@ pub(super) fn screen(
     lines_above: usize,
     style: Style,
 ) -> String {
-    let height = (!style.is_verbose).then(|| SCREEN_LINES.saturating_sub(lines_above));
+    let leading = explanation(&report.run).filter(|_| !is_warning);
+    let text = leading_warning(leading, style);
+    let height = (!style.is_verbose).then(|| SCREEN_LINES.saturating_sub(lines_above + text.lines().count()));
+    let layout = Layout { is_warning, elsewhere, height, leading };
     // LAB_STACKS asks for the stacks of all threads. Their length is not limited.
-    render(report, finding, is_warning, elsewhere, height, |_| true, style) + &run_facts::stacks(&report.run)
+    text + &render(report, finding, layout, |_| true, style) + &run_facts::stacks(&report.run)
 }
 
-/// Formats a report with the notes that `is_shown` accepts. It has the details that fit into `height` lines, or all.
+/// How a report fits into the output around it.
+#[derive(Default)]
+struct Layout<'a> {
+    is_warning: bool,
+    /// The notes about the other runs and source lines that have the finding.
+    elsewhere: Vec<Note>,
+    /// The number of lines into which the optional notes must fit, if there is a limit.
+    height: Option<usize>,
+    /// The warning that is printed directly above the report.
+    leading: Option<&'a Finding>,
+}
+
+/// Formats a report with the notes that `is_shown` accepts.
 fn render(
     report: &Report,
     finding: &Finding,
-    is_warning: bool,
-    elsewhere: Vec<Note>,
-    height: Option<usize>,
+    layout: Layout<'_>,
     is_shown: impl Fn(&Note) -> bool,
     style: Style,
 ) -> String {
+    let Layout { is_warning, elsewhere, height, leading } = layout;
+    let output = Excerpts::of(report, style);
     let no_story = Story::default();
     let story = report.story.as_ref().unwrap_or(&no_story);
     // A long message of labsim or of a panic has more room below the source lines.
@@ -109,15 +139,15 @@ fn render(
         Note::of("evidence", run_facts::evidence(finding), 0),
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
         Note::of("note", run_facts::symptom(report), 0),
-        Note::of("possible cause", possible_causes(&report.run), 2),
+        Note::of("possible cause", further_causes(&report.run, leading), 2),
         Note::of("help", &story.hint, 0),
-        printed(&report.run, style),
+        output.printed(style),
     ];
     let details_at = notes.len();
     // A sweep lists its warnings by itself, and the steps have no such list.
     let is_step = report.run.job.case.test.handout_step().is_some();
     if is_step || style.is_verbose {
-        notes.push(Note::of("also seen", other_warnings(&report.run), 2));
+        notes.push(Note::of("also seen", other_warnings(&report.run, leading), 2));
     }
     notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
     if style.is_verbose {
@@ -129,14 +159,12 @@ fn render(
     notes.push(Note::of("steps", scenario::steps(report), 2));
     let scenario = if report.scenario.is_some() { "scenario" } else { "all steps" };
     notes.push(Note::verbatim(scenario, scenario::command(report)));
-    if style.is_verbose {
-        notes.extend(extra_notes::commands(report));
-    }
+    notes.extend(extra_notes::commands(report, style));
     notes.push(Note::verbatim("debug", run_facts::debug_command(report)));
     notes.push(Note::verbatim("page", run_facts::page(report)));
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
-    notes.push(Note::verbatim("again", [run_facts::command(report) + whole]));
+    notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
 
     let mut diagnostic = Diagnostic {
         is_warning,
@@ -147,22 +175,48 @@ fn render(
         source_lines: SourceLines::Around { extra_rows: style.limit(SECTION_ROWS_MAX) },
         notes,
     };
+    let details = details(report, finding, story, &output, style);
     if let Some(height) = height {
-        let excess = diagnostic.render(style).lines().count().saturating_sub(height);
+        // One more line is likely to be needed for the note that says what is omitted.
+        let excess = (diagnostic.render(style).lines().count() + 1).saturating_sub(height);
         let extra_rows = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
         diagnostic.source_lines = SourceLines::Around { extra_rows };
     }
-    let mut room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
-    let has_room = |note: &Note| room.checked_sub(note.height()).map(|left| room = left).is_some();
-    diagnostic
-        .notes
-        .splice(details_at..details_at, details(report, finding, story, style).into_iter().filter(has_room));
+    let room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
+    diagnostic.notes.splice(details_at..details_at, fitted(&details, room, report, &output, style));
     diagnostic.notes.retain(is_shown);
     diagnostic.render(style)
 }
 
+/// Returns the `details` that fit into `room` lines, followed by a note that says what the report omits.
+fn fitted(details: &[Note], room: usize, report: &Report, output: &Excerpts, style: Style) -> Vec<Note> {
+    // That note needs room too, and its height depends on what else fits.
+    let mut reserved = 0;
+    loop {
+        let mut left = room.saturating_sub(reserved);
+        let has_room = |note: &Note| left.checked_sub(note.height()).map(|rest| left = rest).is_some();
+        let (mut shown, dropped): (Vec<Note>, Vec<Note>) = details.iter().cloned().partition(has_room);
+        let omitted = omitted(&dropped, report, output, style);
+        if omitted.height() <= reserved || reserved == OMITTED_LINES_MAX {
+            shown.push(omitted);
+            return shown;
+        }
+        reserved += 1;
+    }
+}
+
+/// Returns the note that names the `dropped` notes, counts the omitted lines of `output`, and says how to see both.
+fn omitted(dropped: &[Note], report: &Report, output: &Excerpts, style: Style) -> Note {
+    let names = Vec::from_iter(dropped.iter().map(|note| note.name).filter(|name| *name != "notes"));
+    let has_notes = names.len() == dropped.len();
+    let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "use --verbose" };
+    let details = (!names.is_empty()).then(|| format!("{} ({option})", names.join(", ")));
+    let parts = Vec::from_iter(details.into_iter().chain(output.omitted(report, has_notes, style)));
+    Note::of("omitted", (!parts.is_empty()).then(|| parts.join("; ")), 0)
+}
+
 /// Returns the optional notes of a report, the most useful first. Each is shown only if the screen has room.
-fn details(report: &Report, finding: &Finding, story: &Story, style: Style) -> Vec<Note> {
+fn details(report: &Report, finding: &Finding, story: &Story, output: &Excerpts, style: Style) -> Vec<Note> {
     let Style { is_verbose, .. } = style;
     let neighbour = story
         .neighbour
@@ -172,38 +226,19 @@ fn details(report: &Report, finding: &Finding, story: &Story, style: Style) -> V
     let faults = if report.saved.is_some() { shrink::story(report, fault_lines) } else { story.faults.clone() };
     let servers = Note::verbatim("servers", if story.servers.is_empty() { &finding.servers } else { &story.servers });
     let has_sweep = report.saved.is_some() || is_verbose && report.run.job.case.setup().only.is_some();
-    let notes = if is_verbose { extra_notes::program_notes(&report.run) } else { last_notes(&report.run) };
     let has_calls = report.saved.is_some() && shrink::lists_calls(report, &faults);
     let mut details = vec![
         Note::of("passes without", neighbour, 0),
         Note::of(if has_calls { "inputs" } else { "faults" }, faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         if is_verbose { servers } else { servers.cut() },
-        Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run))),
-        Note::of("notes", notes, MOMENT_WIDTH),
+        Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
+        Note::of("notes", &output.notes, MOMENT_WIDTH),
     ];
     // If a test has waited in vain, no line is at fault, and the servers' states say most.
     if finding.waited_since.is_some() {
         details[..3].rotate_right(1);
     }
     details
-}
-
-/// Formats the last notes of a failed run. A step's own notes give way to the notes of the student's program.
-fn last_notes(run: &Run) -> Vec<String> {
-    let all = run.failure().map_or(&[][..], |failure| &failure.notes);
-    let is_above_raft = run.finding().is_some_and(story::is_above_raft);
-    let all = Vec::from_iter(all.iter().filter(|note| !is_above_raft || !service_failures::is_note_of_raft(note)));
-    let is_step = run.job.case.test.handout_step().is_some();
-    let prefers_program = is_step && all.iter().any(|note| note.topic != "step");
-    let notes = Vec::from_iter(all.iter().filter(|note| !prefers_program || note.topic != "step"));
-    let lines = notes[notes.len().saturating_sub(NOTES_MAX)..].iter().map(|note| {
-        format!("{} {} {}: {}", timestamp(note.at), note.node.as_deref().unwrap_or("-"), note.topic, note.text)
-    });
-    let mut lines = Vec::from_iter(lines);
-    if is_step && lines.len() < all.len() {
-        lines.push(format!("({} more; see the run page for all notes)", all.len() - lines.len()));
-    }
-    lines
 }
 
 /// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
@@ -233,19 +268,10 @@ fn origin(report: &Report, finding: &Finding) -> String {
     format!("{}, seed {}{smaller}{thread}", report.run.job.case, report.run.job.seed)
 }
 
-/// Returns the note with what the run has printed.
-fn printed(run: &Run, style: Style) -> Note {
-    if style.is_verbose {
-        return Note::of("printed", extra_notes::printed(&run.output), 2);
-    }
-    let kept = Vec::from_iter(run.output.first.iter().chain(&run.output.last));
-    Note::of("printed", &kept[kept.len().saturating_sub(OUTPUT_LINES_MAX)..], 2).at_most(2 * OUTPUT_LINES_MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{CausedBy, Outcome, ProcessState};
+    use crate::run::{CausedBy, Outcome, ProcessState, Run};
 
     const STEP: &str = "step_steps_down_2a";
 
@@ -323,13 +349,40 @@ mod tests {
         let text = |test, warning| full_report(&timed_out(test, warning), Style::default());
         let harmless = text(STEP, Code::FirstHeartbeatLate);
         assert!(harmless.contains("also seen: warning[first-") && !harmless.contains("possible cause"), "{harmless}");
-        assert!(text(STEP, Code::WaitUnderLock).contains("possible cause"));
+        assert!(text(STEP, Code::WaitUnderLock).starts_with("warning[wait-under-lock]"));
+    }
+
+    #[test]
+    fn a_report_begins_with_the_warning_that_explains_a_missed_expectation() {
+        let mut run = Run::sample("step_follows_2a", 0, Some(Finding::new(Code::ExpectationMissed)));
+        run.warnings = vec![Finding::new(Code::FirstHeartbeatLate), Finding::new(Code::ElectionTooEarly)];
+        let report = Report::from(run);
+        for text in [full_report(&report, Style::default()), guided_report(&report)] {
+            assert!(text.starts_with("warning[election-too-early]"), "{text}");
+            assert_eq!(text.matches("election-too-early").count(), 1, "{text}");
+            assert!(text.contains("error[expectation-missed]") && text.contains("also seen: warning[first-"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_report_says_what_does_not_fit_on_the_screen() {
+        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
+        report.story = Some(Story { servers: vec!["server".to_owned(); 50], ..Story::default() });
+        report.page = Some("run.html".to_owned());
+        let text = full_report(&report, Style::default());
+        assert!(text.contains("= omitted: servers (use --verbose); 1 note (see the page)\n"), "{text}");
+        assert!(!full_report(&report, Style::VERBOSE).contains("= omitted:"));
+
+        (0..20).for_each(|_| report.run.output.add(b"line"));
+        let text = full_report(&report, Style::default().under_cargo_test(false));
+        let words = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(words.contains("servers (set LAB_VERBOSE=1); 1 note, 16 printed lines (use --nocapture)"), "{text}");
     }
 
     #[test]
     fn the_notes_of_a_step_give_way_to_those_of_the_program() {
         let text = full_report(&timed_out(STEP, Code::HeartbeatLate), Style::default());
-        assert!(text.contains("mine: text") && text.contains("(3 more"), "{text}");
+        assert!(text.contains("mine: text") && text.contains("= omitted: 3 notes ("), "{text}");
     }
 
     #[test]

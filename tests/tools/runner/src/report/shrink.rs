@@ -6,7 +6,9 @@ use std::time::Duration;
 use grading::watch::Strictness;
 use labsim::decision::{Decision, Kind};
 
+use super::diagnostic::Style;
 use super::service_failures;
+use super::test_command::{Runs, test_command};
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
@@ -79,13 +81,16 @@ fn wrong_answer_at(report: &Report) -> Option<Duration> {
     times().filter(|at| *at < finding.at).max()
 }
 
-/// Returns the `cargo lab run` command that checks a fix, by running the test of `run` with 200 seeds. If `run` played
+/// Returns the command that checks a fix, by running the test of `run` with 200 seeds. If `run` played
 /// just one of the adversary's scenarios, the command selects only that one.
-pub(super) fn sweep_command(run: &Run) -> String {
+pub(super) fn sweep_command(run: &Run, style: Style) -> String {
     let Job { case, strictness, .. } = run.job;
     let played: Vec<_> = run.decisions.names.iter().filter(|name| name.kind() == Kind::Scenario).collect();
     let only = played.first().filter(|_| played.len() == 1 && case.is_whole());
     let case = only.and_then(|name| TestCase::new(case.test, Some(name.1)).ok()).unwrap_or(case);
+    if style.is_cargo_test {
+        return test_command(Job { case, ..run.job }, Runs::Seeds(200), false);
+    }
     if strictness == Strictness::UntilHarm {
         // A fix has to remove the violation, which needs no added faults, and not only its harm.
         let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
@@ -97,6 +102,11 @@ pub(super) fn sweep_command(run: &Run) -> String {
 /// Formats the line that is printed when the replay of a `.run` file does not fail. It says `passed`, or why the replay
 /// does not prove that the bug is fixed.
 pub(crate) fn file_verdict(report: &Report) -> String {
+    file_verdict_in(report, Style::default())
+}
+
+/// Formats [`file_verdict`] with the commands that suit `style`.
+pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
     let Some(saved) = &report.saved else { return String::new() };
     // The field `breaks` of the file begins with the id of the rule.
     let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
@@ -110,9 +120,14 @@ pub(crate) fn file_verdict(report: &Report) -> String {
         report.run.warnings.iter().find(|warning| warning.rule_id().is_some_and(|rule| is_own(&rule.as_str())))
     {
         let (file, code) = (report.arguments(), warning.definition());
+        let command = if style.is_cargo_test {
+            test_command(Job { strictness: Strictness::only(code), ..report.run.job }, Runs::Saved(&saved.path), false)
+        } else {
+            format!("cargo lab run {file} --strict={code}")
+        };
         return format!(
             "note: {file} is not fixed: the run still produces a warning about the same rule\n  full \
-             report: cargo lab run {file} --strict={code}\n"
+             report: {command}\n"
         );
     }
     match saved.file.misfit(&report.run.decisions.story) {
@@ -125,7 +140,7 @@ pub(crate) fn file_verdict(report: &Report) -> String {
             "note: {} does not fail, but it no longer matches the program: {why}\n  this does not prove that the \
              bug is fixed; you can delete the file and retest with: {}\n",
             saved.path,
-            sweep_command(&report.run)
+            sweep_command(&report.run, style)
         ),
     }
 }

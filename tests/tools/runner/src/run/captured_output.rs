@@ -68,7 +68,7 @@ pub(super) fn printable(line: &[u8], chars_max: usize) -> String {
 }
 
 /// Replaces the characters that could move the cursor of the reader's terminal.
-pub(super) fn without_controls(text: &str) -> String {
+pub(crate) fn without_controls(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', "?")
 }
 

@@ -3,7 +3,7 @@
 //! A run that breaks a safety rule of Raft ends there, and is reported there. For its points it is made again, and goes
 //! on until harm or until the end of its test. Both runs take the same steps up to the violation.
 
-use grading::check::{Class, CodeDefinition, Harm};
+use grading::check::{Class, CodeDefinition, Finding, Harm};
 use grading::watch::Strictness;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,9 @@ pub struct Continuation {
     pub code: Option<String>,
     /// The harm that the run then shows.
     pub harm: Option<Harm>,
+    /// The code of the violation that has most likely caused the harm, if that is not the run's first violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) harm_from: Option<String>,
     /// True if the run then shows harm, or breaks a safety rule that needs no harm, such as a rule of lab 4.
     pub limits_part: bool,
     /// True if the run then hangs or dies, and has to be stopped.
@@ -61,10 +64,15 @@ impl Continuation {
             other => other.fatal_code() == Some(code),
         };
         let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
+        // A program may have two bugs, of which the first to be noticed is the harmless one.
+        let mut violations = red.finding().into_iter().chain(&continued.warnings);
+        let cause = violations.find(|violation| Harm::is_near(violation)).map(Finding::definition);
+        let cause = cause.filter(|cause| harm.is_some() && Some(*cause) != red.finding().map(Finding::definition));
         Self {
             passed: end.is_none() && !breaks_other_rule && !has_fatal_warning,
             code: end.map(|end| end.definition().name().to_owned()),
             harm,
+            harm_from: cause.map(|cause| cause.name().to_owned()),
             limits_part: harm.is_some() || breaks_other_rule,
             was_stopped: continued.had_to_be_stopped(),
         }
@@ -74,8 +82,6 @@ impl Continuation {
 #[cfg(test)]
 mod tests {
     use grading::check::Code;
-
-    use grading::check::Finding;
 
     use super::*;
     use crate::run::{Outcome, ProcessState};

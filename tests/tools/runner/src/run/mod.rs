@@ -33,8 +33,10 @@ pub mod sources;
 pub(crate) mod strictness;
 mod swarm_scenario;
 pub(crate) mod trace_diff;
+mod transcript;
 
 pub use self::captured_output::Output;
+pub(crate) use self::captured_output::without_controls;
 pub use self::continuation::Continuation;
 pub(crate) use self::harm_search::first_violation;
 pub use self::harm_search::{HarmSearch, HarmSearcher};

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding};
@@ -19,6 +19,7 @@ use story::Story;
 
 use super::job::{Job, Mode};
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
+use super::transcript::Transcript;
 use super::{determinism, logger, machine_delay, printed_lines, variable};
 
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
@@ -30,6 +31,14 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 /// How often a run is tried if the machine does not let it finish.
 const TRIES_MAX: u32 = 3;
+
+/// Whether the runs of this process print their notes.
+static PRINTS_NOTES: AtomicBool = AtomicBool::new(false);
+
+/// Makes all further runs of this process print their notes and log records as they are written.
+pub(crate) fn print_notes() {
+    PRINTS_NOTES.store(true, Ordering::Relaxed);
+}
 
 impl Run {
     /// Runs a job in this process, and returns the result, however the run ends.
@@ -73,7 +82,8 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let story = run.finding().map(|finding| Story::of_finding(&record, servers, Some(finding)));
     let origin = run.finding().and_then(|finding| story::Origin::of(&record, servers, finding));
     let origin = origin.filter(|origin| !origin.place.as_deref().is_some_and(course_config::layout::is_given));
-    (Report { story, origin, ..run.into() }, record)
+    let transcript = run.failure().map(|_| Transcript::of(&record));
+    (Report { story, origin, transcript, ..run.into() }, record)
 }
 
 /// Simulates a job, and returns the run with its trace.
@@ -115,6 +125,9 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let printed = printed_lines::source();
     let body = move || {
         printed.into_iter().for_each(labsim::note::record_printed);
+        if PRINTS_NOTES.load(Ordering::Relaxed) {
+            labsim::note::print_as_written();
+        }
         their_decider.iter().for_each(Decider::install);
         their_log.install();
         crate::debug::moments::install();

@@ -31,6 +31,11 @@ pub(crate) fn with_printed_lines<T>(record: impl FnOnce() -> T) -> T {
     record()
 }
 
+/// True while printed lines are added to the record.
+pub(super) fn is_capturing() -> bool {
+    CAPTURED.lock().is_some()
+}
+
 /// Returns the function with which labsim reads the newly printed lines, if output is being captured.
 pub(super) fn source() -> Option<impl FnMut() -> Vec<String> + Send + 'static> {
     let (file, mut stdout) = (CAPTURED.lock().clone()?, io::stdout());

@@ -19,6 +19,7 @@ use super::saved::Saved;
 use super::sources::quoted;
 use super::strictness;
 use super::swarm_scenario::SwarmScenario;
+use super::transcript::Transcript;
 
 /// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -309,6 +310,9 @@ pub struct Report<J = Job> {
     /// Where the failure began, if that is not where it was noticed.
     #[serde(default)]
     pub(crate) origin: Option<story::Origin>,
+    /// The program's own output, if the run was recorded and has failed.
+    #[serde(default)]
+    pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
     pub page: Option<String>,
     /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
@@ -349,6 +353,7 @@ impl From<Run> for Report {
             symptom: None,
             isolated_ending: None,
             origin: None,
+            transcript: None,
             scenario: None,
         }
     }
@@ -358,13 +363,15 @@ impl<J> Report<J> {
     /// Returns this report with `job` in place of its job. A worker uses it to strip the job before it sends the
     /// report, and the pool to put the job back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
-        let Self { run, saved, original, story, origin, page, repairs, symptom, isolated_ending, scenario } = self;
+        let Self { run, saved, original, story, origin, transcript, page, repairs, symptom, isolated_ending, scenario } =
+            self;
         Report {
             run: run.with_job(job),
             saved,
             original,
             story,
             origin,
+            transcript,
             page,
             repairs,
             symptom,

@@ -1,6 +1,7 @@
 //! Tests that the tools also work for lab tests with two Raft groups or no Raft: rule checks, reports, shrinking, logs
 //! and HTML pages.
 
+mod cargo_test_loop;
 mod failing_examples;
 mod output_examples;
 mod own_output;

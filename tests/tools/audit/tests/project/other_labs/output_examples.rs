@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io::Write;
 
+use labsim::decision::{self, Kind, Name};
 use labsim::node::Node;
 use labsim::sync::{Arc, Mutex};
 use labsim::time::{Duration, Instant};
@@ -15,11 +16,12 @@ const fn test(name: &'static str, body: fn(&Lab)) -> LabTest {
     LabTest { name, part, title: "", points: 1, setup: Setup::reliable(0), must_see: &[], body }
 }
 
-pub(crate) static TESTS: [LabTest; 4] = [
+pub(crate) static TESTS: [LabTest; 5] = [
     test("logs_1a", logs),
     test("own_logger_1a", own_logger),
     test("prints_1a", prints),
     test("prints_much_1a", prints_much),
+    test("shrinks_1a", shrinks),
 ];
 
 const MS: Duration = Duration::from_millis(1);
@@ -106,4 +108,23 @@ fn prints_much(_: &Lab) {
     (0..260_000).for_each(|_| log::info!(target: "raft", "x"));
     print!("{}", "x\n".repeat(300_000));
     println!("the last line");
+}
+
+/// Fails from seed 1 on, because of one fault among three. So the shrunk run prints less than the whole run.
+fn shrinks(_: &Lab) {
+    let seed = labsim::seed().expect("the run is simulated");
+    let server = Node::new("S0").spawn("worker", move || {
+        thread::sleep(MS);
+        // The tests start a copy of a server in this way, to check its disk.
+        labsim::simulate(labsim::Config::seed(0), || println!("a copy starts")).result.expect("it only prints");
+        for fault in 0..3 {
+            if decision::keeps(Name(Kind::Fault, 9000, fault), || format!("fault {fault} happens")) {
+                println!("seed {seed} prints fault {fault}");
+                log::debug!(target: "raft", "seed {seed} logs fault {fault}");
+                labsim::note!("mine", "seed {seed} notes fault {fault}");
+                assert!(seed == 0 || fault < 2, "the last fault");
+            }
+        }
+    });
+    server.join().expect("a panic ends the run");
 }

@@ -5,7 +5,7 @@ use course::cli_testing::Cli;
 use super::output_examples::TESTS;
 
 /// Returns a workspace whose Raft has this source, and depends on `log` and on `others`.
-fn workspace(others: &str, source: &str) -> Cli {
+pub(super) fn workspace(others: &str, source: &str) -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR")).with("RUST_LOG", "");
     cli.write("Cargo.toml", "workspace.metadata.raftlab.handout = 3");
     cli.write("raft/Cargo.toml", "package.name = 'raft'");

@@ -169,11 +169,15 @@ impl Pool {
             pool.slots.fill_with(WorkerSlot::default);
             pool.run_batch(job, vec![task])?.pop()
         };
-        let report = alone(self, task.clone())?;
+        let mut report = alone(self, task.clone())?;
         // Only now is it known that the run prints within its limit, and that its process survives it.
         let has_printed = self.has_shown_output || !report.run.output.is_empty();
         if cfg!(unix) && has_printed && report.page.is_some() && report.run.has_ended_cleanly() {
-            alone(self, Task::WithPrintedLines(Box::new(task)));
+            let labeled = alone(self, Task::WithPrintedLines(Box::new(task)));
+            let labeled = labeled.filter(|labeled| labeled.run.is_same_as(&report.run));
+            report.transcript = labeled.and_then(|labeled| labeled.transcript).or(report.transcript);
+        } else if let Some(transcript) = &mut report.transcript {
+            transcript.includes_prints = !has_printed && !self.is_in_process();
         }
         Some(report)
     }

@@ -1,0 +1,110 @@
+//! Tests what a student does with plain `cargo test`: read a failure with its output, and repeat it.
+
+#![cfg(unix)]
+
+use course::cli_testing::{Cli, Finished};
+
+use super::output_examples::TESTS;
+use super::own_output::workspace;
+
+/// The variable that turns [`shrinks_1a`] into a failing lab test.
+const ENABLED: &str = "CARGO_TEST_LOOP";
+const NAME: &str = "other_labs::cargo_test_loop::shrinks_1a";
+const SHRUNK_OUTPUT: &str = "0.001 S0 seed 1 prints fault 2\n\
+                             0.001 S0 DEBUG raft: seed 1 logs fault 2\n\
+                             0.001 S0 mine: seed 1 notes fault 2\n\nerror[panic]";
+
+#[test]
+fn shrinks_1a() {
+    if std::env::var_os(ENABLED).is_some() {
+        tests::run::cargo_test_of(&TESTS[4]);
+    }
+}
+
+/// A shell in which `cargo test -p course ARGUMENTS` starts this test program.
+struct Shell(Cli);
+
+impl Shell {
+    fn new() -> Self {
+        let cli = workspace("", "");
+        cli.write("target/.keep", "");
+        let program = std::env::current_exe().expect("this program has a file");
+        let mut cli = cli.with(ENABLED, "1").with("PROGRAM", program).with("CARGO_PKG_NAME", "course");
+        cli.program = "sh".into();
+        Self(cli)
+    }
+
+    fn run(&self, line: &str) -> Finished {
+        let script = line.replace("cargo test -p course", "\"$PROGRAM\"").replace(" -- ", " ");
+        let mut shell = self.0.command("-c");
+        // Each test needs its own folder for the shrunk run.
+        shell.arg(script).env("CARGO_TARGET_DIR", self.0.folder.join("target"));
+        Finished::new(line, shell.output().expect("the shell starts"))
+    }
+
+    fn test(&self, variables: &str, flags: &str) -> Finished {
+        self.run(&format!("{variables} cargo test -p course {NAME} -- --exact {flags}"))
+    }
+}
+
+/// Returns the command in the report's note `name`.
+fn command<'a>(finished: &'a Finished, name: &str) -> &'a str {
+    let (_, rest) = finished.stdout.split_once(&format!("= {name}: ")).unwrap_or_else(|| panic!("{name}: {finished}"));
+    rest.lines().next().unwrap_or_default()
+}
+
+#[test]
+fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
+    let failed = Shell::new().test("", "").exits(101);
+    let label = "-- any output above is from seeds 0 to 1, before shrinking\n-- output of the shrunk run:\n";
+    let (above, below) = failed.stdout.split_once(label).unwrap_or_else(|| panic!("{failed}"));
+    assert!(above.contains("seed 0 prints fault 0") && above.contains("a copy starts"), "{failed}");
+    assert!(below.starts_with(SHRUNK_OUTPUT), "{failed}");
+}
+
+#[test]
+fn the_commands_of_a_report_repeat_its_run() {
+    let shell = Shell::new();
+    let failed = shell.test("LAB_STRICT=heartbeat-late", "").exits(101);
+    let again = command(&failed, "again");
+    assert!(again.starts_with("LAB_RUN=") && again.contains(" LAB_STRICT=heartbeat-late cargo test "), "{again}");
+    let repeated = shell.run(again).exits(101).prints(&[&format!("-- output of the reported run:\n{SHRUNK_OUTPUT}")]);
+    assert!(!repeated.stdout.contains("fault 0") && !repeated.stdout.contains("a copy starts"), "{repeated}");
+    assert_eq!(command(&repeated, "again"), again);
+
+    // A shell may have exported a number of seeds.
+    let whole = shell.run(&format!("export LAB_SEEDS=50; {}", command(&failed, "whole run"))).exits(101);
+    assert!(!whole.stdout.contains("seed 0") && !whole.stdout.contains("shrunk"), "{whole}");
+    whole.prints(&["0.001 S0 seed 1 prints fault 0\n"]).warns(&["LAB_SEEDS is ignored"]);
+    shell.run(command(&failed, "after a fix")).exits(101).prints(&["seed 0 prints"]);
+}
+
+#[test]
+fn nocapture_prints_records_and_notes_between_the_printed_lines() {
+    let passed = Shell::new().test("RUST_LOG=debug LAB_SEED=0", "--nocapture").exits(0);
+    let lines = Vec::from_iter(passed.stdout.lines().filter(|line| line.ends_with("fault 1")));
+    let words =
+        Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace().filter(|word| !word.contains('.'))));
+    let expected =
+        "seed 0 prints fault 1 S0 worker DEBUG raft: seed 0 logs fault 1 S0 worker mine: seed 0 notes fault 1";
+    assert_eq!(words.join(" "), expected, "{passed}");
+}
+
+#[test]
+fn a_report_does_not_depend_on_rust_backtrace() {
+    let shell = Shell::new();
+    let [unset, off, on] = ["unset RUST_BACKTRACE;", "RUST_BACKTRACE=0", "RUST_BACKTRACE=1"].map(|setting| {
+        let failed = shell.test(&format!("{setting} LAB_VERBOSE=1"), "").exits(101);
+        // The note `time` includes the wall time.
+        failed.stdout.split("= time: ").next().unwrap_or_default().to_owned()
+    });
+    assert!(unset.contains("of S0, in "), "the function is not named in {unset}");
+    assert_eq!([&off, &on], [&unset; 2]);
+}
+
+#[test]
+fn a_report_of_the_lab_command_quotes_only_its_own_run() {
+    let failed = workspace("", "").run("run shrinks_1a --seeds 2").exits(13);
+    assert!(!failed.stdout.contains("a copy starts"), "{failed}");
+    failed.prints(&["= printed: 0.001 S0 seed 1 prints fault 2\n"]);
+}

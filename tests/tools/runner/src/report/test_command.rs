@@ -1,0 +1,51 @@
+//! Formats the `cargo test` commands that repeat a run of the calling `#[test]`.
+
+use crate::run::{Job, strictness, variable};
+
+/// The package of the lab tests. A plain `cargo test` finds its tests from any folder that students work in.
+const LABS: &str = "labs";
+
+/// The runs of a test that a command selects.
+#[derive(Clone, Copy)]
+pub(crate) enum Runs<'a> {
+    /// The job's seed. A failure is shrunk, unless that is turned off for this process too.
+    Seed,
+    /// The job's seed, without shrinking.
+    WholeSeed,
+    /// The run in this `.run` file.
+    Saved(&'a str),
+    /// This many seeds.
+    Seeds(u64),
+}
+
+/// Returns the command that runs the test of `job` with the job's scenario and strictness. With `is_uncaptured`, the
+/// command shows the output as it is printed.
+pub(crate) fn test_command(job: Job, runs: Runs<'_>, is_uncaptured: bool) -> String {
+    let mut variables = vec![match runs {
+        Runs::Seed | Runs::WholeSeed => ("LAB_SEED", job.seed.to_string()),
+        Runs::Saved(path) => ("LAB_RUN", path.to_owned()),
+        Runs::Seeds(count) => ("LAB_SEEDS", count.to_string()),
+    }];
+    if matches!(runs, Runs::WholeSeed) || matches!(runs, Runs::Seed) && !is_shrinking_wanted() {
+        variables.push(("LAB_SHRINK", "0".to_owned()));
+    }
+    // A saved run names its own scenario.
+    let scenario = job.case.scenario.filter(|_| !matches!(runs, Runs::Saved(_)));
+    variables.extend(scenario.map(|number| ("LAB_ONLY", number.to_string())));
+    variables.extend(strictness::value(job.strictness).map(|value| ("LAB_STRICT", value.to_owned())));
+    // The filter selects the records that are shown. With a logger of the program's own, it can even change the run.
+    variables.extend(variable("RUST_LOG").map(|filter| ("RUST_LOG", filter)));
+
+    let package = variable("CARGO_PKG_NAME").filter(|name| name != LABS);
+    let package = package.map_or(String::new(), |name| format!("-p {name} "));
+    // The test runner names each thread after its test.
+    let thread = std::thread::current();
+    let name = thread.name().filter(|name| *name != "main").unwrap_or(job.case.test.name);
+    let flag = if is_uncaptured { " --nocapture" } else { "" };
+    labsim::test_command::cargo_test(&variables, &format!("{package}{name} -- --exact{flag}"))
+}
+
+/// Returns false if `LAB_SHRINK=0` is set.
+pub(crate) fn is_shrinking_wanted() -> bool {
+    variable("LAB_SHRINK").is_none_or(|value| value != "0")
+}
