@@ -96,4 +96,60 @@ mod tests {
             assert!(section(&handout, "Task").is_some() && hints > 0, "{}", part.page);
         }
     }
+
+    /// The provided handouts whose tasks `lab watch` shows one at a time.
+    const HANDOUTS_WITH_STEPS: [&str; 12] = [
+        "kvraft/single/docs/1a.md",
+        "kvraft/single/docs/1b.md",
+        "raft/docs/2a.md",
+        "raft/docs/2b.md",
+        "raft/docs/2c.md",
+        "raft/docs/2d.md",
+        "kvraft/shards/docs/4a.md",
+        "kvraft/shards/docs/4b.md",
+        "kvraft/shards/docs/4c.md",
+        "labs/mapreduce/docs/mr.md",
+        "labs/paxos/docs/px.md",
+        "labs/tickets/docs/tk.md",
+    ];
+
+    /// Returns the numbered tasks of a handout, each joined into one line.
+    fn tasks_of(page: &str) -> Vec<String> {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
+        let handout = std::fs::read_to_string(root.join(page)).expect("the page is there");
+        let (_, text) = section(&handout, "Task").expect("the page has tasks");
+        let text = text.replace("\n   ", " ");
+        let tasks = text.lines().filter(|line| line.starts_with(|first: char| first.is_ascii_digit()));
+        tasks.map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_task_fits_the_screen_and_needs_no_table() {
+        /// The rows of an 80 by 24 terminal that the header and the footer leave for a task.
+        const TASK_LINES_MAX: usize = 14;
+
+        for page in HANDOUTS_WITH_STEPS {
+            let tasks = tasks_of(page);
+            assert!(!tasks.is_empty(), "{page} has no numbered tasks");
+            for task in tasks {
+                let shown = guide::plain_text(&task, 80);
+                assert!(shown.lines().count() <= TASK_LINES_MAX, "{page}: the task is too long:\n{shown}");
+                assert!(!task.contains("the table"), "{page}: `lab watch` does not show the table:\n{shown}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_task_that_must_restart_the_election_timer_says_so() {
+        for (page, number, event) in [
+            ("raft/docs/2a.md", 2, "becoming a candidate"),
+            ("raft/docs/2a.md", 3, "granting a vote"),
+            ("raft/docs/2a.md", 5, "a heartbeat"),
+            ("raft/docs/2b.md", 4, "a mismatched `prev`"),
+            ("raft/docs/2d.md", 4, "an InstallSnapshot"),
+        ] {
+            let task = tasks_of(page)[number - 1].to_lowercase();
+            assert!(task.contains("restart the election timer"), "{page}, task {number}: {event} restarts the timer");
+        }
+    }
 }
