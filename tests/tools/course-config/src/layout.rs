@@ -1,8 +1,10 @@
 //! Knows where the labs of a workspace lie, and tells from the path of a source file whose code it is.
 //!
-//! The compiler names a file of the workspace by its path from the root, and any other file by an absolute path. A
-//! program under test need not lie in a crate of the course, since a user's own test may bring its own program. So this
-//! module knows the given code, and takes all other code for the user's.
+//! The compiler usually names a file of the workspace by its path from the root, and any other file by an absolute path.
+//! Rust 1.89 also uses an absolute path for generic code that another crate instantiates, so both forms are accepted.
+//!
+//! A program under test need not be in a crate of the course, since a user's own test may bring its own program. So this
+//! module knows the given code, and treats all other code as the user's.
 
 use std::path::Path;
 
@@ -61,9 +63,18 @@ pub fn is_kept_back(path: &Path) -> bool {
         || FORMER_SOLUTION_FOLDERS.iter().chain([&AUTHORS_PAGE]).any(|name| path.starts_with(name))
 }
 
+/// Makes cargo rebuild this crate in each workspace that shares a target folder, so that [`from_root`] stays correct.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
+/// Removes the root of the workspace in which this crate was compiled from the start of `path`.
+fn from_root(path: &str) -> &str {
+    let Some(root) = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3) else { return path };
+    Path::new(path).strip_prefix(root).ok().and_then(Path::to_str).unwrap_or(path)
+}
+
 /// Returns the folder of the crate whose `src` has this file, as a list of names.
 fn crate_of(path: &str) -> Option<Vec<&str>> {
-    let names = Vec::from_iter(path.split(['/', '\\']));
+    let names = Vec::from_iter(from_root(path).split(['/', '\\']));
     let end = names.iter().position(|name| *name == "src")?;
     Some(names[..end].to_vec())
 }
@@ -87,7 +98,7 @@ pub fn is_given(path: &str) -> bool {
 ///
 /// A module `tests` inside the `src` of a program under test belongs to that program.
 pub fn is_of_a_test(path: &str) -> bool {
-    let mut folders = path.split(['/', '\\']).take_while(|name| *name != "src");
+    let mut folders = from_root(path).split(['/', '\\']).take_while(|name| *name != "src");
     is_of_checks(path) || folders.any(|name| name == "tests")
 }
 
@@ -121,8 +132,11 @@ mod tests {
             ("tests/tools/audit/src/hostile/locks.rs", [false, false, true]),
             ("labsim/tests/machines/mod.rs", [false, false, true]),
         ];
-        for (path, expected) in rows {
-            assert_eq!([is_of_checks(path), is_given(path), is_of_a_test(path)], expected, "{path}");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
+        for (relative, expected) in rows {
+            for path in [relative, root.join(relative).to_str().unwrap()] {
+                assert_eq!([is_of_checks(path), is_given(path), is_of_a_test(path)], expected, "{path}");
+            }
         }
     }
 }
