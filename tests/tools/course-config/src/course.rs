@@ -66,8 +66,10 @@ pub struct Weights {
 #[non_exhaustive]
 pub struct Seeds {
     /// The number of seeds for an ordinary test.
+    #[serde(default = "default_ordinary_seeds")]
     pub default: NonZeroU32,
     /// The number of seeds for a generated test, whose name begins with `adversary_` or `swarm_`.
+    #[serde(default = "default_adversary_seeds")]
     pub adversary: NonZeroU32,
     /// The number of seeds for individual tests, from the course and the labs' manifests. It overrides `default` and `adversary`.
     #[serde(default)]
@@ -138,6 +140,14 @@ impl Default for Course {
 
 fn default_seeds() -> Seeds {
     Course::default().seeds
+}
+
+fn default_ordinary_seeds() -> NonZeroU32 {
+    default_seeds().default
+}
+
+fn default_adversary_seeds() -> NonZeroU32 {
+    default_seeds().adversary
 }
 
 /// Returns the tables `[[part]]` of a course's file, if it has any.
@@ -357,6 +367,15 @@ mod tests {
         let text = "\u{feff}[points]\r\nwarning_percent = 0.5\r\nsafety_cap_percent = 0\r\n[other]\r\nkey = 1";
         assert_eq!(parse(text), Ok(Course { weights, ..Course::default() }));
         assert_eq!(parse(PART).unwrap().parts[0].tests["a_2a"], 4);
+    }
+
+    #[test]
+    fn missing_seed_counts_have_the_defaults() {
+        for (table, expected) in [("default = 5", [5, 40]), ("adversary = 5", [20, 5]), ("tests.swarm_2a = 5", [20, 5])]
+        {
+            let seeds = parse(&format!("[seeds]\n{table}")).unwrap().seeds;
+            assert_eq!([seeds.of("reelection_2a"), seeds.of("swarm_2a")], expected, "{table}");
+        }
     }
 
     fn lab(name: &str, number: &str, parts: &[(&str, &str)]) -> Lab {
