@@ -31,8 +31,8 @@ fn held_link(world: &World) {
     sleep(100 * MS);
     world.start_call("B");
     sleep(400 * MS);
-    links::change(world.client, world.server, |link| link.held = false);
     note!("link", "to the server is released");
+    links::change(world.client, world.server, |link| link.held = false);
 }
 
 fn cut_in_flight(world: &World) {

@@ -67,6 +67,21 @@ fn held_requests_all_arrive_and_in_either_order() {
 }
 
 #[test]
+fn held_requests_are_executed_after_the_release() {
+    for seed in 0..SEEDS {
+        assert_eq!(events(2, seed)[3], "link to the server is released", "seed {seed}");
+    }
+}
+
+#[test]
+fn the_suggested_seed_shows_the_other_order() {
+    let page = fs::read_to_string(root().join(PAGE)).unwrap();
+    let seed = page.split_once("such as `--seed ").and_then(|(_, rest)| rest.split_once('`')).unwrap().0;
+    let events = events(2, seed.parse().unwrap());
+    assert!(events.contains(&"client gets Ok(1) for B".to_owned()), "{events:?}");
+}
+
+#[test]
 fn the_story_does_not_call_one_cut_link_a_partition() {
     let lab = solution();
     lab.write("one-way.scenario", "wait for a leader as A\nname a follower B\nwait 20ms\ncut from B to A\nwait 1s\n");
