@@ -95,8 +95,11 @@ fn the_project_and_the_starter_have_the_same_valid_container() {
     assert!(bytes == starter.files()[Path::new(path)], "the copy in tests/starter/templates differs");
     let container: Value = serde_json::from_slice(&bytes).unwrap();
     // These properties are in the reference at containers.dev.
-    let known = ["name", "image", "capAdd", "hostRequirements", "postCreateCommand", "customizations"];
+    let known = ["name", "image", "capAdd", "hostRequirements", "updateContentCommand", "waitFor", "customizations"];
     assert!(container.as_object().unwrap().keys().all(|key| known.contains(&key.as_str())), "{container}");
+    // A Codespaces prebuild stops after this command. Without a prebuild, the editor opens before the build has ended.
+    assert!(container["updateContentCommand"].as_str().is_some_and(|command| command.starts_with("cargo build")));
+    assert_eq!(container["waitFor"], "onCreateCommand");
     // std is intercepted only with glibc.
     assert!(container["image"].as_str().unwrap().ends_with("-bookworm"), "{container}");
 }
