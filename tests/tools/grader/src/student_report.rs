@@ -42,17 +42,22 @@ pub(crate) fn report(
         sections.push(print(&["report", "target/lab/last.ndjson"])?);
         if let Some(worst) = grade.mistakes.first() {
             let text = print(&worst.example.with_verb("run"))?;
-            // The card of this single run comes first.
-            let story = text.split_once("\n\n").map(|(_, story)| story);
-            // A stub has no report, and the previous section already contains its notice.
-            let story = story.filter(|story| !story.contains(&format!(" is {STUB_MARKER}")));
-            sections.extend(story.map(|story| {
+            sections.extend(report_in(&text).map(|story| {
                 format!("The worst run, as reported by `{}`:\n{SHRUNK}\n\n{story}", worst.example.command())
             }));
         }
     }
     sections.retain(|section| !section.is_empty());
     Ok(sections.join("\n").replace(|char: char| char.is_control() && char != '\n', " "))
+}
+
+/// Returns the report that follows the card in the output of `lab run`. A run that reaches a stub has a notice there
+/// instead, which the student's report already contains.
+fn report_in(output: &str) -> Option<&str> {
+    let (_card, report) = output.split_once("\n\n")?;
+    let first_line = report.lines().next()?;
+    let is_notice = first_line.starts_with("Part ") && first_line.contains(STUB_MARKER);
+    (!is_notice).then_some(report)
 }
 
 /// Returns the page of the worst run, which [`report`] has shrunk, and the file of that run. The student's program only
@@ -143,6 +148,18 @@ fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_notice_of_a_stub_is_omitted() {
+        let notice = "card\n\nPart 2A is not implemented yet (stub at raft/src/election.rs:18:9).\n";
+        assert_eq!(report_in(notice), None);
+        for report in [
+            "error[two-leaders]: two leaders\n7 | lead(); // Part 2B is not implemented yet\n",
+            "error[panic]: panicked: compaction is not implemented yet\n",
+        ] {
+            assert_eq!(report_in(&format!("card\n\n{report}")), Some(report));
+        }
+    }
 
     #[test]
     fn the_record_is_found_behind_printed_lines() {
