@@ -69,23 +69,23 @@ impl ResultOptions {
                 canvas.into_iter().chain(moodle::from_download(assignment, grades)).collect()
             }
         };
-        let mut table = table::text(assignment, grades);
+        let named = &self.roster()?.map_or_else(|| grades.clone(), |roster| roster.with_full_names(grades));
+        let mut table = table::text(assignment, named);
         if grades.iter().any(|grade| grade.hand_in.submitted_at.is_some() && grade.hand_in.is_late.is_none()) {
             table += "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
         }
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
         let (zips, zip_notes) = feedback::pack(out, grades)?;
         table.extend(zip_notes.iter().map(|note| format!("{note}\n")));
-        let named = self.roster()?.map(|roster| roster.with_full_names(grades));
         let import_notes = Vec::from_iter(imports.iter().flat_map(|import| import.notes.iter().cloned()));
 
         // The first file marks the folder as a folder of results.
         let texts = [
-            (json::FILE, json::text(assignment, grades)),
+            (json::FILE, json::text(assignment, named)),
             ("grades.txt", table.clone()),
-            ("grades.csv", table::csv(assignment, grades)),
-            ("junit.xml", junit::text(assignment, grades)),
-            ("class.html", class_page::text(assignment, named.as_ref().unwrap_or(grades), &import_notes)),
+            ("grades.csv", table::csv(assignment, named)),
+            ("junit.xml", junit::text(assignment, named)),
+            ("class.html", class_page::text(assignment, named, &import_notes)),
         ];
         let texts = texts.into_iter().chain(imports.into_iter().map(|import| (import.file, import.text)));
         let mut results = Vec::from_iter(texts.map(|(name, text)| (name, text.into_bytes())));

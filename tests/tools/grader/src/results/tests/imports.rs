@@ -209,3 +209,12 @@ fn a_wrong_sheet_is_refused_before_the_grading_with_the_next_step() {
     let missing = ResultOptions { sheet: Some("no-such.csv".into()), ..ResultOptions::default() };
     assert!(missing.check().unwrap_err().starts_with("--sheet no-such.csv: "));
 }
+
+#[test]
+fn all_results_use_the_names_in_the_gradebook() {
+    let grades = [grade("lovelaceada", canvas("7"), [200, 300, 0])];
+    let written = fill_in(&grades, "Student,ID,Section,Lab (1)\nAda Lovelace,7,A,\n", None);
+    for name in ["grades.csv", "grades.txt", "grades.json", "class.html"] {
+        assert!(written.file(name).contains("Ada Lovelace"), "{name}: {}", written.file(name));
+    }
+}
