@@ -28,6 +28,18 @@ fn a_saved_run_still_fits_and_fails_with_the_same_hash() {
 }
 
 #[test]
+fn a_file_name_that_looks_like_an_option_is_printed_as_a_path() {
+    let lab = other_labs();
+    lab.write("-x.run", CRASH);
+    let report = lab.run("run -- -x.run").prints(&["cargo lab run ./-x.run"]);
+    assert_eq!(lab.run("run ./-x.run").code, report.code);
+
+    let lab = solution();
+    lab.write("-x.scenario", "wait 1ms\n");
+    lab.run("run --seed 0 -- -x.scenario").exits(0).prints(&["\n./-x.scenario "]);
+}
+
+#[test]
 fn a_saved_run_that_no_longer_fits_runs_and_says_so() {
     let lab = other_labs();
     lab.write("saved.run", CRASH.replace("[fault 0 2]", "[fault 0 99]"));

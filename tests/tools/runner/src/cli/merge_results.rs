@@ -11,7 +11,7 @@ use super::shards::ShardList;
 use super::sweep_record::{self, RunSet, SweepFile, SweepResults, SweepStore};
 use super::{exit_code, print, processors};
 use crate::report::{Card, Style, sweep_summary};
-use crate::run::sources::quoted;
+use crate::run::sources::quoted_path;
 use crate::run::{Setting, note_signals};
 use grading::suites::{Registry, Scoring};
 
@@ -82,7 +82,7 @@ impl ReportCommand {
             eprintln!("note: {missing} planned runs are missing; the sweep was interrupted or is still running");
         }
         let file = first.map(|(_, file)| file).unwrap_or_default();
-        let files = Vec::from_iter(self.files.iter().map(|file| quoted(file))).join(" ");
+        let files = Vec::from_iter(self.files.iter().map(|file| quoted_path(file))).join(" ");
         results.card.settled_by = Some(format!("cargo lab report {files} --search-harm"));
         let are_shards_whole = shards.check();
         if self.search_harm && are_shards_whole.is_ok() {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::pool::protocol::Task;
 use super::scenario::{ScenarioFile, path_in};
 use super::seeds::SeedRange;
-use super::sources::quoted;
+use super::sources::quoted_path;
 
 /// The text between a test's name and the number of one of its fault scenarios, in commands and stored files.
 const ONLY: &str = " --only ";
@@ -128,7 +128,7 @@ impl TestCase {
 impl fmt::Display for TestCase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(file) = self.file {
-            return f.write_str(&quoted(&file.path));
+            return f.write_str(&quoted_path(&file.path));
         }
         f.write_str(self.test.name)?;
         self.scenario.map_or(Ok(()), |number| write!(f, "{ONLY}{number}"))

@@ -16,7 +16,7 @@ use super::captured_output::Output;
 use super::continuation::Continuation;
 use super::job::Job;
 use super::saved::Saved;
-use super::sources::quoted;
+use super::sources::quoted_path;
 use super::strictness;
 use super::swarm_scenario::SwarmScenario;
 use super::transcript::Transcript;
@@ -384,7 +384,7 @@ impl<J> Report<J> {
 impl Report {
     /// Returns the arguments by which a command selects the run: a file, or a test and a seed.
     pub fn arguments(&self) -> String {
-        self.saved.as_ref().map_or_else(|| self.run.job.to_string(), |saved| quoted(&saved.path))
+        self.saved.as_ref().map_or_else(|| self.run.job.to_string(), |saved| quoted_path(&saved.path))
     }
 
     /// Returns the command-line arguments that select the run, plus the `--strict` flag if warnings fail it.

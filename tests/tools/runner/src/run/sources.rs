@@ -197,6 +197,11 @@ pub(crate) fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
 
+/// Quotes a file's path for a shell, in a form that `lab` does not mistake for an option.
+pub(crate) fn quoted_path(path: &str) -> String {
+    if path.starts_with('-') { quoted(&format!("./{path}")) } else { quoted(path) }
+}
+
 /// Reads a source file by its path from the workspace root. Returns `None` if it cannot be read, or has changed since
 /// this program was built.
 pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
