@@ -48,8 +48,8 @@ bench:
 	cargo bench -p labsim-tests
 	cargo bench -p course
 
-# It prints only the path of the archive, and leaves the unpacked package beside it.
-INSTALLED := --quiet --locked --manifest-path tests/starter/Cargo.toml
+# Its standard output is only the path of the archive. It leaves the unpacked package beside it.
+INSTALLED := --locked --manifest-path tests/starter/Cargo.toml
 package:
 	@set -e; export CARGO_TARGET_DIR="$$PWD/target/raftlab"; \
 	folder="$$CARGO_TARGET_DIR/package/raftlab-$$(cargo pkgid $(INSTALLED) | sed 's/.*[@#]//')"; rm -rf "$$folder"; \

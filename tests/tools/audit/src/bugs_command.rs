@@ -264,8 +264,7 @@ impl Bugs {
                 self.blocks, self.from
             ));
         }
-        bar.set_message(format!("{}: building", bug.name));
-        let program = copy.build(bug, self.assertions())?;
+        let program = bar.suspend(|| copy.build(bug, self.assertions()))?;
         bar.set_message(bug.name.clone());
         let workers = self.workers();
         let mut blocks = Vec::new();

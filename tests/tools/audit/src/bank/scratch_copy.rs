@@ -6,6 +6,7 @@
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
+use plumbing::build_progress::output_with_progress;
 use plumbing::cargo::{self, Program};
 use serde_json::Value;
 
@@ -107,16 +108,16 @@ impl ScratchCopy {
 
     /// Builds the scratch copy as `cargo lab` builds the workspace, and returns the path of its `lab` binary.
     fn compile(&self) -> Result<PathBuf, String> {
-        let built = cargo::command()
+        let mut build = cargo::command();
+        build
             .current_dir(self.root())
             .args(["build", "--locked"])
             .args(Program::LAB.selection())
             .args(["--message-format", "json-render-diagnostics"])
             .args(self.cargo_config.iter().flat_map(|setting| ["--config", setting]))
             .arg("--target-dir")
-            .arg(self.workspace.join("target/bank/target"))
-            .output()
-            .map_err(cargo::unstarted)?;
+            .arg(self.workspace.join("target/bank/target"));
+        let built = output_with_progress(&mut build).map_err(cargo::unstarted)?;
         let output = String::from_utf8_lossy(&built.stderr);
         if !built.status.success() {
             let lines: Vec<&str> = output.lines().skip_while(|line| !line.starts_with("error")).collect();

@@ -1,0 +1,107 @@
+//! Summarizes a running build in one line, so that a long build neither looks stuck nor scrolls the terminal.
+
+use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
+use std::process::{Command, Output, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// How often the elapsed time is checked while cargo prints nothing.
+const TICK: Duration = Duration::from_millis(200);
+/// The width of the status line. A line that wraps cannot be overwritten.
+const COLUMNS: usize = 60;
+
+/// How far a build has come, according to cargo's status lines.
+#[derive(Default, Debug)]
+pub struct Progress {
+    /// The latest status, such as `Compiling log`.
+    status: Option<String>,
+    /// How many crates cargo has started to compile.
+    crates: usize,
+}
+
+impl Progress {
+    /// Reads a line of cargo's standard error. Returns true if it is a status line, such as `Compiling log v0.4.1`.
+    pub fn read(&mut self, line: &str) -> bool {
+        let verbs = [" Compiling", " Blocking", " Download", " Updating"];
+        let is_status = line.starts_with(' ') && verbs.iter().any(|verb| line.contains(verb));
+        if is_status {
+            self.crates += usize::from(line.contains(" Compiling"));
+            let words = line.split_whitespace().take_while(|word| !word.starts_with('('));
+            let is_version = |word: &&str| word.starts_with('v') && word.contains('.');
+            self.status = Some(Vec::from_iter(words.filter(|word| !is_version(word))).join(" "));
+        }
+        is_status
+    }
+
+    /// Returns a summary such as `Compiling log (crate 2, 0:07)`.
+    pub fn summary(&self, elapsed: Duration) -> String {
+        let status = self.status.as_deref().unwrap_or("Building");
+        let count = if self.crates == 0 { String::new() } else { format!("crate {}, ", self.crates) };
+        let seconds = elapsed.as_secs();
+        format!("{status} ({count}{}:{:02})", seconds / 60, seconds % 60)
+    }
+}
+
+/// Runs `cargo` and captures its output, like [`Command::output`]. If standard error is a terminal, it shows the
+/// build's progress on one line, which is erased when the build ends.
+///
+/// # Errors
+///
+/// If cargo cannot be started.
+pub fn output_with_progress(cargo: &mut Command) -> io::Result<Output> {
+    if io::stderr().is_terminal() { show_progress(cargo, &mut io::stderr()) } else { cargo.output() }
+}
+
+fn show_progress(cargo: &mut Command, terminal: &mut impl Write) -> io::Result<Output> {
+    cargo.env("CARGO_TERM_COLOR", "never").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = cargo.spawn()?;
+    let mut messages = child.stdout.take().expect("stdout is piped");
+    let reader = thread::spawn(move || {
+        let mut stdout = Vec::new();
+        messages.read_to_end(&mut stdout).map(|_| stdout)
+    });
+    let statuses = BufReader::new(child.stderr.take().expect("stderr is piped"));
+    let (sender, lines) = mpsc::channel();
+    thread::spawn(move || statuses.split(b'\n').map_while(Result::ok).try_for_each(|line| sender.send(line)));
+
+    let began = Instant::now();
+    let mut progress = Progress::default();
+    let mut stderr = Vec::new();
+    loop {
+        let _ = write!(terminal, "\r{:COLUMNS$.COLUMNS$}", progress.summary(began.elapsed()));
+        match lines.recv_timeout(TICK) {
+            Ok(line) => {
+                progress.read(&String::from_utf8_lossy(&line));
+                stderr.extend(line);
+                stderr.push(b'\n');
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => break,
+        }
+    }
+    let _ = write!(terminal, "\r{:COLUMNS$}\r", "");
+    let status = child.wait()?;
+    let stdout = reader.join().expect("reading a pipe does not panic")?;
+    Ok(Output { status, stdout, stderr })
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_build_is_shown_on_one_line_and_its_output_is_kept() {
+        let mut cargo = Command::new("sh");
+        cargo.args(["-c", "echo '   Compiling log v0.4.1' >&2; echo '{}'; echo 'error: no' >&2; exit 101"]);
+        let mut terminal = Vec::new();
+        let output = show_progress(&mut cargo, &mut terminal).unwrap();
+        assert_eq!(output.status.code(), Some(101));
+        assert_eq!(output.stdout, b"{}\n");
+        assert_eq!(output.stderr, b"   Compiling log v0.4.1\nerror: no\n");
+
+        let shown = String::from_utf8(terminal).unwrap();
+        assert!(shown.starts_with("\rBuilding (") && shown.contains("\rCompiling log (crate 1, "), "{shown:?}");
+        assert!(!shown.contains('\n') && shown.ends_with(&format!("\r{}\r", " ".repeat(COLUMNS))), "{shown:?}");
+    }
+}
