@@ -6,7 +6,9 @@
 //!
 //! Boundary: chooses who carries out a command. Contains no test and no code of a student.
 
+mod first_build;
 mod last_build;
+mod missing_command;
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -14,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand};
+use plumbing::build_progress::output_with_progress;
 use plumbing::cargo::{Program, hand_over, unstarted};
 use plumbing::commands;
 use starter::{Sources, StarterArguments, workspace_around};
@@ -109,18 +112,7 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         Verb::Grade(grade) => grade.execute(&sources),
         #[cfg(feature = "grader")]
         Verb::Report(report) => report.execute(),
-        Verb::Other(words) => match (&*words[0].to_string_lossy(), workspace) {
-            (verb @ ("grade" | "package"), _) => Err(format!(
-                "`lab {verb}` is for instructors, and this `lab` was installed without the grader\n\
-                 to install the grader, run this in a clone of the repository: \
-                 cargo install --locked --force --path tests/starter\n\
-                 to see your own score, run `lab run` in your workspace"
-            )),
-            (_, Some(workspace)) => start(workspace, &words),
-            (verb, None) => {
-                Err(format!("`lab {verb}` must be run inside a workspace; to create one, run: lab starter my-raft"))
-            }
-        },
+        Verb::Other(words) => start(missing_command::workspace_for(&words[0].to_string_lossy(), workspace)?, &words),
     }
 }
 
@@ -129,10 +121,11 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     if let Some(command) = last_build::help_topic(words).filter(|topic| topic.program.is_in_any_release(workspace)) {
         return print_command_help(workspace, command);
     }
+    let last_lab = last_build::find(Program::LAB, &target_folder(workspace));
     // Try to build first, so that the answer is up to date whenever it can be.
     if last_build::can_answer(words)
-        && let Some(executable) = last_build::find(Program::LAB, &target_folder(workspace))
-        && !Program::LAB.build(workspace).output().is_ok_and(|build| build.status.success())
+        && let Some(executable) = &last_lab
+        && !output_with_progress(&mut Program::LAB.build(workspace)).is_ok_and(|build| build.status.success())
     {
         eprintln!("note: the workspace does not compile; using the last successful build");
         return run(Command::new(executable).args(words));
@@ -147,6 +140,13 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
         }
         _ => Program::LAB,
     };
+    if last_lab.is_none()
+        && let Some(welcome) = first_build::welcome(workspace, words)
+    {
+        let _ = std::io::stdout().write_all(welcome.as_bytes());
+        // Cargo's own output would scroll the task off the screen. If this build fails, `cargo run` reports why.
+        let _ = output_with_progress(&mut program.build(workspace));
+    }
     program.run(Command::new("cargo").arg("run"), workspace, words).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
         _ => unstarted(error),

@@ -4,13 +4,14 @@
 //! `[workspace.metadata.raftlab]` in `Cargo.toml` says which parts and which handout one workspace has.
 //! The tests, the starter and the grader read them through this crate. It also has what the grader shares with the commands
 //! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`. [`layout`] knows
-//! where labs lie, and which folders have given code.
+//! where labs lie, and which folders have given code. [`handout`] reads the tasks of a handout.
 //!
 //! Boundary: reads and checks these files. Knows no test.
 
 mod compat;
 mod course;
 mod dependencies;
+pub mod handout;
 mod lab;
 pub mod layout;
 mod part;

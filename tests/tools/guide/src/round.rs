@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use clap::Args;
 use course_config::{Course, Metadata, workspace_around};
+use plumbing::build_progress::Progress;
 use plumbing::cargo::Program;
 use serde_json::Value;
 
@@ -39,7 +40,7 @@ pub(crate) struct Options {
 pub(crate) struct Request {
     pub(crate) root: PathBuf,
     /// The part that the command line names.
-    part: Option<String>,
+    pub(crate) part: Option<String>,
     /// How many runs execute in parallel, if the command line says so.
     jobs: Option<u16>,
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
@@ -101,10 +102,7 @@ pub(crate) struct Round {
 struct Build {
     errors: Vec<String>,
     program: Option<PathBuf>,
-    /// What cargo has last said that it does.
-    doing: Option<String>,
-    /// How many crates cargo has begun to compile.
-    crates: usize,
+    progress: Progress,
     /// The activity that was last reported.
     told: String,
 }
@@ -146,7 +144,7 @@ impl Round {
 
     fn read(&mut self, line: String) -> Result<Option<Event>, Trouble> {
         if !line.starts_with('{') {
-            if !self.build.as_mut().is_some_and(|build| build.read_activity(&line)) {
+            if !self.build.as_mut().is_some_and(|build| build.progress.read(&line)) {
                 self.printed.push(line);
             }
             return Ok(None);
@@ -201,25 +199,10 @@ impl Round {
 }
 
 impl Build {
-    /// Takes note of a line that says what cargo does, such as waiting for another cargo. Returns false for other lines.
-    fn read_activity(&mut self, line: &str) -> bool {
-        let verbs = [" Compiling", " Blocking", " Download", " Updating"];
-        let is_activity = line.starts_with(' ') && verbs.iter().any(|verb| line.contains(verb));
-        if is_activity {
-            self.crates += usize::from(line.contains(" Compiling"));
-            let words = line.split_whitespace().take_while(|word| !word.starts_with('('));
-            let is_version = |word: &&str| word.starts_with('v') && word.contains('.');
-            self.doing = Some(Vec::from_iter(words.filter(|word| !is_version(word))).join(" "));
-        }
-        is_activity
-    }
-
     /// Returns a line that says how far the build is, unless that line was the last to be returned.
     fn news(&mut self, elapsed: Duration) -> Option<String> {
-        let (doing, seconds) = (self.doing.as_deref().unwrap_or("Building"), elapsed.as_secs());
-        let count = if self.crates == 0 { String::new() } else { format!("crate {}, ", self.crates) };
-        let remark = if seconds < LONG_BUILD_SECONDS { "" } else { ". The first build takes a few minutes" };
-        let line = format!("{doing} ({count}{}:{:02}){remark}", seconds / 60, seconds % 60);
+        let remark = if elapsed.as_secs() < LONG_BUILD_SECONDS { "" } else { ". The first build takes a few minutes" };
+        let line = self.progress.summary(elapsed) + remark;
         (std::mem::replace(&mut self.told, line.clone()) != line).then_some(line)
     }
 
@@ -253,7 +236,7 @@ mod tests {
     fn a_build_tells_its_crates_and_each_second() {
         let mut build = Build::default();
         let lines = ["   Compiling log v0.4.1", "error: no", "   Compiling story v0.2.0 (/a b)"];
-        assert_eq!(lines.map(|line| build.read_activity(line)), [true, false, true]);
+        assert_eq!(lines.map(|line| build.progress.read(line)), [true, false, true]);
         let news = [2000, 2900, 75_000].map(|millis| build.news(Duration::from_millis(millis)).unwrap_or_default());
         assert_eq!(
             news,

@@ -4,6 +4,7 @@
 //! between them scroll: the hints that were asked for, the task, and the report.
 
 use console::Style;
+use course_config::handout::FirstTask;
 
 use crate::message::{Obstacle, Standing};
 use crate::round::Trouble;
@@ -14,12 +15,14 @@ const FOLDED_TASK_LINES: usize = 6;
 /// The width beyond which the task and the hints would be hard to read.
 const PROSE_WIDTH_MAX: usize = 100;
 
-const WELCOME: &str = "Building the workspace. The first build takes a few minutes, so this is a good time to read \
-    README.md. Your first task will appear here, and the screen will update whenever you save a file.";
+const WELCOME: &str = "Building the workspace. The first build takes a few minutes. Your next task will appear here, \
+    and the screen will update whenever you save a file.";
 
 /// The contents of the screen.
 #[derive(Default)]
 pub(crate) struct Screen {
+    /// The task to show until the tests have a result.
+    first_task: Option<FirstTask>,
     /// The latest result of the tests.
     standing: Option<Standing>,
     /// Why the latest round could not run the tests.
@@ -44,6 +47,10 @@ pub(crate) struct Screen {
 }
 
 impl Screen {
+    pub(crate) fn new(first_task: Option<FirstTask>) -> Self {
+        Self { first_task, ..Self::default() }
+    }
+
     pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
         self.standing.as_ref()?.obstacle.as_ref()
     }
@@ -119,7 +126,12 @@ impl Screen {
             Trouble::Build(errors) => text::report(errors, width),
             Trouble::Other(message) => text::report(&format!("error: {message}"), width),
         });
-        let Some(standing) = &self.standing else { return trouble.unwrap_or_else(|| prose(WELCOME, prose_width)) };
+        let Some(standing) = &self.standing else {
+            return match &self.first_task {
+                Some(task) => joined([trouble.unwrap_or_default(), text::first_task(task, prose_width)]),
+                None => trouble.unwrap_or_else(|| prose(WELCOME, prose_width)),
+            };
+        };
         let warnings = text::report(&standing.warnings, width);
         let Some(obstacle) = &standing.obstacle else { return trouble.unwrap_or(warnings) };
         let (hints, mut task) =
@@ -247,6 +259,26 @@ mod tests {
         assert!(shown(&mut screen).contains("expected `;`\n\nplace") && !shown(&mut screen).contains("report"));
         screen.show(standing("one", str::to_owned));
         assert!(!shown(&mut screen).contains("expected"));
+    }
+
+    #[test]
+    fn the_first_task_is_shown_until_the_tests_have_a_result() {
+        let root = tempfile::tempdir().unwrap();
+        for (folder, file, text) in [
+            ("raft/src", "lib.rs", r#"panic!("2A: not implemented yet")"#),
+            ("raft/docs", "2a.md", "## Task\n1. Choose *timeouts*."),
+        ] {
+            let folder = root.path().join(folder);
+            std::fs::create_dir_all(&folder).unwrap();
+            std::fs::write(folder.join(file), text).unwrap();
+        }
+        let task = "Task 1 in raft/docs/2a.md:2\n1. Choose timeouts.";
+        let mut screen = Screen::new(FirstTask::find(root.path(), None));
+        assert!(shown(&mut screen).contains(task));
+        screen.show_trouble(Trouble::Build("error: expected `;`".to_owned()));
+        assert!(shown(&mut screen).starts_with("error: expected") && shown(&mut screen).contains(task));
+        screen.show(standing("one", str::to_owned));
+        assert!(!shown(&mut screen).contains(task));
     }
 
     #[test]

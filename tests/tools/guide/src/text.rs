@@ -4,6 +4,7 @@
 //! a colour.
 
 use console::{Style, measure_text_width};
+use course_config::handout::FirstTask;
 
 use crate::markdown;
 use crate::message::{Obstacle, PartState, Standing};
@@ -64,6 +65,13 @@ pub(crate) fn task(obstacle: &Obstacle, width: usize) -> Vec<String> {
     lines.extend(styled(&Style::new().cyan(), prose(&obstacle.place, width)));
     lines.extend(markdown::render(&obstacle.task, width, Style::new()));
     lines
+}
+
+/// Returns the task that a student can start on during the first build.
+pub(crate) fn first_task(task: &FirstTask, width: usize) -> Vec<String> {
+    let mut lines = styled(&Style::new().cyan(), prose(&task.place, width));
+    lines.extend(markdown::render(&task.text, width, Style::new()));
+    joined([prose(&task.introduction, width), lines])
 }
 
 /// Returns the report of the failed run. A stub needs no report.

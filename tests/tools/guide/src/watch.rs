@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use console::Key;
+use course_config::handout::FirstTask;
+use plumbing::cargo::Program;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
 use crate::round::{Event, Options, Request, Round};
@@ -38,13 +40,14 @@ impl Watch {
         if !Terminal::exists() {
             return Err("`watch` needs a terminal; without one, run `cargo lab next` after each save".to_owned());
         }
+        let first_task = if is_lab_built() { None } else { FirstTask::find(&request.root, request.part.as_deref()) };
         if cfg!(windows) {
             running_program::move_aside();
         }
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("could not use the terminal ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;
-        let mut session = Session { request, saves, screen: Screen::default(), round: None, is_due: true };
+        let mut session = Session { request, saves, screen: Screen::new(first_task), round: None, is_due: true };
         let (mut size, mut has_changed) = ((0, 0), true);
         loop {
             has_changed |= session.advance();
@@ -62,6 +65,12 @@ impl Watch {
             }
         }
     }
+}
+
+/// Returns true if cargo has built `lab` before, in which case the first round takes only seconds.
+fn is_lab_built() -> bool {
+    let name = format!("{}{}", Program::LAB.binary, std::env::consts::EXE_SUFFIX);
+    std::env::current_exe().is_ok_and(|guide| guide.with_file_name(name).is_file())
 }
 
 /// The state of `watch`, apart from the terminal.

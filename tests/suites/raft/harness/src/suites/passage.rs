@@ -34,27 +34,13 @@ impl HandoutStep {
     }
 }
 
-/// Returns item `task` of the numbered list under the heading "Task". The further lines of an item are indented.
-fn find_task(page: &str, task: u32) -> Option<Passage> {
-    let section = (1..).zip(page.lines()).skip_while(|(_, line)| !line.starts_with("## Task")).skip(1);
-    let number = format!("{task}. ");
-    let mut lines =
-        section.take_while(|(_, line)| !line.starts_with("## ")).skip_while(|(_, line)| !line.starts_with(&number));
-    let (line, first) = lines.next()?;
-    let rest = lines.map(|(_, line)| line).take_while(|line| line.starts_with(' '));
-    Some(Passage { line, text: Vec::from_iter([first].into_iter().chain(rest)).join("\n") })
+fn find_task(page: &str, number: u32) -> Option<Passage> {
+    course_config::handout::task(page, number).map(|(line, text)| Passage { line, text })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_task_is_an_item_of_the_list_under_its_heading() {
-        let page = "1. Before.\r\n## Task\r\n\r\n1. One,\r\n   and more.\r\n2. Two.\r\n\r\n## Hints\r\n3. Three.\r\n";
-        let found = [1, 2, 3].map(|task| find_task(page, task).map(|passage| (passage.line, passage.text)));
-        assert_eq!(found, [Some((4, "1. One,\n   and more.".to_owned())), Some((6, "2. Two.".to_owned())), None]);
-    }
 
     #[test]
     fn a_test_has_the_task_that_names_it_in_place_of_a_step() {
