@@ -62,7 +62,11 @@ impl StarterArguments {
             );
         }
         let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
-        print(&format!("Created {shown}. Read its README.md, then run:\n  cd {shown}{then} cargo lab watch\n"))
+        let lab = installed_lab().unwrap_or_else(|| "cargo lab".to_owned());
+        print(&format!(
+            "Created {shown}. To see your first task, run:\n  cd {shown}{then} {lab} watch\n\
+             The first build takes a few minutes, so this is a good time to read README.md.\n"
+        ))
     }
 
     /// Returns the absolute path of the workspace's folder, or an error if it lies inside the repository `clone`.
@@ -76,21 +80,24 @@ impl StarterArguments {
     }
 
     fn bring_up_to_date(&self, sources: &Sources, folder: &Path) -> Result<(), String> {
-        let update = Update::new(sources, folder, &self.add)?;
+        let mut update = Update::new(sources, folder, &self.add)?;
         let (shown, version) = (shell_word(&self.folder), env!("CARGO_PKG_VERSION"));
+        let pieces = Some(&update.added_pieces[..]).filter(|pieces| !pieces.is_empty()).map(shown_by);
+        let spoiler = pieces.map(|pieces| format!("the new parts include crates that reveal {pieces}"));
+        // No question is asked, so a script and a student at a terminal get the same, and no habit answers it.
+        if let Some(spoiler) = spoiler.as_ref().filter(|_| !self.yes) {
+            update.obstacles.push(format!(
+                "{spoiler}. If you plan to solve those labs, do so first. To continue, rerun this command with --yes"
+            ));
+        }
+        if !update.obstacles.is_empty() {
+            return Err(format!("{shown} was not updated:\n- {}", update.obstacles.join("\n- ")));
+        }
         if update.written.is_empty() && update.removed.is_empty() {
             return print(&format!("{shown} is already up to date (version {version})\n"));
         }
-        if !update.added_pieces.is_empty() {
-            let pieces = shown_by(&update.added_pieces);
-            // No question is asked, so a script and a student at a terminal get the same, and no habit answers it.
-            if !self.yes {
-                return Err(format!(
-                    "the new parts include crates that reveal {pieces}. If you plan to solve those labs, do \
-                     so first.\nNothing was changed. To continue, rerun this command with --yes"
-                ));
-            }
-            eprintln!("warning: the new parts include crates that reveal {pieces}");
+        if let Some(spoiler) = spoiler {
+            eprintln!("warning: {spoiler}");
         }
         update.apply()?;
         let begin = update.added_parts.first().map(|first| {
@@ -105,6 +112,18 @@ impl StarterArguments {
             begin.unwrap_or_default()
         ))
     }
+}
+
+/// Returns the shell word that starts this program, if it is the installed `lab`. That is its full path unless a search
+/// of the `PATH` finds it first.
+fn installed_lab() -> Option<String> {
+    let program =
+        std::env::current_exe().ok().filter(|program| program.file_stem().is_some_and(|stem| stem == "lab"))?;
+    let name = program.file_name()?;
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let found = std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|file| file.is_file());
+    let is_on_path = found.is_some_and(|found| resolved(&found) == resolved(&program));
+    Some(if is_on_path { "lab".to_owned() } else { shell_word(&program) })
 }
 
 /// Warns about files that git does not track, which students do not get. Without a git repository, it warns that they

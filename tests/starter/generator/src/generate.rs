@@ -3,13 +3,14 @@
 //! A student's crates begin with the files of their `skeleton` folders. These are crates of the repository too, so
 //! the given code is known to compile. Most other files are copied.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use course_config::{COURSE_FILE, Course, Lab, Part};
 
 use crate::file_list::{FILE_LIST, FileList};
 use crate::markdown_docs::Subject;
+use crate::prerequisites::solved_crates;
 use crate::sources::{Files, Sources, TEMPLATES, is_program};
 use crate::test_list_codegen::rust_files;
 use crate::{SolutionPiece, absent_labs, manifest_trimming, markdown_docs, optional_crates, page_index};
@@ -222,30 +223,4 @@ fn refuse_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> 
         offered.join(", "),
         part.name
     ))
-}
-
-/// Returns the crates that the student gets with their solution: those that the lab `parts` need but do not lie in.
-fn solved_crates<'a>(sources: &Sources, course: &'a Course, parts: &[&'a Part]) -> Result<BTreeSet<&'a str>, String> {
-    let (mut solved, mut due) = (BTreeSet::new(), parts.to_vec());
-    while let Some(part) = due.pop() {
-        for needed in part.needs.iter().filter_map(|name| course.part(name)).filter(|part| !parts.contains(part)) {
-            let lack = format!("part {} needs part {}; include that part too", part.name, needed.name);
-            if parts.iter().any(|part| part.package == needed.package) {
-                return Err(lack);
-            }
-            if !course.starter.given_solved.contains(&needed.package) {
-                return Err(format!("{lack}, or add {} to `given_solved` in {COURSE_FILE}", needed.package));
-            }
-            if !sources.has_solution(&needed.package) {
-                return Err(format!(
-                    "part {} builds on the crate {}, which you write yourself in this course, so this `lab` does not \
-                     include its solution; add that crate's parts too, or omit --parts to get the whole course",
-                    part.name, needed.package
-                ));
-            }
-            solved.insert(needed.package.as_str());
-            due.push(needed);
-        }
-    }
-    Ok(solved)
 }

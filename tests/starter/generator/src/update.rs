@@ -13,6 +13,7 @@ use course_config::{Course, Metadata, Part};
 
 use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
 use crate::git::git;
+use crate::prerequisites::MissingParts;
 use crate::sources::with_lf;
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
@@ -33,6 +34,8 @@ pub(crate) struct Update {
     pub(crate) added_parts: Vec<Part>,
     /// The pieces of solutions that the workspace did not have before.
     pub(crate) added_pieces: Vec<SolutionPiece>,
+    /// Everything that the student has to do before the update can be applied.
+    pub(crate) obstacles: Vec<String>,
 }
 
 impl Update {
@@ -41,17 +44,24 @@ impl Update {
     ///
     /// # Errors
     ///
-    /// If it is no student's workspace, or if the parts cannot be added to it.
+    /// If it is no student's workspace, or if the sources lack one of the parts.
     pub(crate) fn new(sources: &Sources, folder: &Path, added: &[String]) -> Result<Self, String> {
         let course = sources.course()?;
         let parts = parts_of(folder, &course)?;
         let own_parts = course
             .select(&parts)
             .map_err(|error| format!("{error}; correct `parts` in {}", folder.join("Cargo.toml").display()))?;
-        let starter = Starter::new(sources, &[&parts[..], added].concat())?;
+        let mut wanted = [&parts[..], added].concat();
+        let mut obstacles = Vec::new();
+        // Planning continues as if the missing parts had been named, so that one error can list every obstacle.
+        if let Some(missing) = MissingParts::of(&course, &course.select(&wanted)?) {
+            obstacles.push(missing.message);
+            wanted.extend(missing.names);
+        }
+        let starter = Starter::new(sources, &wanted)?;
         let added_parts = Vec::from_iter(starter.parts().iter().filter(|part| !own_parts.contains(part)).cloned());
         if !added_parts.is_empty() {
-            check_owners(&Starter::new(sources, &parts)?, &starter, folder)?;
+            obstacles.extend(check_owners(&Starter::new(sources, &parts)?, &starter, folder).err());
         }
         let is_new = |piece: &&SolutionPiece| !folder.join(&piece.folder).join("Cargo.toml").exists();
         let added_pieces = starter.pieces.iter().filter(is_new).cloned().collect();
@@ -106,7 +116,9 @@ impl Update {
                 written.insert(path.clone(), now);
             }
         }
-        Ok(Self { folder: folder.to_owned(), written, removed, added_parts, added_pieces })
+        let mut update = Self { folder: folder.to_owned(), written, removed, added_parts, added_pieces, obstacles };
+        update.obstacles.extend(update.check_git().err());
+        Ok(update)
     }
 
     /// Fails if git does not have all files that would be replaced or removed.
@@ -116,7 +128,7 @@ impl Update {
             [first, others @ ..] => {
                 let more = if others.is_empty() { String::new() } else { format!(" and {} more files", others.len()) };
                 Err(format!(
-                    "{}{more} would be replaced, and uncommitted changes would be lost. Nothing was updated. \
+                    "{}{more} would be replaced, and uncommitted changes would be lost. \
                      Commit first: git add --all && git commit -m \"before the update\"",
                     first.display()
                 ))
@@ -137,14 +149,13 @@ impl Update {
         replaced.filter(|path| !committed.contains(*path) || changed.contains(*path)).cloned().collect()
     }
 
-    /// Writes and removes the files of the update in the student's workspace.
+    /// Writes and removes the files of the update in the student's workspace. The update must have no obstacles.
     ///
     /// # Errors
     ///
-    /// If git does not have all files that would be replaced or removed; then nothing is changed. If a file cannot be
-    /// written or removed; the same command goes on from there.
+    /// If a file cannot be written or removed. Rerunning the command continues from there.
     pub(crate) fn apply(&self) -> Result<(), String> {
-        self.check_git()?;
+        assert!(self.obstacles.is_empty(), "an update is applied despite {:?}", self.obstacles);
         // The old list stays until nothing that it names is left to remove.
         let (list, others): (Files, Files) =
             self.written.clone().into_iter().partition(|(path, _)| path == Path::new(FILE_LIST));

@@ -1,5 +1,8 @@
 //! Tests which files `cargo lab starter` puts into a student's workspace, and which it withholds.
 
+#[path = "../../../../starter/src/missing_command.rs"]
+mod missing_command;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
@@ -7,6 +10,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use course_config::COURSE_FILE;
+use course_config::handout::FirstTask;
 use parking_lot::Mutex;
 use starter::{Files, Sources, Starter};
 use tempfile::{NamedTempFile, TempDir};
@@ -255,7 +259,7 @@ fn a_part_comes_with_the_parts_that_it_needs() {
     for (parts, lack) in [
         (&["2b"][..], "part 2b needs part 2a"),
         (&["2a", "2c"], "part 2c needs part 2b"),
-        (&["2a", "3a"], "part 3a needs part 2d"),
+        (&["2a", "3a"], "part 3a needs parts 2b, 2c and 2d; include those parts too"),
         (&["3b"], "part 3b needs part 3a"),
         (&[], "name at least one part"),
     ] {
@@ -386,4 +390,75 @@ fn a_wrong_folder_is_refused() {
     let beside = TempDir::new_in(root().join("..")).expect("there is room");
     succeeds(lab_starter(root()).arg(Path::new("..").join(beside.path().file_name().expect("it has a name"))));
     assert!(beside.path().join("raft/README.md").exists());
+}
+
+#[cfg(unix)]
+#[test]
+fn the_recommended_watch_command_is_the_installed_one_if_possible() {
+    let folder = TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room");
+    let installed = folder.path().join("lab");
+    fs::hard_link(env!("CARGO_BIN_EXE_course"), &installed).expect("both are in the target folder");
+    let path = std::env::var("PATH").expect("it is set");
+    let on_path = format!("{}:{path}", folder.path().display());
+    for (program, path, advice) in [
+        (installed.as_path(), &on_path, "&& lab watch\n"),
+        (installed.as_path(), &path, "/lab watch\n"),
+        (Path::new(env!("CARGO_BIN_EXE_course")), &on_path, "&& cargo lab watch\n"),
+    ] {
+        let workspace = Workspace::empty();
+        let mut command = Command::new(program);
+        command.args(["starter", "--parts", "2a"]).arg(workspace.0.path()).current_dir(root()).env("PATH", path);
+        let output = succeeds(&mut command).replace('\'', "");
+        assert!(output.contains(advice) && output.contains("The first build takes a few minutes"), "{output}");
+    }
+}
+
+/// Writes a starter without creating a Git repository.
+fn written(parts: &str) -> TempDir {
+    let folder = TempDir::new().expect("there is room");
+    starter::write_over(starter(parts).files(), folder.path()).expect("there is room");
+    folder
+}
+
+#[test]
+fn the_first_task_is_known_without_a_build() {
+    let page = |folder: &Path, chosen| {
+        let task = FirstTask::find(folder, chosen)?;
+        assert!(task.text.starts_with("1. "), "{task:?}");
+        Some(task.place.strip_prefix("Task 1 in ")?.split(':').next()?.to_owned())
+    };
+    let usual = written("");
+    let usual = usual.path();
+    assert_eq!(page(usual, None).as_deref(), Some("kvraft/single/docs/1a.md"));
+    assert!(FirstTask::find(usual, None).unwrap().introduction.ends_with("to skip it, start with raft/docs/2a.md."));
+    for chosen in ["2A", "3a"] {
+        assert_eq!(page(usual, Some(chosen)).as_deref(), Some("raft/docs/2a.md"), "{chosen}");
+    }
+    assert_eq!(page(usual, Some("4a")), None);
+    assert_eq!(page(written("3a,3b").path(), None).as_deref(), Some("kvraft/docs/3a.md"));
+
+    // This student has skipped the warm-up and written 2A.
+    for file in ["raft/src/election.rs", "raft/src/replication.rs"] {
+        fs::write(usual.join(file), "").expect("it can be written");
+    }
+    assert_eq!(page(usual, None), None);
+    assert_eq!(page(root(), None), None);
+}
+
+#[test]
+fn the_installed_lab_says_where_a_command_can_be_run() {
+    let starter = written("2a");
+    let starter = Some(starter.path());
+    for (verb, workspace, advice) in [
+        ("new", None, "run it in a clone"),
+        ("bugs", starter, "run it in a clone"),
+        ("watch", None, "lab starter my-raft"),
+        ("wacth", None, "lab --help"),
+    ] {
+        let error = missing_command::workspace_for(verb, workspace).expect_err(verb);
+        assert!(error.contains(advice), "{error}");
+    }
+    for (verb, workspace) in [("new", Some(root())), ("watch", starter), ("later", starter)] {
+        assert_eq!(missing_command::workspace_for(verb, workspace).ok(), workspace, "{verb}");
+    }
 }

@@ -216,7 +216,7 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
         command
     };
     let raft = with("2a,2b");
-    refuses(&mut adding(&raft, "4a"), "part 4a needs part 2d; include that part too");
+    refuses(&mut adding(&raft, "4a"), "part 4a needs parts 2c and 2d; include those parts too");
     refuses(&mut adding(&raft, "4z"), "has no part `4z`");
     assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("Added 2C. Start with raft/docs/2c.md\n"));
 
@@ -227,6 +227,23 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
     warm_up.commit();
     succeeds(&mut adding(&warm_up, "4a"));
     assert!(warm_up.read("raft/src/election.rs").contains("fn begin_election"));
+}
+
+#[test]
+fn one_error_lists_every_obstacle_to_an_update() {
+    let workspace = Workspace::empty();
+    succeeds(workspace.command().args(["--parts", "3a,3b"]));
+    workspace.write("README.md", "changed");
+    let output = workspace.update().args(["--add", "2a,4a"]).output().expect("it starts");
+    for obstacle in ["need parts 2b, 2c and 2d", "move raft/src out", "README.md would be replaced", "with --yes"] {
+        assert!(output.status.code() == Some(2) && stderr(&output).contains(obstacle), "{obstacle}: {output:?}");
+    }
+    assert_eq!(workspace.git(&["status", "--short"]), " M README.md\n");
+
+    workspace.git(&["mv", "raft/src", "raft/given"]);
+    workspace.commit();
+    succeeds(workspace.update().args(["--add", "2a,2b,2c,2d,4a", "--yes"]));
+    assert!(workspace.read("raft/src/election.rs").contains("2A: not implemented yet"));
 }
 
 /// An update refuses to replace files whose changes git could not restore.
