@@ -101,6 +101,8 @@ impl ScratchCopy {
         let there = files_in(&root)?;
         for path in there.keys().filter(|path| !wanted.contains_key(*path)) {
             fs::remove_file(root.join(path)).map_err(|error| format!("{}: {error}", path.display()))?;
+            // Cargo would take an empty folder in `labs` for a package.
+            _ = path.ancestors().skip(1).try_for_each(|folder| fs::remove_dir(root.join(folder)));
         }
         wanted.retain(|path, bytes| there.get(path) != Some(bytes));
         write_over(&wanted, &root)
@@ -188,7 +190,7 @@ mod tests {
         fs::remove_file(root.join("labsim/src/lib.rs")).unwrap();
         copy.copy_with(&[]).unwrap();
         assert_eq!((copied("raft/src/lib.rs"), copied("raft/src/new.rs")), ("this is raft".into(), "new".into()));
-        assert!(!root.join("target/bank/tree/labsim/src/lib.rs").exists(), "what is gone is gone");
+        assert!(!root.join("target/bank/tree/labsim").exists(), "what is gone is gone");
         assert_eq!(touched("Cargo.toml"), before, "what is right is left alone");
         assert_eq!(fs::read_to_string(root.join("raft/src/lib.rs")).unwrap(), "this is raft", "the workspace stays");
 
