@@ -9,7 +9,7 @@ use std::io::Write;
 use std::process::Child;
 
 use crate::report::{self, Runs};
-use crate::run::sources::quoted;
+use crate::run::sources::quoted_path;
 use crate::run::{Job, strictness};
 
 /// A child shell that prints the name of the current run if this process dies.
@@ -39,7 +39,7 @@ impl CrashReporter {
     /// the `.run` file at `saved`, if there is one.
     pub(super) fn begins(&mut self, job: Job, saved: Option<&str>) {
         let again = report::test_command(job, saved.map_or(Runs::Seed, Runs::Saved), true);
-        let arguments = saved.map_or_else(|| job.to_string(), quoted) + &strictness::flag(job.strictness);
+        let arguments = saved.map_or_else(|| job.to_string(), quoted_path) + &strictness::flag(job.strictness);
         self.send(&again, &arguments);
     }
 

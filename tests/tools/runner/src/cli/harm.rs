@@ -8,7 +8,7 @@ use grading::watch::Strictness;
 
 use super::{exit_code, print, progress_bar};
 use crate::report::{Style, harm_line, harm_report};
-use crate::run::sources::quoted;
+use crate::run::sources::quoted_path;
 use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Saved, SeedRange, Setting, TestCase, interrupted};
 use crate::worker;
 
@@ -63,7 +63,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
         return Ok(ExitCode::from(code));
     }
     let arguments = match named {
-        NamedRuns::File(_, saved) => quoted(&saved.path),
+        NamedRuns::File(_, saved) => quoted_path(&saved.path),
         NamedRuns::Tests(..) => search.violating.map(|job| job.to_string()).unwrap_or_default(),
     };
     let longer = format!(
