@@ -6,9 +6,10 @@ pub(crate) fn raft_settings(settings: known::Settings) -> raft::Settings {
     raft::Settings { batch_entries: settings.batch_entries }
 }
 
-pub(crate) fn started(raft: &raft::Raft, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
+/// Takes the result instead of the server, so that `start` may declare either `&self` or `self: &Arc<Self>`.
+pub(crate) fn started(result: Result<raft::EntryId, raft::StartError>) -> Result<known::EntryId, known::StartError> {
     let id = |id: raft::EntryId| known::EntryId { term: id.term, index: id.index };
-    raft.start(command).map(id).map_err(|error| match error {
+    result.map(id).map_err(|error| match error {
         raft::StartError::NotLeader => known::StartError::NotLeader,
         raft::StartError::Killed => known::StartError::Killed,
     })

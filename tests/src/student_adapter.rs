@@ -126,7 +126,7 @@ impl Server for Alone {
         self.0.status()
     }
     fn start(&self, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-        started(&self.0, command)
+        started(self.0.start(command))
     }
     fn snapshot(&self, index: known::Index, data: known::Bytes) {
         self.0.snapshot(index, data);
@@ -144,7 +144,7 @@ impl Server for UnderService {
         self.0.raft().status()
     }
     fn start(&self, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-        started(self.0.raft(), command)
+        started(self.0.raft().start(command))
     }
     fn snapshot(&self, index: known::Index, data: known::Bytes) {
         self.0.raft().snapshot(index, data);

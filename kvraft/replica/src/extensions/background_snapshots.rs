@@ -18,7 +18,7 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn encode_in_background(
         self: &Arc<Self>,
         state: &mut State<M>,
-        save: impl FnOnce(&Raft, Bytes) + Send + 'static,
+        save: impl FnOnce(&Arc<Raft>, Bytes) + Send + 'static,
     ) {
         state.snapshot_policy.begin_snapshot();
         let (replica, encode) = (Arc::clone(self), state.machine.snapshot_later());

@@ -112,7 +112,7 @@ impl Server for ForTests<Arc<shards::ShardServer>> {
         self.0.raft().status()
     }
     fn start(&self, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-        started(self.0.raft(), command)
+        started(self.0.raft().start(command))
     }
     fn snapshot(&self, index: known::Index, data: known::Bytes) {
         self.0.raft().snapshot(index, data);
