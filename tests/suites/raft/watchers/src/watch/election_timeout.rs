@@ -98,6 +98,8 @@ struct ServerState {
 struct Reason {
     since: Duration,
     until: Duration,
+    /// The time of the event itself, from which a report counts.
+    at: Duration,
     what: &'static str,
     /// The source location at which the server took its lock to handle the event that should reset its election timer.
     section: Section,
@@ -108,8 +110,12 @@ impl Watcher for ElectionTimeout {
         let state = self.servers.or_default(server);
         (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
         state.moved_before_candidacy = None;
+        if !state.is_shown {
+            // The crash may have undone a candidacy, and no view will tell.
+            state.last_election = 0;
+        }
         state.reasons.clear();
-        state.note(model, Reason { since: moment, until: moment, what: "it started", section: None });
+        state.note(model, Reason { since: moment, until: moment, at: moment, what: "it started", section: None });
     }
 
     fn other_call(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
@@ -153,7 +159,6 @@ impl Watcher for ElectionTimeout {
             }
             return Ok(());
         }
-        let arrived = self.arrived.remove(&event.call);
         let (what, vote) = match event.payload {
             RaftMessage::RequestVote(_) if model.is_request_of_follower(event) => return Ok(()),
             RaftMessage::RequestVote(args) => return state.begins_election(model, event.from, args.term, event.at),
@@ -161,10 +166,15 @@ impl Watcher for ElectionTimeout {
                 state.reasons.clear(); // It leads: it does not wait for a leader.
                 return Ok(());
             }
-            RaftMessage::Vote(reply) if !reply.granted => return Ok(()),
+            RaftMessage::Vote(reply) if !reply.granted => {
+                self.arrived.remove(&event.call);
+                return Ok(());
+            }
             RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
             RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard from its leader", None),
         };
+        // Only a reply ends a call: the sending of a deferred request may be checked after its arrival.
+        let arrived = self.arrived.remove(&event.call);
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
         // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
@@ -175,7 +185,7 @@ impl Watcher for ElectionTimeout {
         match state.reasons.back_mut() {
             // Its timer may still count from the moment when it gave that vote.
             Some(last) if is_repeated => last.until = event.at,
-            _ => state.note(model, Reason { since, until: event.at, what, section: last_section() }),
+            _ => state.note(model, Reason { since, until: event.at, at: since, what, section: last_section() }),
         }
         Ok(())
     }
@@ -221,7 +231,10 @@ impl ServerState {
             self.last_election = term; // Its requests may leave yet: it saves first.
             // It may have followed a leader of that term since.
             if self.reasons.back().is_none_or(|last| last.since <= since) {
-                self.note(model, Reason { since, until: since, what: "it became a candidate", section: None });
+                self.note(
+                    model,
+                    Reason { since, until: since, at: since, what: "it became a candidate", section: None },
+                );
             }
         }
     }
@@ -281,28 +294,35 @@ impl ServerState {
         }
         let (timeout, slack) = (student().election_timeout(), model.slack());
         self.last_election = term;
-        self.shows = None;
+        let began = self.shows.take().filter(|(shown, _)| *shown == term).map_or(moment, |(_, since)| since);
         let before_candidacy = self.moved_before_candidacy.take().filter(|(shown, _)| *shown == term);
         let last_moved = self.moved.take();
         let moved = before_candidacy.map_or(last_moved, |(_, moved)| moved);
         let due = self.due.take().and_then(Instant::since_start);
         let decided = moment.saturating_sub(EARLY + slack);
         let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
+        let latest = self.reasons.iter().rfind(|reason| reason.at <= began).copied();
         let candidacy = model.server(me).sections.role;
-        self.note(model, Reason { since: decided, until: moment, what: "it became a candidate", section: candidacy });
+        self.note(
+            model,
+            Reason { since: decided, until: moment, at: moment, what: "it became a candidate", section: candidacy },
+        );
         let may_be_early = std::mem::take(&mut self.is_told_to_campaign);
-        let Some(Reason { since, until, what, section }) = last else { return Ok(()) };
-        let until = until.max(self.other_call);
-        let (longest, shortest) = (moment.saturating_sub(since), moment.saturating_sub(until));
+        let Some(last) = last else { return Ok(()) };
+        let until = last.until.max(self.other_call);
+        let (longest, shortest) = (moment.saturating_sub(last.since), moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
-        let (code, waited, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
-            (Code::ElectionTooEarly, longest, timeout.start)
+        let (code, reported, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
+            // The verdict ignores the newest events, in the server's favor. The report has to name the real last one.
+            (Code::ElectionTooEarly, latest.unwrap_or(last), timeout.start)
         } else if is_late {
-            (Code::ElectionTooLate, shortest, timeout.end)
+            (Code::ElectionTooLate, last, timeout.end)
         } else {
             return Ok(());
         };
-        let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= since);
+        let Reason { what, section, .. } = reported;
+        let waited = moment.saturating_sub(reported.at);
+        let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= reported.since);
         // The record of that moment shows why it set its deadline.
         let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
         let (seen, place) = match (again, due) {
@@ -322,7 +342,7 @@ impl ServerState {
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
         let finding =
-            finding.subject(what).since(since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
+            finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
         Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
     }
 }
@@ -458,6 +478,11 @@ mod tests {
     }
 
     #[test]
+    fn a_server_without_views_may_repeat_a_term_after_a_crash_2c() {
+        judged(&[Starts(0), Begins(300, 1), Starts(310), Begins(700, 1), Begins(1100, 2)]).unwrap();
+    }
+
+    #[test]
     fn a_server_may_become_a_candidate_after_an_election_timeout_2a() {
         judged(&[Starts(0), Begins(250, 1), Begins(750, 2)]).unwrap();
         judged(&[Starts(0), Heard(200, 1, 1), Begins(600, 2)]).unwrap();
@@ -484,6 +509,13 @@ mod tests {
         let broken =
             judged(&[Starts(0), Asked(200, 1, true), Asked(400, 2, true), Begins(600, 3)]).expect_err(too_early);
         assert!(broken.message.contains(too_early), "{}", broken.message);
+    }
+
+    #[test]
+    fn an_early_election_is_reported_with_the_time_since_the_last_heartbeat_2a() {
+        let steps = [Starts(0), Heard(197, 1, 1), Heard(297, 1, 1), Begins(300, 2)];
+        let broken = judged(&steps).expect_err("it has just heard from its leader");
+        assert!(broken.message.contains("too early, 3 ms after it heard from its leader"), "{}", broken.message);
     }
 
     #[test]
@@ -552,7 +584,7 @@ mod tests {
         let rows: [(&[Event], &str); 7] = [
             (&[Starts(0), Begins(200, 1)], "too early, 200 ms after it started"),
             (&[Starts(0), Begins(600, 1)], "too late, 600 ms after it started"),
-            (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early, 105 ms after it became a candidate"),
+            (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early, 100 ms after it became a candidate"),
             // The leader's request was refused, but it still counts as heard.
             (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early, 100 ms after it heard from its leader"),
             (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early, 100 ms after it granted a vote"),
