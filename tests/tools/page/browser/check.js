@@ -189,7 +189,7 @@ const checkClasses = async (browser) => {
 
 // Writes the page of a run, and returns its path in the folder of the runs.
 const writePage = ({ test, seed }) => {
-  const file = `replayed/${test}-${seed}.html`;
+  const file = `replayed/${path.basename(test)}-${seed}.html`;
   fs.mkdirSync(path.join(folder, "replayed"), { recursive: true });
   const replay = ["lab", "replay", test, "--seed", `${seed}`, "--html", path.join(folder, file)];
   execFileSync("cargo", replay, { stdio: "pipe", encoding: "utf8" });

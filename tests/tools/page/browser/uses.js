@@ -166,7 +166,19 @@ const aLostHeartbeatNamesItsReceiver = async (page) => {
   assert.ok(labels.length > 0 && labels.every((label) => /to S\d/.test(label)), `each names its receiver: ${labels}`);
 };
 
+const aDelayedMessageIsDrawn = async (page) => {
+  assert.match(await text(page, "#steps"), /the scenario delays this request by 120 ms/);
+  const delayed = await page.evaluate(() => {
+    const run = readRun(JSON.parse(document.getElementById("run").textContent));
+    // A story has no room for the messages of a scenario that delays dozens.
+    run.header.story.steps = [];
+    return drawnOf(run).messages.filter(({ sent }) => sent.diverted).map(({ arrived }) => arrived[0].overtaken);
+  });
+  assert.deepEqual(delayed, [true]);
+};
+
 const uses = [
+  [{ test: "raft/scenarios/overtaking.scenario", seed: 0 }, aDelayedMessageIsDrawn],
   ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
   ["red/what-if-markup.html", theLinesOfAFileStayText],
   ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],

@@ -55,8 +55,19 @@ const SHOWN: [&str; 42] = [
     "warning",
 ];
 /// The framework's other kinds of events. A kind that is in neither list is a lab's own.
-const OMITTED: [&str; 9] =
-    ["decision", "group", "kill", "lock_wait", "preempt", "thread", "thread_end", "timer", "write"];
+const OMITTED: [&str; 11] = [
+    "decision",
+    "diversion",
+    "group",
+    "kill",
+    "lock_wait",
+    "preempt",
+    "recovery",
+    "thread",
+    "thread_end",
+    "timer",
+    "write",
+];
 /// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
 /// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own events,
 /// and those that the failure report cites. A run with named groups has the same room again for the events outside them.

@@ -26,8 +26,11 @@ pub(super) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
         let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         Some((event.number, event.at, format!("{server} {}", words(trace.record, event.raw))))
     };
+    let recovery = events.iter().find(|event| event.raw.kind == "recovery");
     let of_links = |LinkChange { event, before, after }| {
-        Some((event.number, event.at, groups(&after))).filter(|(.., now)| *now != groups(&before))
+        let now = Some(groups(&after)).filter(|now| *now != groups(&before))?;
+        let is_in_recovery = recovery.is_some_and(|recovery| recovery.number < event.number);
+        Some((event.number, event.at, if is_in_recovery { format!("{now} (final recovery check)") } else { now }))
     };
     let machines = events.iter().filter(is!(Crash | Restart | Pause | Resume)).filter_map(of_machine);
     let mut faults: Vec<_> = machines.chain(link_changes(events, servers).into_iter().filter_map(of_links)).collect();

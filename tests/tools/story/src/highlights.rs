@@ -1,10 +1,12 @@
-//! Lists the highlights (chapters) of a run that passed: leaders, split votes, repaired logs, crashes and partitions.
+//! Lists the highlights (chapters) of a run that passed: leaders, split votes, repaired logs, crashes, partitions,
+//! and the messages that a scenario drops, delays or duplicates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{RoleName, ServerId, Term};
 
 use super::narrated_events::is_exit;
+use super::sentences::diverted;
 use super::{Step, step};
 use crate::events::event_descriptions::{names, span};
 use crate::events::{ClusterState, RaftEvent, Trace, TypedEvent};
@@ -15,6 +17,7 @@ const CHAPTERS_MAX: usize = 40;
 /// The kind of a run's highlight, from least to most important. If there are too many, the least important go first.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Topic {
+    Diversion,
     Partition,
     Change,
     Leader,
@@ -24,11 +27,17 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
     let mut cluster = ClusterState::new(servers);
     let won: BTreeSet<Term> = trace.events.iter().filter_map(TypedEvent::won_term).collect();
     let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
+    let mut is_in_recovery = false;
     let chapter = |event: &TypedEvent<'_>| {
         cluster.step(event);
+        is_in_recovery |= event.raw.kind == "recovery";
+        if let Some(text) = diverted(trace.record, event) {
+            return Some((Topic::Diversion, step(event, text)));
+        }
         // An event of a lab may have a field of the same name.
         if event.raw.field("groups").is_some() && event.raw.field("narration").is_none() {
-            return Some((Topic::Partition, step(event, partition(&cluster))));
+            let text = if is_in_recovery { recovery_check(&cluster) } else { partition(&cluster) };
+            return Some((Topic::Partition, step(event, text)));
         }
         let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         if let Some(term) = event.won_term() {
@@ -54,7 +63,7 @@ pub(super) fn chapters(trace: &Trace<'_>, servers: usize) -> Vec<Step> {
         Some((Topic::Change, step(event, text)))
     };
     let mut all: Vec<(Topic, Step)> = trace.events.iter().filter_map(chapter).collect();
-    for left_out in [Topic::Partition, Topic::Change] {
+    for left_out in [Topic::Diversion, Topic::Partition, Topic::Change] {
         if all.len() > CHAPTERS_MAX {
             all.retain(|(topic, _)| *topic != left_out);
         }
@@ -71,6 +80,15 @@ pub(super) fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
         clients.insert(client).then(|| step(event, format!("C{client} begins with {what}")))
     };
     trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
+}
+
+/// Describes a change of the links that the final recovery check makes, so that it is not taken for a scenario's fault.
+fn recovery_check(cluster: &ClusterState) -> String {
+    if cluster.cut_links().is_empty() {
+        return "The final recovery check connects all servers".to_owned();
+    }
+    let majority = cluster.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
+    format!("The final recovery check connects only a bare majority: {}", names(&majority, " "))
 }
 
 /// Names the sides of a partition, or else the cut links if some link between the sides is still up.

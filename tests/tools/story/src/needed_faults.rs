@@ -6,7 +6,8 @@
 //!
 //! Raft repeats its requests, so a lost request is added only for a code of a lab without Raft.
 //!
-//! Of a run that is not shrunk, only the crashes, restarts and lost requests of the story's own servers are added.
+//! Of a run that is not shrunk, only the crashes, restarts and lost requests of the story's own servers are added, and
+//! the messages that a scenario drops, delays or duplicates if there are only a few.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,6 +21,7 @@ use raft_interface::{EntryId, ServerId};
 use super::failed_run::Event;
 use super::narrated_events::is_exit;
 use super::persistence_failures::{crash_words, restart_words};
+use super::sentences::diverted;
 use super::{Step, is_above_raft, stalled_threads, step};
 use crate::events::RaftEvent::{Boot, Crash, Deliver, End, Loss, Restart, Send, Snapshot, Warning};
 use crate::events::event_descriptions::machine;
@@ -91,6 +93,10 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
         // A thread of the test may fail inside of any server. A wait has its own list of faults.
         let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
         faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
+    }
+    let diversions = run.diversions();
+    if is_shrunk || diversions.len() <= LINES_MAX_UNSHRUNK {
+        faults.extend(diversions);
     }
     faults.retain(|fault| !run.told.contains(&fault.event.number));
     faults.sort_by_key(|fault| (fault.weight, fault.event.number));
@@ -192,6 +198,12 @@ impl<'a> Run<'a> {
         self.events.iter().enumerate().filter_map(describe).collect()
     }
 
+    /// Returns the messages that a scenario drops, delays or duplicates, each at the event that sends it.
+    fn diversions(&self) -> Vec<Fault<'a>> {
+        let describe = |event: Event<'a>| Some(self.fault(event, Words::Sentence(diverted(self.record, event)?)));
+        self.events.iter().filter_map(describe).collect()
+    }
+
     /// Returns the stalls on the story's own servers.
     fn stalls(&self) -> Vec<Fault<'a>> {
         let sentences = stalled_threads::sentences(self.record, self.events).into_iter();
@@ -242,7 +254,10 @@ impl<'a> Run<'a> {
     fn lost_replies(&self) -> Vec<Fault<'a>> {
         let mut replies: BTreeMap<u64, Message<'a>> = BTreeMap::new();
         let describe = |event: Event<'a>| match event.what {
-            Send(reply) if !reply.is_request => replies.insert(reply.call, reply).and(None),
+            // A reply that a scenario drops is listed among the diversions.
+            Send(reply) if !reply.is_request && event.raw.field("diverted").is_none() => {
+                replies.insert(reply.call, reply).and(None)
+            }
             Loss { call, is_request: false } => {
                 let reply = replies.get(&call)?;
                 let fate = match (event.raw.text_of("why")?, reply.body) {

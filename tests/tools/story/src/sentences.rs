@@ -8,6 +8,9 @@ use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::ro
 
 /// Describes an event as a sentence, or returns `None` for the kinds of events that explanations leave out.
 pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
+    if let Some(text) = diverted(record, event) {
+        return Some(text);
+    }
     if let Some((message, term)) = event.sent().zip(event.won_term()) {
         return Some(format!("{}; this is its first request as the leader of term {term}", contents(record, message)));
     }
@@ -45,6 +48,12 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
         RaftEvent::Invoke { client, what } => format!("Client {client} calls {what}"),
         _ => return None,
     })
+}
+
+/// Describes the sending of a message that a scenario drops, delays or duplicates. Returns `None` for any other event.
+pub(super) fn diverted(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
+    let fate = event.raw.text_of("diverted")?;
+    Some(format!("{}; the scenario {fate}", contents(record, event.sent()?)))
 }
 
 /// Describes a message as a sentence, with the terms and indexes that its receiver has to check.

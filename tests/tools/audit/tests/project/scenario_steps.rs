@@ -347,3 +347,21 @@ fn steps_are_added_to_any_kind_of_test() {
         assert!(run.all(&json!({"kind": "crash", "target": 0})).iter().any(|crash| crash["node"] == 0), "{test}");
     }
 }
+
+#[test]
+fn the_story_has_each_diverted_message_and_attributes_the_last_partition_to_the_recovery_check() {
+    let lab = solution();
+    for (name, fate) in [
+        ("overtaking", "delays this request by 120 ms"),
+        ("lost-reply", "drops this reply"),
+        ("duplicate", "duplicates this request"),
+    ] {
+        let run = Played::of(&lab, &format!("raft/scenarios/{name}.scenario --seed 0"));
+        let steps = run.header["story"]["steps"].as_array().expect("a story has steps");
+        let step_with = |words: &str| steps.iter().find(|step| step["text"].to_string().contains(words));
+        // The page draws a message that has this field.
+        let sent = run.first(&json!({"kind": "send", "diverted": fate}));
+        assert_eq!(step_with(fate).map(|step| &step["event"]), Some(&sent["number"]), "{steps:?}");
+        assert!(step_with("Partition").is_none() && step_with("recovery check").is_some(), "{steps:?}");
+    }
+}

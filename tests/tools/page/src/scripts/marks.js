@@ -1,5 +1,6 @@
 // What is drawn of a run: each server's bars, marks with words, and messages. Those of a leader that changed nothing
-// are only counted. `tests/tools/story/src/diagram_labels.rs` writes the words of the marks, and says who is isolated.
+// are only counted, unless a scenario has dropped, delayed or duplicated them.
+// `tests/tools/story/src/diagram_labels.rs` writes the words of the marks, and says who is isolated.
 
 const CHANGES = new Set(["crash", "restart", "pause", "resume", "boot", "term", "role", "vote", "truncate", "append", "snapshot", "commit", "installed", "members", "values"]);
 
@@ -59,7 +60,7 @@ const messagesOf = (run, clients = new Map()) => {
 // Of the messages, those to draw, and the heartbeats that are only counted.
 const sorted = (run, named, all, ofClient) => {
   const led = effective(run);
-  const matters = (message) => [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
+  const matters = (message) => message.sent.diverted || [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
   const callOf = (message) => `${message.sent.call} ${Math.min(message.sent.from, message.sent.to)}`;
   const calls = new Set(all.filter(matters).map(callOf));
   const isRequest = ({ sent }) => sent.method === "AppendEntries" && sent.leg === "request";

@@ -11,13 +11,14 @@ use super::{ClusterState, GroupRecord, RaftEvent, Trace, TypedEvent, node_of};
 const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
-/// (`led_to`), and who answered a client with which log entry (`answered_by`, `entry`). They depend on later events.
+/// (`led_to`), what a scenario did to a message (`diverted`), and who answered a client with which log entry
+/// (`answered_by`, `entry`). They depend on later events.
 /// Fields that are already there stay. A `pause` that only begins a crash gets the kind `freeze`.
 pub fn complete(record: &mut Record, servers: usize) {
     mark_freezes(record);
     let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
-    let fields = [partitions, timers(&trace), answers(&trace)].concat();
+    let fields = [partitions, timers(&trace), diversions(&trace), answers(&trace)].concat();
     add_fields(record, fields);
 }
 
@@ -92,6 +93,21 @@ fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
         }
     }
     led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
+}
+
+/// Returns a `diverted` field for the `send` event of each message that a scenario has dropped, delayed or duplicated.
+fn diversions(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let mut fates: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
+    for (at, diversion) in trace.events.iter().enumerate().filter(|(_, event)| event.raw.kind == "diversion") {
+        let is_same = |event: &&TypedEvent<'_>| {
+            event.raw.kind == "send"
+                && ["call", "leg"].iter().all(|name| event.raw.field(name) == diversion.raw.field(name))
+        };
+        if let Some(sent) = trace.events[..at].iter().rfind(is_same) {
+            fates.entry(sent.number).or_default().extend(diversion.raw.text_of("fate"));
+        }
+    }
+    fates.into_iter().map(|(sent, fates)| (sent, ("diverted", fates.join(" and ").into()))).collect()
 }
 
 /// Returns the `answered_by` and `entry` fields for each client result: the server that replied, and the entry that it

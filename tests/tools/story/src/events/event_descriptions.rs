@@ -85,6 +85,8 @@ fn fields_in_words(event: &Event) -> String {
         "loss" => format!("{} {} of call {call} is lost: {}", text("method"), text("leg"), text("why")),
         "clock" => format!("its clock runs at {}% of normal speed", event.number_of("percent").unwrap_or_default()),
         "duplicate" => format!("{} of call {call} is duplicated", text("method")),
+        "diversion" => format!("call {call}: the scenario {}", text("fate")),
+        "recovery" => "the final recovery check begins".to_owned(),
         "return" => match event.number_of("index").zip(event.number_of("term")) {
             Some((index, term)) => format!("accepted: index {index}, term {term}"),
             None => "not accepted".to_owned(),

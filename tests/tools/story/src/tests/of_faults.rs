@@ -274,3 +274,18 @@ fn a_stall_is_told_with_its_line_and_with_the_changes_of_its_own_server() {
     assert!(place.is_some_and(|place| place.ends_with("lib.rs:7")), "{story:?}");
     assert!(step("resumes; meanwhile S1 has entered term 2 and become follower").is_some(), "{story:?}");
 }
+
+#[test]
+fn the_story_of_a_failure_has_the_message_that_a_scenario_has_delayed() {
+    for mut written in [begun(), shrunk()] {
+        written.message("send", (1, 0), ("AppendEntries", "request", 7), 0, &numbers([("term", 1)]));
+        let fate = ("fate", "delays this request by 120 ms".into());
+        written.add(1, "diversion", 0, &[("call", 7_u64.into()), ("leg", "request".into()), fate]);
+        written.add(0, "violation", 0, &[]);
+        let mut record = written.record();
+        crate::events::complete(&mut record, 3);
+        let story = Story::of_finding(&record, 3, Some(&Finding::new(Code::Panic)));
+        let is_told = |step: &Step| step.text.ends_with("; the scenario delays this request by 120 ms");
+        assert!(story.steps.iter().any(is_told), "{:?}", story.steps);
+    }
+}

@@ -18,6 +18,7 @@ use raft_interface::{Bytes, Index, Term};
 
 use super::allowed::Allowed;
 use super::director::Director;
+use crate::events;
 use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
 /// How long a bare majority of the servers may take to elect a leader and commit a command, once all faults are
@@ -41,6 +42,7 @@ pub(super) fn begin_recovery(lab: &Lab) {
     lab.begin_round(HEAL_ROUND);
     lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));
     lab.findings().note_recovery();
+    events::begins_recovery();
 }
 
 /// Repairs all faults, and fails the run unless first a bare majority and then all servers make progress.

@@ -26,6 +26,8 @@
 //! | `installed` | `index` | its service has installed a snapshot |
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
+//! | `diversion` | `call`, `leg`, `fate` in words | a scenario drops, delays or duplicates the message that has just left |
+//! | `recovery` | | the faults are over, and the final recovery check begins |
 //! | `clock` | `server`, `percent` | the server's clock runs at this speed from now on; a `due_us` is a time of that clock |
 //!
 //! The field `server` is the number of a node. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
@@ -40,5 +42,6 @@ pub use testbed::events::{checks, finding, invokes, results, violation, warning}
 
 pub(crate) use self::recorder::members;
 pub use self::recorder::{
-    Recorder, amend, applies, calls, drifts, explains, installs, kills, results_in, returns, short_digest,
+    Recorder, amend, applies, begins_recovery, calls, diverts, drifts, explains, installs, kills, results_in, returns,
+    short_digest,
 };

@@ -337,6 +337,26 @@ pub fn drifts(server: usize, rate_ppm: i32) {
     record::emit("clock", || vec![("server", server.into()), ("percent", percent.into())]);
 }
 
+/// Records that a scenario drops, delays or duplicates the message that is leaving in this `phase` of `call`.
+#[doc(hidden)]
+pub fn diverts(call: u64, phase: labrpc::CallPhase, diversion: labrpc::Diversion) {
+    record::emit("diversion", || {
+        let leg = if phase == labrpc::CallPhase::RequestLeaves { "request" } else { "reply" };
+        let fate = match diversion {
+            labrpc::Diversion::Delay(delay) => format!("delays this {leg} by {} ms", delay.as_millis()),
+            labrpc::Diversion::Duplicate(_) => format!("duplicates this {leg}"),
+            _ => format!("drops this {leg}"),
+        };
+        vec![("call", call.into()), ("leg", leg.into()), ("fate", fate.into())]
+    });
+}
+
+/// Records that the faults of a run are over, and that its final recovery check begins.
+#[doc(hidden)]
+pub fn begins_recovery() {
+    record::emit_as(Class::Milestone, "recovery", Vec::new);
+}
+
 /// Returns the `digest` field for a command, with the same value as in `append` events.
 fn digested(command: &Bytes) -> Field {
     let entry = Entry { term: 0, command: command.clone() };

@@ -10,6 +10,7 @@ use scenario_file::{Action, Link, Target};
 use super::super::injector::{Injector, Later};
 use super::super::script_state::{Context, Position};
 use super::decisions::{keeps_action, owner_of_stalls};
+use crate::events;
 use crate::harness::Lab;
 
 /// A fault that stops the threads of a server. It comes after a step's other faults, since it may stop the calling
@@ -47,8 +48,12 @@ impl Injector {
             return Vec::new();
         }
         let servers = |target| self.resolve([target], context).into_iter();
-        let divert =
-            |diversion| context.message.iter().for_each(|(call, phase)| lab.network().divert(*call, *phase, diversion));
+        let divert = |diversion| {
+            if let Some((call, phase)) = context.message {
+                lab.network().divert(call, phase, diversion);
+                events::diverts(call, phase, diversion);
+            }
+        };
         lab.disturb();
         match action {
             Action::Crash(target, down) => return servers(target).map(|server| (server, Stop::Crash(*down))).collect(),
