@@ -45,6 +45,19 @@ fn a_blocked_thread_that_need_not_be_the_cause_is_listed_and_not_blamed() {
     assert_eq!((finding.thread, &*story.headline), (None, "No answer"));
 }
 
+/// A report falls back on these lines if its run is not repeated with recording, as after an interrupted sweep.
+#[test]
+fn the_status_lines_have_the_applied_index_under_a_key_value_service() {
+    let outcome = simulate(Config::seed(1), || {
+        let lab = Lab::new(&Setup::reliable(3).key_value(None), RunArtifacts::default());
+        lab.finish(lab.client(&[0, 1, 2], |client| client.put("key", "value")));
+        lab.run_for(Duration::from_secs(1));
+        lab.describe()
+    });
+    let lines = outcome.result.expect("the put succeeds");
+    assert!(lines.matches(", applied ").count() == 3 && !lines.contains("applied 0"), "{lines}");
+}
+
 /// Calls `method` of a server whose method `Work` runs `handler`, until the test gives up. Returns the report's extra
 /// lines, and its origin.
 fn call_in_vain(method: &'static str, handler: fn(())) -> (Vec<String>, Option<story::Origin>) {

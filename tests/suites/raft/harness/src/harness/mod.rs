@@ -332,18 +332,31 @@ impl RaftGroup {
         self.shared.only
     }
 
-    /// Returns one line of status for each server: its term, whether it leads, and its last applied index.
+    /// Returns one line of status for each server: its term, whether it leads, and its last applied index if that is
+    /// known.
     pub fn describe(&self) -> String {
         let line = |id: usize| {
             let (name, cut) = (self.name_of(id), if self.is_connected(id) { "" } else { ", disconnected" });
-            let applied = self.shared.applies.lock().last(server_id(id));
+            let applied = self.known_applied_index(id).map_or(String::new(), |index| format!(", applied {index}"));
             match self.status(id) {
-                Some((term, true)) => format!("  {name}: leads term {term}, applied {applied}{cut}"),
-                Some((term, false)) => format!("  {name}: in term {term}, applied {applied}{cut}"),
+                Some((term, true)) => format!("  {name}: leads term {term}{applied}{cut}"),
+                Some((term, false)) => format!("  {name}: in term {term}{applied}{cut}"),
                 None => format!("  {name}: down{cut}"),
             }
         };
         (0..self.count()).map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Returns the last index that a server has applied. Only the test's own service reports what it receives, so for
+    /// any other service the index comes from the server's view, if it has one.
+    fn known_applied_index(&self, server: usize) -> Option<Index> {
+        let server = server_id(server);
+        match self.shared.service {
+            Service::Recorder { .. } if self.shared.constructor.is_none() => {
+                Some(self.shared.applies.lock().last(server))
+            }
+            _ => self.shared.watchers.lock().server(server).last_view.map(|view| view.last_applied),
+        }
     }
 }
 
