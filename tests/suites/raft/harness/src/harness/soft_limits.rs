@@ -8,6 +8,7 @@
 //! The limits that fail a run are in `economy`.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use super::{RaftGroup, Service};
 use crate::check::{Code, Finding, ResourceUsage};
@@ -17,6 +18,16 @@ use crate::student::student;
 /// The soft limit on the number of leaders in a run whose only faults are lost messages. One leader is expected, but
 /// several lost heartbeats in a row may cause another election.
 const LEADERS: u64 = 6;
+/// The number of consecutive heartbeats that an election timeout should allow an unreliable network to lose.
+const LOST_HEARTBEATS: u32 = 3;
+/// The warnings about bugs that depose a working leader, whatever the election timeout is.
+const DEPOSING_BUGS: [Code; 5] = [
+    Code::ElectionTooEarly,
+    Code::HeartbeatLate,
+    Code::CandidateIgnoresLeader,
+    Code::NeedlessStepDown,
+    Code::NonMemberCampaigns,
+];
 /// The soft limit on the mean duration of a call in milliseconds, with concurrent clients on a reliable network.
 const CALL_MS: u64 = 30;
 /// The most snapshots that a key-value server may take per hundred commands without a warning. It applies to tests that
@@ -34,15 +45,12 @@ const EXCESS: &str = "entries more than `Settings::batch_entries` in one AppendE
 /// about its soft limit. Returns `None` if there is no hint.
 pub fn advice(what: &str) -> Option<String> {
     let helps = match what {
-        measurement_labels::LEADERS => {
-            let Range { start, end } = student().election_timeout();
-            let (start, end) = (start.as_millis(), end.as_millis());
-            return Some(format!(
-                "raft::ELECTION_TIMEOUT is {start} to {end} ms; it must be long enough to tolerate several lost \
-                 heartbeats"
-            ));
+        measurement_labels::LEADERS => "replay the run to see why each election started",
+        EXCESS => {
+            "check AppendEntries.5 first, because smaller batches expose a follower that commits past the last entry \
+             in the request; then limit each request to `batch_entries` entries, and send the rest when the reply \
+             arrives"
         }
-        EXCESS => "limit each request to `batch_entries` entries, and send the rest when the reply arrives",
         measurement_labels::CALL_MS => "wake the handler whose command was applied, not an arbitrary waiting handler",
         measurement_labels::SNAPSHOTS => {
             "count the command bytes applied since your last snapshot, and take another snapshot when that count \
@@ -89,7 +97,11 @@ impl RaftGroup {
         let is_disturbed = self.is_disturbed();
         if !is_disturbed {
             let leaders = self.shared.coverage.lock().leaders();
-            self.thrift(leaders, LEADERS, measurement_labels::LEADERS);
+            self.thrift_with(leaders, LEADERS, measurement_labels::LEADERS, || {
+                let lost = if self.is_reliable() { 0 } else { LOST_HEARTBEATS };
+                let silence = student().heartbeat_interval().saturating_mul(lost + 1);
+                leader_advice(&self.findings().warnings(), student().election_timeout(), silence)
+            });
         }
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.is_reliable() && !is_disturbed) {
@@ -109,6 +121,23 @@ impl RaftGroup {
             });
         }
     }
+}
+
+/// Returns the advice for a run with too many leaders. It blames the election `timeout` only if none of the run's
+/// `warnings` explains the elections, and the timeout can expire during the `silence` that this network may cause.
+fn leader_advice(warnings: &[Finding], timeout: Range<Duration>, silence: Duration) -> Option<String> {
+    if let Some(cause) = warnings.iter().find(|warning| DEPOSING_BUGS.contains(&warning.code)) {
+        return Some(format!("fix the `{}` warning first, because that bug causes extra elections", cause.code));
+    }
+    if timeout.start > silence {
+        return advice(measurement_labels::LEADERS);
+    }
+    Some(format!(
+        "raft::ELECTION_TIMEOUT is {} to {} ms, but {} ms can pass between two heartbeats that arrive",
+        timeout.start.as_millis(),
+        timeout.end.as_millis(),
+        silence.as_millis()
+    ))
 }
 
 /// Returns the advice for a server that writes too much to its disk, by what the run shows: it makes `per_hundred`
@@ -142,5 +171,34 @@ mod tests {
         assert_eq!(says(50, 21_000), [true, false, false]);
         assert_eq!(says(50, 41_000), [true, true, false]);
         assert_eq!(says(5, 21_000), [false, false, true]);
+    }
+
+    #[test]
+    fn the_timeout_is_blamed_for_extra_leaders_only_if_nothing_else_explains_them() {
+        let says = |warnings: &[Code], timeout_ms| {
+            let warnings = Vec::from_iter(warnings.iter().copied().map(Finding::new));
+            let timeout = Duration::from_millis(timeout_ms);
+            let advice = leader_advice(&warnings, timeout..timeout * 2, Duration::from_millis(400)).unwrap();
+            ["ELECTION_TIMEOUT", "election-too-early"].map(|part| advice.contains(part))
+        };
+        assert_eq!(says(&[Code::ApplyLate], 150), [true, false]);
+        assert_eq!(says(&[Code::ApplyLate, Code::ElectionTooEarly], 150), [false, true]);
+        assert_eq!(says(&[], 1000), [false, false]);
+        // The report card has no run to go by.
+        assert!(!advice(measurement_labels::LEADERS).unwrap().contains("ELECTION_TIMEOUT"));
+    }
+
+    #[test]
+    fn the_advice_on_long_batches_warns_of_the_commit_bug_that_they_hide() {
+        for text in [Code::BatchTooLong.reason(), &advice(EXCESS).unwrap()] {
+            assert!(text.contains("AppendEntries.5 first"), "{text}");
+        }
+    }
+
+    #[test]
+    fn no_finding_claims_that_the_code_is_correct() {
+        for code in Code::ALL {
+            assert!(!code.reason().contains("is correct"), "{code}: {}", code.reason());
+        }
     }
 }

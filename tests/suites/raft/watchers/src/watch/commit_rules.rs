@@ -138,8 +138,11 @@ fn judge_by(
         let (code, why) = why_no_majority(model, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} up to {stored}")).collect();
         let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
-        let needed = members.configuration.old_and_new().0.len() / 2 + 1;
-        let detail = format!("; acknowledged in this term: {}{why}", list.join(", "));
+        let voters = members.configuration.old_and_new().0.len();
+        let needed = voters / 2 + 1;
+        let is_half = copies * 2 == voters && !model.has_changes();
+        let half = if is_half { "; exactly half of the servers is not a majority" } else { "" };
+        let detail = format!("; acknowledged in this term: {}{half}{why}", list.join(", "));
         return Err(finding(code).actual(copies as u64).expected(needed as u64).detail(detail));
     }
     let majority = majority.min(server.log.last().index);
@@ -240,6 +243,20 @@ mod tests {
         let mut others_have_it = cluster(2, 3);
         others_have_it.confirm(S0, S2, 2, id(2, 3));
         assert_eq!(rule(&mut others_have_it, &leads.commits(3)), None, "its own copy is not needed");
+    }
+
+    /// Every majority overlaps one half of the servers, so the explanation must not claim that the entry is at risk.
+    #[test]
+    fn a_commit_by_exactly_half_is_explained_as_such_2b() {
+        for (servers, is_half) in [(4, true), (5, false)] {
+            let mut cluster = Cluster::new(servers);
+            let leads = view(S0, 2, &[2]).leads();
+            cluster.save(&leads);
+            cluster.confirm(S0, S1, 2, id(2, 1));
+            let (_, message) = judged(&mut cluster, &leads.commits(1)).unwrap_err();
+            assert_eq!(message.contains("exactly half of the servers is not a majority"), is_half, "{message}");
+        }
+        assert!(Code::CommitWithoutMajority.reason().contains("With exactly half, the entry survives"));
     }
 
     #[test]
