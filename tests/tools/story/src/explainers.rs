@@ -109,6 +109,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
             &[persistence_failures::unsaved]
         }
+        CandidacySavedLate => &[persistence_failures::saved_late],
         SnapshotNotDelivered => &[snapshot_failures::not_delivered],
         SnapshotDiffers => &[snapshot_origins::trace_back, snapshot_failures::history],
         SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],

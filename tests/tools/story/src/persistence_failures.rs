@@ -97,6 +97,14 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
     Some(Story { headline: format!("{server} makes a promise before persisting it"), hint, ..story })
 }
 
+/// Explains a candidacy that is saved late. It shows the vote request, and the sync that follows it.
+pub(super) fn saved_late(failed: &FailedRun<'_>) -> Option<Story> {
+    let server = failed.server()?;
+    let request = failed.last(server, |event| event.sent().is_some() && event.at <= failed.finding.at)?;
+    let sync = failed.last(server, is!(Sync { .. })).filter(|sync| sync.number > request.number);
+    Some(failed.story([failed.described(request), sync.and_then(on_disk)]))
+}
+
 /// Explains a failure in which a server restarted without a term, vote or log entry that it had before its crash.
 pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;

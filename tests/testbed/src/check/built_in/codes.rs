@@ -553,4 +553,6 @@ codes! {
     CommitUnjustified = "commit-unjustified", Some(Rule::Leaders4), Safety, Safety,
         "{node} treated index {index} as committed[ at {at}]|, but |no entry at or after that index had reached a \
          majority during the entry's own term";
+    CandidacySavedLate = "candidacy-saved-late", Some(Rule::PersistedBeforePromised), Warning, PromisedBeforePersisted,
+        "{node} requested {peer}'s vote in term {term}[ at {at}]|, but |it had not saved its candidacy yet";
 }

@@ -210,6 +210,16 @@ impl ClusterModel {
         matches!(event.payload, RaftMessage::RequestVote(args) if self.server(event.from).has_missed(RoleName::Candidate, args.term))
     }
 
+    /// Returns true if a Raft without views sends a vote request during a critical section, which may yet save the
+    /// candidacy. Such a request promises neither a term nor a vote. With views, `deferred_events.rs` handles this case.
+    pub(super) fn may_save_candidacy_later(&self, event: &MessageEvent<'_>) -> bool {
+        let is_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));
+        is_request
+            && !self.has_views
+            && !self.is_volatile
+            && labsim::watch::is_lock_held_on(self.group.node(event.from)) == Some(true)
+    }
+
     /// Returns the first server that has sent a message as the leader of `term`.
     pub(super) fn leader_of(&self, term: Term) -> Option<ServerId> {
         self.leaders.get(&term).copied()

@@ -4,6 +4,10 @@
 //! entry on a queue, and another thread may forward it immediately. The last view cannot explain such an event. So the
 //! watchers that [read views](super::watcher::Watcher::reads_view) receive the event when the section has ended, as if the
 //! forwarding thread had been slower. All other watchers, including those that check the disk, receive it immediately.
+//!
+//! The exception is a message that may belong to a pre-vote, such as a vote request for a term that its sender has
+//! neither published nor saved. All watchers receive it when the section has ended, and none does if the sender crashes
+//! first.
 
 use std::time::Duration;
 

@@ -269,8 +269,6 @@ impl Watchers {
 
     /// Tells the watchers that a server is about to crash.
     pub fn crashes(&mut self, server: ServerId) {
-        // This cannot end the run, but the restart shows a promise that the server has forgotten.
-        let _ = self.judge_unsaved_requests(server);
         self.startups[server.0 as usize].release();
         self.model.crashes(server);
         for_each_watcher!(self, |watcher| watcher.crashes(server));
@@ -446,7 +444,6 @@ impl Watchers {
 
     /// Updates the model after a sync of a server's disk, and runs the watchers on it.
     pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
-        self.judge_unsaved_requests(server)?;
         self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);

@@ -176,7 +176,9 @@ impl Watcher for Terms {
         let sent = if model.excuses.was_paused(me, moment.saturating_sub(late)) { Default::default() } else { sent };
         // The thread with the higher term may still be waiting for the lock.
         let received = if term < received.0 && has_waited_under_lock() { Default::default() } else { received };
-        terms.sent.note(term, moment, late);
+        if !model.may_save_candidacy_later(event) {
+            terms.sent.note(term, moment, late);
+        }
         let finding = |code, (higher, since)| {
             Finding::of(code, me, moment)
                 .peer(event.to)

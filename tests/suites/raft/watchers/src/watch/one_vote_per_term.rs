@@ -62,7 +62,10 @@ impl Watcher for OneVotePerTerm {
 
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match model.vote(event) {
-            Some(vote) if event.leaves => self.votes_for(model, event.at, event.from, vote, true),
+            Some(vote) if event.leaves => {
+                let is_promised = !model.may_save_candidacy_later(event);
+                self.votes_for(model, event.at, event.from, vote, is_promised)
+            }
             _ => Ok(()),
         }
     }

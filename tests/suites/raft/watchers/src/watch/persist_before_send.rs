@@ -14,6 +14,10 @@
 //! of the disk (`recovery_check.rs`). If a state is saved without one of its fields, or not read again, this finds it before
 //! any crash.
 //!
+//! A candidacy may be saved until the end of the critical section that begins it, at the cost of a warning. The
+//! candidate needs its lock to count a vote, so it cannot win before the save. If it crashes first, its pending calls
+//! end without replies. It then forgets its vote for itself, but no election has counted that vote.
+//!
 //! Wrong claims are judged in `message_rules.rs`.
 
 use std::time::Duration;
@@ -271,6 +275,12 @@ pub(super) fn would_know(event: &MessageEvent<'_>, promise: Promise, knows: &str
         Promise::Snapshot(id) => finding(Code::SnapshotNotSaved).term(event.term()).due_entry(id),
     };
     finding.subject(knows).detail(format!(" ({why})")).evidence([event.at])
+}
+
+/// Returns the warning for a vote request that has left before its candidacy was saved.
+pub(super) fn saved_late(request: &MessageEvent<'_>) -> Finding {
+    let finding = Finding::of(Code::CandidacySavedLate, request.from, request.at);
+    finding.peer(request.to).term(request.term()).evidence([request.at])
 }
 
 fn forgotten(

@@ -69,7 +69,7 @@ impl PreVotes {
                 return MessageKind::PreVote(Some(Box::new(warning)));
             }
             RaftMessage::RequestVote(args) => {
-                self.end_doubt(event.call);
+                self.doubtful.remove(&event.call);
                 has_sent_some && !sender.was(RoleName::Candidate, args.term)
             }
             RaftMessage::Vote(reply) if has_sent_some || self.doubtful.contains(&event.call) => {
@@ -88,10 +88,5 @@ impl PreVotes {
         }
         self.calls.insert(event.call);
         MessageKind::PreVote(None)
-    }
-
-    /// Notes that the request of `call` no longer waits to be classified.
-    pub(super) fn end_doubt(&mut self, call: u64) {
-        self.doubtful.remove(&call);
     }
 }

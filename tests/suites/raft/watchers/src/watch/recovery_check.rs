@@ -23,7 +23,7 @@ use labsim::{Config, Failure, FailureKind, simulate};
 use parking_lot::Mutex;
 use raft_interface::{ServerId, Settings};
 
-use super::persist_before_send::{is_asked_to_store, is_excused, lacks, would_know};
+use super::persist_before_send::{is_asked_to_store, is_excused, lacks, saved_late, would_know};
 use super::server_map::ServerMap;
 use super::startup_views::StartupViews;
 use super::view_repair;
@@ -150,6 +150,11 @@ impl Watcher for RecoveryCheck {
         for promise in new {
             let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
+                if model.may_save_candidacy_later(event) {
+                    // The next request has to be checked too, since it may leave after the unlock.
+                    self.asked.or_default(server).clear();
+                    return Err(saved_late(event));
+                }
                 let finding =
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
                 return Err(self.with_origin(finding, model, server, promise));

@@ -8,6 +8,7 @@ use raft_interface::{EntryId, Index, ServerId};
 
 use super::{Watchers, admit, fatal_finding, rarely};
 use crate::watch::deferred_events::{DeferredEvent, SentMessage};
+use crate::watch::persist_before_send::saved_late;
 use crate::watch::pre_vote_detection::MessageKind;
 use crate::watch::watcher::{Watcher, for_each_watcher};
 use crate::watch::{MessageEvent, RaftMessage};
@@ -81,7 +82,10 @@ impl Watchers {
                 let event = &sent.event();
                 match self.pre_votes.classify(&mut self.model, event) {
                     MessageKind::PreVote(warning) => self.note_pre_vote(event, warning.map(|it| sent.locate(*it)))?,
-                    MessageKind::Real | MessageKind::Doubtful => self.judge_real_message(event, false, Some(sent))?,
+                    MessageKind::Real | MessageKind::Doubtful => {
+                        self.judge_real_message(event, false, Some(sent))?;
+                        self.warn_of_late_save(event)?;
+                    }
                 }
             }
             DeferredEvent::Sent(sent) => {
@@ -96,22 +100,15 @@ impl Watchers {
         Ok(())
     }
 
-    /// Checks the possible pre-votes of `server` against its disk, which is about to be synced or to crash. A pre-vote
-    /// needs no sync, so they count as real unless the program is known to send pre-votes.
-    pub(super) fn judge_unsaved_requests(&mut self, server: ServerId) -> Result<(), Finding> {
-        let mut events = std::mem::take(&mut self.deferred[server.0 as usize]);
-        for deferred in &mut events {
-            if let DeferredEvent::Sent(sent) = deferred
-                && matches!(sent.event().payload, RaftMessage::RequestVote(_))
-                && !self.model.has_pre_votes
-                && std::mem::take(&mut sent.may_be_pre_vote)
-            {
-                self.pre_votes.end_doubt(sent.event().call);
-                self.judge_real_message(&sent.event(), true, Some(sent))?;
-            }
+    /// Warns about a vote request that left before the sync in the critical section that has just ended. The checks of
+    /// the disk have already reported a candidacy that is still unsaved.
+    fn warn_of_late_save(&self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        let is_request = matches!(event.payload, RaftMessage::RequestVote(_));
+        // A pre-vote needs no sync, and may leave just as the real election begins.
+        if !is_request || self.model.has_pre_votes || self.model.is_volatile || !self.model.is_intact() {
+            return Ok(());
         }
-        self.deferred[server.0 as usize] = events;
-        Ok(())
+        self.warn(saved_late(event).place(self.model.server(event.from).sections.role))
     }
 
     fn note_pre_vote(&mut self, event: &MessageEvent<'_>, warning: Option<Finding>) -> Result<(), Finding> {

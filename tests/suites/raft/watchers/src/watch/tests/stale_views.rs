@@ -50,6 +50,82 @@ fn a_reply_is_compared_with_the_disk_as_it_is_when_the_reply_leaves() {
     }
 }
 
+/// Lets S1 ask S2 for its vote in term 1 during the critical section that begins the candidacy, before any sync. (The
+/// scripted servers have no real disks, and under this seed only the disk of S0 is probed.)
+fn request_vote_early(play: &mut Play) -> Result<(), Finding> {
+    play.watchers.model.is_volatile = false;
+    play.pass(300);
+    in_section(nodes()[1], || play.travel(1, S1, S2, RaftMessage::RequestVote(&request_vote(1, S1, id(0, 0)))))
+}
+
+fn save(play: &mut Play, server: ServerId) -> Result<(), Finding> {
+    play.watchers.written(server, false);
+    play.watchers.judge_sync(labsim::elapsed(), server)
+}
+
+#[test]
+fn a_candidacy_that_is_saved_before_the_unlock_is_only_a_warning() {
+    let (warnings, end) = play(|play| {
+        request_vote_early(play)?;
+        save(play, S1)?;
+        play.show(candidate(S1, 1))
+    });
+    assert_eq!(end, None);
+    assert_eq!(warnings, [Code::CandidacySavedLate]);
+}
+
+#[test]
+fn a_vote_for_a_candidate_that_saves_late_restarts_the_timer_of_the_voter() {
+    let found = play(|play| {
+        request_vote_early(play)?;
+        save(play, S1)?;
+        play.show(candidate(S1, 1))?;
+        save(play, S2)?;
+        play.show(view(S2, 1, &[]).votes_for(S1))?;
+        play.travel(1, S2, S1, RaftMessage::Vote(&vote(1)))?;
+        play.pass(300);
+        save(play, S2)?;
+        play.show(candidate(S2, 2))?;
+        play.travel(2, S2, S0, RaftMessage::RequestVote(&request_vote(2, S2, id(0, 0))))
+    });
+    assert!(found.1.is_none() && !found.0.contains(&Code::ElectionTooLate), "{found:?}");
+}
+
+#[test]
+fn a_candidacy_that_is_unsaved_at_the_unlock_is_a_violation() {
+    let found = play(|play| {
+        request_vote_early(play)?;
+        play.show(candidate(S1, 1))
+    });
+    assert_eq!(found, (vec![], Some(Code::TermNotSaved)));
+}
+
+#[test]
+fn a_candidate_that_crashes_before_it_saves_may_vote_for_a_rival() {
+    for has_views in [true, false] {
+        let found = play(move |play| {
+            if !has_views {
+                play.watchers = Watchers::new(3, Some(Duration::ZERO), Settings::default(), Arc::default());
+            }
+            request_vote_early(play)?;
+            play.watchers.crashes(S1);
+            play.watchers.begin_life(labsim::elapsed(), S1);
+            // Only the votes and terms in messages are of interest from here on.
+            play.watchers.model.is_volatile = true;
+            if has_views {
+                play.show(view(S1, 0, &[]))?;
+                play.show(candidate(S0, 1))?;
+            }
+            play.travel(2, S0, S1, RaftMessage::RequestVote(&request_vote(1, S0, id(0, 0))))?;
+            if has_views {
+                play.show(view(S1, 1, &[]).votes_for(S0))?;
+            }
+            play.travel(2, S1, S0, RaftMessage::Vote(&vote(1)))
+        });
+        assert_eq!(found.1, None, "views: {has_views}");
+    }
+}
+
 #[test]
 fn a_vote_counts_although_neither_server_has_published_it() {
     let found = play(|play| {
