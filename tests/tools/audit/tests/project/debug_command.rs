@@ -1,6 +1,8 @@
-//! Tests the errors of `lab debug`, which need no debugger. `../debugger.rs` tests whole sessions.
+//! Tests the parts of `lab debug` that need no debugger. `../debugger.rs` tests whole sessions.
 
 use std::process::Command;
+
+use super::lab_command::hostile;
 
 #[track_caller]
 fn rejects(arguments: &str, expected: &str) {
@@ -31,4 +33,27 @@ fn a_saved_run_says_that_it_no_longer_fits() {
     let file = folder.path().join("other.run");
     std::fs::write(&file, include_str!("../records/crash.run").replace("erased_and_panics_2c", "persist1_2c")).unwrap();
     rejects(&format!("{} --prepare", file.display()), "no longer matches the code");
+}
+
+#[test]
+fn the_most_recent_failure_is_the_default_however_it_ended() {
+    let lab = hostile().with("LAB_STALL_LIMIT_MS", course::hostile::STALL_LIMIT_MS);
+    let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
+    // There is nothing to build here, and without a `PATH` or `CARGO` the command cannot try.
+    let debug = || lab.with("PATH", "").with("CARGO", "").run("debug --prepare");
+    debug().warns(&["no run has failed yet"]);
+
+    for (command, run, flags) in [
+        ("run", "thread_panics --seed 1", "--no-shrink"),
+        ("run", "abort_endings --seed 2", ""),
+        ("run", "fault_endings --seed 3", "--verbose"),
+        ("run", "thread_panics --seed 4", "--json"),
+        ("replay", "abort_endings --seed 5", ""),
+        ("shrink", "abort_endings --seed 6", ""),
+        ("run", "bare_loops --seed 7", ""),
+    ] {
+        lab.run(&format!("{command} {run} {flags}"));
+        lab.run("run innocent_first --seed 0").exits(0);
+        debug().warns(&[&format!("the most recent failure is {run}\n")]);
+    }
 }

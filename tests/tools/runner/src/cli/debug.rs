@@ -1,6 +1,5 @@
 //! Implements `lab debug`, which opens a run in a debugger.
 
-use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{Args, FromArgMatches};
@@ -9,16 +8,16 @@ use grading::suites::Registry;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, with_own_code, workspace};
 use crate::debug::launch::{self, Debugger};
-use crate::debug::moments;
 use crate::debug::stops::{At, Stops, Timeline};
+use crate::debug::{check_system, latest_failure, moments};
 use crate::report::{self, Style};
-use crate::run::paths::latest_failure_file;
 use crate::run::{Report, strictness};
 
 /// Open a run in gdb or lldb, at the line that its report marks.
 ///
 /// Without a test or a file, this opens the most recent failure. In the debugger, `lab next` and `lab back` move between
-/// the lines of the story, and `lab threads` lists the simulated threads.
+/// the lines of the story, `lab print state.log` prints a field behind a lock guard, `lab bt` lists the frames in your
+/// code, and `lab threads` lists the simulated threads.
 #[derive(Args)]
 #[command(mut_arg("what", |what| what.required(false).default_value("").hide_default_value(true)))]
 pub(super) struct Debug {
@@ -46,12 +45,14 @@ impl Debug {
         if let Some(stop) = self.stop {
             return Ok(replay(&self.run.choose(registry)?, stop));
         }
+        check_system(std::env::consts::OS)?;
         with_own_code()?;
         let root = workspace()?;
         let debugger = (!self.prepare).then(|| Debugger::find(self.debugger)).transpose()?;
         if self.run.what.is_empty() {
-            self.run = latest_failure(&root).ok_or("no run has failed yet; name a test and its --seed")?;
-            eprintln!("note: the most recent failure is {}", self.run.what);
+            let arguments = latest_failure::arguments().unwrap_or_default();
+            self.run = parse_selector(&arguments).ok_or("no run has failed yet; name a test and its --seed")?;
+            eprintln!("note: the most recent failure is {arguments}");
         }
 
         let run = self.run.choose(registry)?;
@@ -100,8 +101,8 @@ fn misfit(report: &Report) -> Option<String> {
         .or_else(|| has_changed.then(|| "the replay diverges from the saved run".to_owned()))
 }
 
-fn latest_failure(root: &Path) -> Option<RunSelector> {
-    let arguments = shlex::split(&std::fs::read_to_string(root.join(latest_failure_file())).ok()?)?;
+fn parse_selector(arguments: &str) -> Option<RunSelector> {
+    let arguments = shlex::split(arguments)?;
     let command = RunSelector::augment_args(clap::Command::new("debug").no_binary_name(true));
     RunSelector::from_arg_matches(&command.try_get_matches_from(arguments).ok()?).ok()
 }

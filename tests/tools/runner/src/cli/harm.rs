@@ -7,6 +7,7 @@ use grading::suites::Registry;
 use grading::watch::Strictness;
 
 use super::{exit_code, print, progress_bar};
+use crate::debug::latest_failure;
 use crate::report::{Style, harm_line, harm_report};
 use crate::run::sources::quoted_path;
 use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Saved, SeedRange, Setting, TestCase, interrupted};
@@ -62,6 +63,9 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
         eprintln!("interrupted; run the same command to restart the search");
         return Ok(ExitCode::from(code));
     }
+    let other_failure = search.other_failure.clone().map(Report::from);
+    let reported = cause.as_ref().or(search.harmful.as_ref()).or(other_failure.as_ref());
+    reported.into_iter().for_each(latest_failure::record);
     let arguments = match named {
         NamedRuns::File(_, saved) => quoted_path(&saved.path),
         NamedRuns::Tests(..) => search.violating.map(|job| job.to_string()).unwrap_or_default(),

@@ -22,6 +22,7 @@ use guide::route::{self, Depth, Examiner, Failed, Stage};
 use super::obstacle::{is_unwritten, obstacle};
 use super::passing_over::{self, Answer};
 use super::{USAGE, print, processors, workspace};
+use crate::debug::latest_failure;
 use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
@@ -323,6 +324,7 @@ impl Examiner for Tests<'_> {
         let passable =
             failed.as_deref().and_then(|red| passing_over::offer(self.passed_over_in(red.run.job.case.test), red));
         let show = |report: Option<&Report>| {
+            report.into_iter().for_each(latest_failure::record);
             let obstacle = report.map(|report| Obstacle {
                 passable: passable.clone(),
                 ..obstacle(report, self.registry, &self.course, &self.root)

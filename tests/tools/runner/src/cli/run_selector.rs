@@ -11,6 +11,7 @@ use labsim::shrink::RunFile;
 
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
+use crate::debug::latest_failure;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
@@ -106,6 +107,7 @@ impl SelectedRun {
             Some(saved) => pool.replay(job, saved),
             None => pool.rerun(job),
         };
+        isolated.iter().for_each(latest_failure::record);
         match isolated {
             Some(report) if !report.run.can_be_recorded() => (report, None),
             isolated => {

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use super::run_selector::RunSelector;
 use super::strict_flag::StrictFlag;
 use super::{USAGE, print};
+use crate::debug::latest_failure;
 use crate::report::{self, RunSummary, Style};
 use crate::run::{Job, Report, Saved, Setting, TestCase, interrupted};
 use crate::worker;
@@ -47,6 +48,7 @@ impl SavedResults {
             eprintln!("note: {line}");
             return self.failures.push((interrupted().unwrap_or(Kind::Harness.exit_code()), line));
         };
+        latest_failure::record(&result);
         let line = format!("a saved run failed: cargo lab run {}", result.command_arguments());
         self.failures.extend(result.run.kind().map(|kind| (kind.exit_code(), line)));
         let ends_process = result.run.process.must_exit() && setting.workers == 0;

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, processors, progress_bar};
+use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::paths::run_file_of;
 use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted, note_signals, sources};
@@ -77,7 +78,9 @@ impl Shrink {
             ));
         }
         if !search.original.has_ended_cleanly() {
-            eprint!("{}", report::full_report(&search.original.into(), Style::for_stderr(false)));
+            let report = search.original.into();
+            latest_failure::record(&report);
+            eprint!("{}", report::full_report(&report, Style::for_stderr(false)));
             return Err("cannot shrink a run that had to be killed; fix the problem reported above first".to_owned());
         }
         let bar = progress_bar(100);
@@ -104,6 +107,7 @@ impl Shrink {
             print(&saved.file.to_string());
             return Err(format!("{name} cannot be written: {error}; its contents are printed above"));
         }
+        latest_failure::record(&shrunk.report);
         print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
         Ok(shrunk.signal.map_or(exit_code(shrunk.report.run.kind()), ExitCode::from))
     }

@@ -14,6 +14,7 @@ use super::print;
 use super::progress::Progress;
 use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
+use crate::debug::latest_failure;
 use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
 use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, ShrinkBudget, interrupted};
 use crate::units::micros;
@@ -117,6 +118,7 @@ impl Sweep {
         let is_short = !json && !style.is_verbose;
         let mistakes = &mut self.results.mistakes;
         let worst_run = is_short.then(|| options.worst_run(mistakes, &self.plan, registry, &progress.bar)).flatten();
+        worst_run.iter().for_each(latest_failure::record);
         progress.bar.finish_and_clear();
 
         self.results.card.settled_by = self.settling_command(options);
@@ -206,8 +208,9 @@ impl Sweep {
             card.count(&summary);
             // The report of each test's first failed run is printed as soon as that run is known.
             if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {
-                text =
-                    after.dedup.full_report(&options.investigate(result.clone(), plan.mode, bar), style) + "\n" + &text;
+                let report = options.investigate(result.clone(), plan.mode, bar);
+                latest_failure::record(&report);
+                text = after.dedup.full_report(&report, style) + "\n" + &text;
             }
             if !text.is_empty() {
                 bar.suspend(|| print(&text));
@@ -215,7 +218,9 @@ impl Sweep {
             if run.failure().is_some() {
                 bar.set_prefix(format!("{} failed  ", card.total().failed));
             }
-            if !json {
+            if json {
+                latest_failure::record(&result);
+            } else {
                 mistakes.add(result);
             }
             if begun.elapsed() > BAR_AFTER {

@@ -16,7 +16,7 @@ use super::possible_causes::possible_causes;
 use super::run_json::{FindingFields, WarningLine};
 use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
-use crate::run::paths::{DEFAULT_FOLDER, lab_folder, latest_failure_file, page_of};
+use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
 use crate::run::sources::{digest, root};
 use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
@@ -87,7 +87,6 @@ pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
     // Another process may write it too, or a browser read it.
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {
-        fs::write(root.join(latest_failure_file()), report.command_arguments())?;
         let mut to = BufWriter::new(File::create(&new)?);
         write_run_page(report, record, &mut to)?;
         to.into_inner()?;
