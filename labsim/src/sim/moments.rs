@@ -1,5 +1,6 @@
 //! Reports the moments at which a debugger can stop a recorded run, and describes the threads at such a moment.
 
+use std::ffi::{CString, c_char};
 use std::panic::Location;
 
 use super::core::Core;
@@ -41,6 +42,22 @@ pub fn threads() -> Option<Vec<String>> {
         Some(schedule.alive().into_iter().map(line).collect())
     })?
 }
+
+/// Returns the [`position`] and the [`threads`] as a C string, for a debugger that calls this function by name. The text
+/// is leaked, because the debugger reads it after the call.
+// SAFETY: no other symbol has this name.
+#[unsafe(no_mangle)]
+extern "C" fn labsim_threads() -> *const c_char {
+    let text = match threads().zip(position()) {
+        Some((threads, position)) => format!("at {position}\n{}", threads.join("\n")),
+        None => "cannot list the threads here; continue to a breakpoint in your own code first".to_owned(),
+    };
+    CString::new(text.replace('\0', "")).unwrap_or_default().into_raw()
+}
+
+/// Keeps the linker from removing the function, which the program itself never calls.
+#[used]
+static CALLED_BY_DEBUGGERS: extern "C" fn() -> *const c_char = labsim_threads;
 
 fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
     (mode() == Mode::Simulated).then(|| super::with(f))

@@ -1,10 +1,15 @@
-//! Opens the failures of catalog bugs in real debuggers. `LAB_DEBUG_ALL=1` tries every case instead of the first.
+//! Opens failures in the gdb and lldb that are on the `PATH`.
+//!
+//! All tests share one build, which contains every bug. The environment variable `PLANTED_<name>` turns a bug on.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
-use course::bank::{self, Assertions, ScratchCopy};
+use course::bank::{self, Edit, ScratchCopy, make_edits};
+use parking_lot::{Mutex, MutexGuard};
 
+const DEBUGGERS: [&str; 2] = ["gdb", "lldb"];
 /// A bug, a run that finds it, and a field of the student's state that is visible at the marked line.
 const CASES: [(&str, &str, &str); 10] = [
     ("02", "figure8_unreliable_2c --seed 0", "state.current_term"),
@@ -27,26 +32,105 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap()
 }
 
+/// Returns the expression that tells a planted program whether the switch `name` is on.
+fn switch(name: &str) -> String {
+    format!("std::env::var_os(\"PLANTED_{name}\").is_some()")
+}
+
+/// Returns an edit that takes effect only if the switch `name` is on. It must replace whole statements, an expression,
+/// or the first line of an `if`.
+fn switched(name: &str, edit: &Edit) -> Edit {
+    fn condition(line: &str) -> Option<&str> {
+        line.trim().strip_prefix("if ")?.strip_suffix('{')
+    }
+    let switch = switch(name);
+    let with = match condition(&edit.with).zip(condition(&edit.replace)) {
+        Some((new, old)) => format!("if if {switch} {{ {new} }} else {{ {old} }} {{"),
+        None => format!("if {switch} {{\n{}\n}} else {{\n{}\n}}", edit.with, edit.replace),
+    };
+    Edit { with, ..edit.clone() }
+}
+
+/// Returns the edits that plant all bugs, and remove the solution's own assertions.
+fn planted_edits() -> Vec<Edit> {
+    let catalog = bank::load(root()).unwrap();
+    let mut edits = Vec::new();
+    for (name, ..) in CASES {
+        match &catalog.iter().find(|bug| bug.matches(name)).unwrap().edits[..] {
+            [edit] => edits.push(switched(name, edit)),
+            // A bug that adds a field has no switch. It is in a crate that no other case runs.
+            several => edits.extend_from_slice(several),
+        }
+    }
+    let assertions = std::fs::read_to_string(root().join(bank::ASSERTIONS)).unwrap();
+    for text in [&assertions, include_str!("debugged/switches.edit")] {
+        edits.extend(Edit::parse(text, 1).unwrap());
+    }
+    edits
+}
+
+/// The planted workspace. The tests take turns, because it has one folder for the files of a session.
 struct Workspace {
-    folder: PathBuf,
+    copy: ScratchCopy,
     program: PathBuf,
+    switches: Vec<&'static str>,
 }
 
 impl Workspace {
+    /// Waits for the workspace, and turns on only these switches.
+    fn with(switches: &[&'static str]) -> MutexGuard<'static, Self> {
+        static WORKSPACE: LazyLock<Mutex<Workspace>> = LazyLock::new(|| Mutex::new(Workspace::build()));
+        let mut workspace = WORKSPACE.lock();
+        workspace.switches = switches.to_vec();
+        workspace
+    }
+
+    fn build() -> Self {
+        let copy = ScratchCopy::open(root()).unwrap();
+        let built = copy.build_changed(|files| {
+            files.insert("raft/src/guards.rs".into(), include_bytes!("debugged/guards.rs").to_vec());
+            make_edits(files, &planted_edits())
+        });
+        // `lab debug` replaces the built program with an unoptimized one.
+        let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("planted-lab");
+        std::fs::copy(built.unwrap_or_else(|error| panic!("{error}")), &program).unwrap();
+        Self { copy, program, switches: Vec::new() }
+    }
+
     fn lab<'a>(&self, arguments: impl IntoIterator<Item = &'a str>) -> String {
         let mut lab = Command::new(&self.program);
-        lab.current_dir(&self.folder).env("CARGO_TARGET_DIR", root().join("target/bank/target"));
-        let output = lab.args(arguments).output().unwrap();
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        println!("{text}");
-        text
+        lab.current_dir(self.copy.root()).env("CARGO_TARGET_DIR", root().join("target/bank/target"));
+        lab.envs(self.switches.iter().map(|name| (format!("PLANTED_{name}"), "1")));
+        output_of(lab.args(arguments))
+    }
+
+    /// Returns the report of a failing run. `lab debug` then opens that run by default.
+    fn report(&self, run: &str) -> String {
+        self.lab(["run"].into_iter().chain(run.split(' ')))
     }
 
     fn debug(&self, debugger: &str, run: &[&str], commands: &[&str]) -> String {
-        let flag = if debugger == "gdb" { "-ex" } else { "-o" };
-        let arguments = [&["debug"], run, &["--debugger", debugger, "--", "--batch"]].concat();
-        self.lab(arguments.into_iter().chain(commands.iter().flat_map(|command| [flag, command])))
+        let arguments = [&["debug"], run, &["--debugger", debugger, "--"]].concat();
+        self.lab(arguments.into_iter().chain(batch_arguments(debugger, commands)))
     }
+}
+
+/// Returns the arguments that make a debugger execute `commands` and exit.
+fn batch_arguments<'a>(debugger: &str, commands: &[&'a str]) -> Vec<&'a str> {
+    let flag = if debugger == "gdb" { "-ex" } else { "-o" };
+    ["--batch"].into_iter().chain(commands.iter().flat_map(|command| [flag, command])).collect()
+}
+
+fn output_of(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    println!("{text}");
+    text
+}
+
+#[track_caller]
+fn assert_prints(output: &str, expected: &str) {
+    assert!(output.contains(expected), "the output lacks `{expected}`");
 }
 
 /// Returns the word after each occurrence of `prefix`.
@@ -59,12 +143,22 @@ fn stop_number(line: &str) -> Option<u32> {
     line.strip_prefix('[')?.split_once('/')?.0.parse().ok()
 }
 
+/// Returns the time and the thread of each stop, such as ``0.305s, thread `elections` of S2``.
+fn positions(session: &str) -> Vec<&str> {
+    session.lines().filter_map(|line| line.strip_prefix("at ")).collect()
+}
+
+/// Asserts that one line of the report has both the time and the server of `position`.
+#[track_caller]
+fn assert_reported(report: &str, position: &str) {
+    let time = &position[..position.find('.').unwrap() + 4];
+    let node = position.rsplit(' ').next().unwrap();
+    assert!(report.lines().any(|line| line.contains(time) && line.contains(node)), "the report lacks {position}");
+}
+
 fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str, report: &str) {
-    let print = match debugger {
-        "gdb" => format!("print {field}"),
-        _ => format!("frame variable {}", field.replace("state.", "state->")),
-    };
-    let commands = ["bt 8", &print, "lab back", "lab next", &print, "lab threads", "continue"];
+    let print = format!("lab print {field}");
+    let commands = ["lab bt", &print, "lab back", "lab next", &print, "lab threads", "continue"];
     let session = workspace.debug(debugger, &[file], &commands);
 
     let place = Vec::from_iter(words_after(report, "--> ")[0].rsplit('/').next().unwrap().split(':'));
@@ -76,16 +170,13 @@ fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str,
     // Two stops may have the same time and thread, but not the same number.
     let numbers = Vec::from_iter(session.lines().filter_map(stop_number));
     assert_eq!(numbers, [numbers[0], numbers[0] - 1, numbers[0]]);
-    let positions = Vec::from_iter(session.lines().filter_map(|line| line.strip_prefix("at ")));
+    let positions = positions(&session);
     let [first, _, again, listed] = positions[..] else { panic!("four stops were expected: {positions:?}") };
     assert!(first == again && first == listed, "{positions:?}");
-    let time = &first[..first.find('.').unwrap() + 4];
-    let node = first.rsplit(' ').next().unwrap();
-    assert!(report.lines().any(|line| line.contains(time) && line.contains(node)), "the report lacks {first}");
+    assert_reported(report, first);
     assert!(session.contains(" is running\n") && session.contains(" waits at "));
 
-    let printed = session.lines().filter(|line| line.starts_with(['$', '(']));
-    let values = Vec::from_iter(printed.filter_map(|line| Some(line.split_once(" = ")?.1)));
+    let values = Vec::from_iter(session.lines().filter_map(|line| line.strip_prefix(field)?.strip_prefix(" = ")));
     assert!(values.len() == 2 && values[0] == values[1] && !values[0].contains("optimized"), "{values:?}");
 
     assert_eq!(words_after(&session, "error[")[0], words_after(report, "error[")[0]);
@@ -94,18 +185,14 @@ fn check_session(workspace: &Workspace, debugger: &str, file: &str, field: &str,
 }
 
 #[test]
-#[ignore = "needs gdb and lldb, and builds the workspace with a bug"]
+#[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
 fn a_debugger_stops_at_the_marked_line_and_does_not_change_the_run() {
-    let copy = ScratchCopy::open(root()).unwrap();
-    let catalog = bank::load(root()).unwrap();
-    let count = if std::env::var_os("LAB_DEBUG_ALL").is_some() { CASES.len() } else { 1 };
-    for (number, (name, run, field)) in CASES.into_iter().take(count).enumerate() {
-        let bug = catalog.iter().find(|bug| bug.matches(name)).unwrap();
-        let workspace = Workspace { folder: copy.root(), program: copy.build(bug, Assertions::Removed).unwrap() };
-        let report = workspace.lab(["run"].into_iter().chain(run.split(' ')));
+    for (number, (name, run, field)) in CASES.into_iter().enumerate() {
+        let workspace = Workspace::with(&[name]);
+        let report = workspace.report(run);
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("it's a \"run\" $HOME.run");
-        std::fs::copy(words_after(&report, "= debug: cargo lab debug ")[0], &file).unwrap();
+        std::fs::copy(words_after(&report, "cargo lab debug ")[0], &file).unwrap();
         let file = file.to_str().unwrap();
 
         check_session(&workspace, "gdb", file, field, &report);
@@ -113,11 +200,125 @@ fn a_debugger_stops_at_the_marked_line_and_does_not_change_the_run() {
             check_session(&workspace, "lldb", file, field, &report);
         }
         if number == 0 {
-            // The caller of the marked closure holds the guard.
-            let guard = workspace.debug("gdb", &[file], &["up", "print state"]);
-            assert!(guard.contains("$1 = raft::state::State {"));
             let latest = workspace.debug("gdb", &["--at", "line:1"], &["lab back"]);
             assert!(latest.contains("] story line 1: ") && latest.contains("no earlier line"));
         }
+    }
+}
+
+#[test]
+#[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
+fn fields_are_printed_through_every_guard() {
+    // The state behind the first of these has the term 1, and so on.
+    let guards = "mutex fair reentrant read write upgradable mapped mapped_read mapped_write std_mutex std_read \
+                  std_write own server.inner";
+    let commands_behind_guards = guards
+        .split(' ')
+        .zip(1..)
+        .map(|(guard, term)| (format!("{guard}.journal[1].command"), format!("b\"set x={term}\"")));
+    let others = [
+        ("borrowed.term", "1".to_owned()),
+        ("numbers[1]", "16".to_owned()),
+        ("mutex.journal.0[0].command", r#"b"""#.to_owned()),
+        ("mutex.pending[0].command", r#"b"\x00\xff\"""#.to_owned()),
+        ("mutex.pending[1].command", format!("b\"{}\"... (1000 bytes)", "a".repeat(200))),
+    ];
+    let paths = Vec::from_iter(commands_behind_guards.chain(others.map(|(path, value)| (path.to_owned(), value))));
+    let prints = Vec::from_iter(paths.iter().map(|(path, _)| format!("lab print {path}")));
+
+    let workspace = Workspace::with(&["guards"]);
+    for debugger in DEBUGGERS {
+        let mut commands = Vec::from_iter(prints.iter().map(String::as_str));
+        commands.push(if debugger == "gdb" { "print write" } else { "frame variable write" });
+        // An error ends a batch of lldb.
+        commands.extend(["lab bt", "lab print mutex.log"]);
+        let session = workspace.debug(debugger, &["initial_election_2a", "--seed=0"], &commands);
+
+        for (path, value) in &paths {
+            assert_prints(&session, &format!("\n{path} = {value}\n"));
+        }
+        assert!(session.contains("\n  term: 5,\n") || session.contains("\n  term = 5\n"), "the guard is not indented");
+        assert_prints(&session, "`mutex` has no field `log`; its fields are term, journal, pending, newest");
+        let frames = Vec::from_iter(session.lines().filter(|line| line.starts_with('#')));
+        assert!(frames.iter().all(|frame| frame.contains(" at raft/src/")), "{frames:?}");
+        assert_prints(&session, " hold_all at raft/src/guards.rs:");
+    }
+}
+
+#[test]
+#[ignore = "needs gdb, and builds the workspace with bugs"]
+fn gdb_lists_only_the_students_frames_and_rejects_bad_paths() {
+    let prints = ["mutex.newest.command", "mutex.journal[2]", "mutex.journal.len()", "missing"];
+    let prints = prints.map(|path| format!("lab print {path}"));
+    let commands = Vec::from_iter(prints.iter().map(String::as_str).chain(["bt", "lab continue"]));
+    let session = Workspace::with(&["guards"]).debug("gdb", &["initial_election_2a", "--seed=0"], &commands);
+
+    let frames = Vec::from_iter(session.lines().filter(|line| line.starts_with('#')));
+    assert!(frames.len() >= 3 && frames.iter().all(|frame| frame.contains(" at raft/src/")), "{frames:?}");
+    assert_prints(&session, "mutex.newest.command = b\"newest\"");
+    assert_prints(&session, "`mutex.journal` is not a sequence with an element 2");
+    assert_prints(&session, "expected a variable with fields and indexes");
+    assert_prints(&session, "the selected frame has no variable `missing`");
+    assert_prints(&session, "`lab continue` is not a command");
+}
+
+#[test]
+#[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
+fn a_stop_is_in_the_reported_thread_if_others_run_while_it_holds_the_lock() {
+    let workspace = Workspace::with(&["slow_holders"]);
+    let run = ["initial_election_2a", "--seed=0"];
+    let log = workspace.lab([&["replay", "--log=short"], &run[..]].concat());
+    // Both followers are in the same critical section at once. Each event has a number, a time, a server, a kind and a
+    // thread.
+    let events = log.lines().map(|line| Vec::from_iter(line.split_whitespace()));
+    let votes = Vec::from_iter(events.filter(|words| words.get(3..5) == Some(&["vote", "RequestVote"])));
+    let [first, second] = &votes[..] else { panic!("two votes were expected: {votes:?}") };
+    let gap_seconds = second[1].parse::<f64>().unwrap() - first[1].parse::<f64>().unwrap();
+    assert!(gap_seconds < 0.003, "the critical sections do not overlap");
+
+    let at = format!("--at=event:{}", second[0]);
+    let server = second[2];
+    for debugger in DEBUGGERS {
+        let session = workspace.debug(debugger, &[&run[..], &[&at]].concat(), &["lab print state.me.0"]);
+        assert_prints(positions(&session)[0], &format!("thread `RequestVote` of {server}"));
+        assert_prints(&session, &format!("state.me.0 = {}\n", &server[1..]));
+    }
+}
+
+#[test]
+#[ignore = "needs lldb, and builds the workspace with bugs"]
+fn an_editor_gets_a_stop_event_after_each_move() {
+    let workspace = Workspace::with(&["14"]);
+    workspace.report("rejoin_2b --seed 0");
+    let import = format!("command script import \"{}/tests/debugged/editor.py\"", env!("CARGO_MANIFEST_DIR"));
+    let session = workspace.debug("lldb", &[], &[&import]);
+    for (command, count) in [("start", 1), ("back", 1), ("threads", 0), ("next", 1)] {
+        assert_prints(&session, &format!("`lab {command}` sent {count} stop events"));
+    }
+    // The events neither resume the run nor change the selected frame.
+    let places = words_after(&session, "editor: selected ");
+    let [start, back, threads, next] = places[..] else { panic!("four places were expected: {places:?}") };
+    assert!(start.starts_with("replication.rs:") && start == next && start != back && back == threads, "{places:?}");
+}
+
+/// Runs the manual's commands on a program that uses labsim without the lab framework.
+#[test]
+#[ignore = "needs gdb and lldb, and builds an example"]
+fn the_threads_of_any_labsim_program_can_be_listed() {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(root()).args(["build", "--package=labsim", "--example=lost_update", "--message-format=json"]);
+    let messages = output_of(&mut cargo);
+    let program = messages.split("\"executable\":\"").nth(1).unwrap().split('"').next().unwrap();
+    let manual = std::fs::read_to_string(root().join("labsim/docs/debugger.md")).unwrap();
+    for debugger in DEBUGGERS {
+        let prompt = format!("({debugger}) ");
+        let mut documented = manual.lines().filter_map(|line| line.strip_prefix(&prompt));
+        let list = documented.find(|command| command.contains("labsim_threads")).unwrap();
+        let commands = match debugger {
+            "gdb" => ["set print thread-events off", "rbreak add_carelessly", "run", list],
+            _ => ["settings set target.disable-aslr false", "breakpoint set --func-regex add_carelessly", "run", list],
+        };
+        let session = output_of(Command::new(debugger).args(batch_arguments(debugger, &commands)).arg(program));
+        assert!(session.contains("* `adder ") && session.contains(" waits at "), "{debugger} lists no threads");
     }
 }

@@ -7,19 +7,24 @@ from __future__ import annotations
 
 import json
 import linecache
+import os
 import re
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from pathlib import Path
 
+from lab_values import CommandError, Value, evaluate
+
 # A statement that only takes a lock. Stepping over it makes the guard visible.
 BINDS_GUARD = re.compile(r'\s*let [^=]+= [\w.:&* ]+\([\w.&]*\)(\.unwrap\(\)|\.expect\("[^"]*"\))?;\s*(//.*)?$')
-GUARD_TYPE = "^labsim::[a-z_:]+MutexGuard<.+>$"
-# The fields that lead from such a guard to the data that it protects.
-GUARD_FIELDS = ("lock", "inner", "data", "data", "value")
 # The functions that `step` skips. lldb prefixes the name of a trait method.
 LIBRARY_FUNCTION = "^(<|_.LT.)?(labsim|labrpc|core|alloc|std)[:.]"
-USAGE = "`lab next` and `lab back` move through the story, and `lab threads` lists the threads."
+NO_OWN_FRAME = "None of your code is running at this moment."
+USAGE = """\
+lab next, lab back     move through the story (`lab start` returns to the first stop)
+lab print VAR.FIELD    print a variable or a field, even behind a lock guard
+lab bt                 list the frames in your code
+lab threads            list the simulated threads"""
 
 
 @dataclass
@@ -27,13 +32,22 @@ class Frame:
     """One frame of the stopped thread's stack."""
 
     index: int
+    function: str
     path: Path
     line: int
     address: int
+    # Each simulated thread has its own stack, so this also identifies the thread.
+    stack_pointer: int
     return_type: str
 
     def source(self) -> str:
         return linecache.getline(str(self.path), self.line)
+
+    def short_name(self) -> str:
+        """Returns the name of the function without its module, its generic arguments and its hash."""
+        segments = re.sub(r"(?<=[\w}])<.*>$|::h[0-9a-f]{16}$", "", self.function).split("::")
+        name = next((segment for segment in reversed(segments) if segment.isidentifier()), self.function)
+        return name if name == segments[-1] else f"closure in {name}"
 
     def returns_guard(self) -> bool:
         """Returns whether the function only takes a lock for its caller."""
@@ -47,6 +61,7 @@ class Session(ABC):
         self.plan = json.loads(Path(__file__).with_name("plan.json").read_text(encoding="utf-8"))
         self.stops = self.plan["stops"]["all"]
         self.current: int = self.plan["stops"]["first"]
+        self.sources = {Path(folder).resolve() for folder in self.plan["sources"]}
 
     @abstractmethod
     def launch(self, arguments: list[str], stops: bool) -> bool:
@@ -54,11 +69,11 @@ class Session(ABC):
 
     @abstractmethod
     def frames(self) -> list[Frame]:
-        """Returns the frames that have a source line, innermost first."""
+        """Returns the frames that have a source line, innermost first. There are none if the program has ended."""
 
     @abstractmethod
     def run_to(self, frame: Frame, anywhere_on_line: bool) -> None:
-        """Continues until the thread returns to `frame`, or reaches any code of that frame's line."""
+        """Continues until any simulated thread reaches the address of `frame`, or any code of that frame's line."""
 
     @abstractmethod
     def step_over(self) -> None:
@@ -69,16 +84,38 @@ class Session(ABC):
         """Selects a frame, and returns its description."""
 
     @abstractmethod
-    def threads(self) -> str:
-        """Calls `lab_debug_threads`, whose first line is the current time and thread."""
+    def variable(self, name: str) -> Value | None:
+        """Returns a variable of the selected frame."""
 
-    def command(self, word: str) -> str:
-        """Executes `lab WORD`, and returns its output."""
+    @abstractmethod
+    def threads(self) -> str:
+        """Calls `labsim_threads`, whose first line is the current time and thread."""
+
+    def command(self, arguments: str) -> str:
+        """Executes `lab ARGUMENTS`, and returns its output."""
+        word, _, rest = arguments.strip().partition(" ")
+        if word in ("print", "p"):
+            path = rest.strip()
+            return f"{path} = {evaluate(path, self.variable)}"
         if word in ("", "threads"):
             return self.threads()
-        targets = {"start": self.plan["stops"]["first"], "next": self.current + 1, "back": self.current - 1}
-        if word not in targets:
+        if word == "bt":
+            return self.backtrace()
+        if word in ("start", "next", "back"):
+            return self.move(word)
+        if word == "help":
             return USAGE
+        raise CommandError(f"`lab {word}` is not a command; use one of these:\n{USAGE}")
+
+    def backtrace(self) -> str:
+        lines = []
+        for frame in self.own_frames():
+            lines.append(f"#{frame.index:<2} {frame.short_name()} at {os.path.relpath(frame.path)}:{frame.line}")
+        return "\n".join(lines) or NO_OWN_FRAME
+
+    def move(self, word: str) -> str:
+        """Replays the run to another stop, and describes that stop."""
+        targets = {"start": self.plan["stops"]["first"], "next": self.current + 1, "back": self.current - 1}
         if not self.stops:
             print("This run hangs or crashes. If it hangs, press Ctrl-C to see where.", flush=True)
             self.launch([*self.plan["arguments"], "--stop=0"], stops=False)
@@ -90,31 +127,49 @@ class Session(ABC):
 
     def replay(self) -> str:
         stop = self.stops[self.current]
-        if not self.launch([*self.plan["arguments"], f"--stop={stop['moment']}"], stops=True):
+        arguments = [*self.plan["arguments"], f"--stop={stop['moment']}"]
+        if not self.launch(arguments, stops=True):
             return "The run ended before this moment. Check it with `cargo lab run --check-determinism`."
-        if stop["section"]:
-            self.enter_section(*stop["section"])
+        if stop["section"] and not self.enter_section(*stop["section"]):
+            # The thread never gets that far, so show it where it takes the lock.
+            self.launch(arguments, stops=True)
         threads = self.threads()
         lines = [f"[{self.current + 1}/{len(self.stops)}] {stop['title']}"]
         lines.append(threads if stop["lists_threads"] else threads.splitlines()[0])
         own = [frame for frame in self.own_frames() if not frame.returns_guard()]
-        lines.append(self.select(own[0]) if own else "None of your code is running at this moment.")
+        lines.append(self.select(own[0]) if own else NO_OWN_FRAME)
         return "\n".join(line.rstrip() for line in lines)
 
-    def own_frames(self) -> list[Frame]:
-        folders = {Path(folder).resolve() for folder in self.plan["sources"]}
-        return [frame for frame in self.frames() if folders.intersection(frame.path.resolve().parents)]
+    def is_own(self, path: Path) -> bool:
+        """Returns whether a source file is in a crate that students write."""
+        return not self.sources.isdisjoint(path.resolve().parents)
 
-    def enter_section(self, file: str, line: int) -> None:
-        """Runs from inside `lock` to the first statement of the critical section."""
+    def own_frames(self) -> list[Frame]:
+        return [frame for frame in self.frames() if self.is_own(frame.path)]
+
+    def enter_section(self, file: str, line: int) -> bool:
+        """Runs from inside `lock` to the first statement of the critical section. Returns false if the run ends first."""
         own = self.own_frames()
         holder = next((frame for frame in own if not frame.returns_guard()), None)
         if holder is None:
-            return
-        self.run_to(holder, anywhere_on_line=False)
+            return True
+        if not self.run_thread_to(holder, anywhere_on_line=False):
+            return False
         marked = next((frame for frame in own if frame.path.match(file) and frame.line == line), holder)
         if marked.index > holder.index and re.search(r"\|[\w :&]+\|", marked.source()):
             # A helper has taken the lock, and the critical section is the closure on the marked line.
-            self.run_to(marked, anywhere_on_line=True)
-        elif BINDS_GUARD.match(holder.source()) and self.own_frames()[0].line == holder.line:
+            return self.run_thread_to(marked, anywhere_on_line=True)
+        if BINDS_GUARD.match(holder.source()) and self.own_frames()[0].line == holder.line:
             self.step_over()
+        return True
+
+    def run_thread_to(self, frame: Frame, anywhere_on_line: bool) -> bool:
+        """Like `run_to`, but waits for the simulated thread of `frame`. Returns false if the run ends first."""
+        # A thread can be preempted while it holds a lock, and other servers run the same code in the meantime.
+        while True:
+            self.run_to(frame, anywhere_on_line)
+            stack = self.frames()
+            if not stack:
+                return False
+            if any(other.stack_pointer == frame.stack_pointer for other in stack):
+                return True

@@ -13,8 +13,9 @@ use serde_json::{Value, json};
 use super::stops::Stops;
 use crate::run::paths::lab_folder;
 
-const SCRIPTS: [(&str, &str); 3] = [
+const SCRIPTS: [(&str, &str); 4] = [
     ("lab_session.py", include_str!("lab_session.py")),
+    ("lab_values.py", include_str!("lab_values.py")),
     ("lab_gdb.py", include_str!("lab_gdb.py")),
     ("lab_lldb.py", include_str!("lab_lldb.py")),
 ];
@@ -70,12 +71,11 @@ fn lldb_module_folder() -> Option<PathBuf> {
 }
 
 fn on_path(name: &str) -> Option<PathBuf> {
-    let file = format!("{name}{}", env::consts::EXE_SUFFIX);
-    env::split_paths(&env::var_os("PATH")?).map(|folder| folder.join(&file)).find(|path| path.is_file())
+    env::split_paths(&env::var_os("PATH")?).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 
 fn program_in(folder: &Path) -> PathBuf {
-    folder.join(format!("lab{}", env::consts::EXE_SUFFIX))
+    folder.join("lab")
 }
 
 /// Writes the program, the scripts and the plan of a session, and returns their folder. `arguments` select the run.

@@ -1,6 +1,5 @@
-//! Counts the moments of a recorded run, and provides the two functions that the debugger scripts use.
+//! Counts the moments of a recorded run, and provides the function at which the debugger scripts stop.
 
-use std::ffi::{CString, c_char};
 use std::hint::black_box;
 
 use labsim::moments::Moment;
@@ -44,21 +43,11 @@ fn visit(moment: Moment, thread: u32) {
     visits.all.push(Visit { moment, thread, node: Node::current().map(|node| node.id()) });
 }
 
+/// Marks the requested moment. The debugger sets a breakpoint on this function.
 // SAFETY: no other symbol has this name.
 #[unsafe(no_mangle)]
 #[inline(never)]
 extern "C" fn lab_debug_stop() {
-    // Only a debugger calls the other function, so the linker would remove it.
-    black_box(lab_debug_threads as extern "C" fn() -> *const c_char);
-}
-
-/// Describes the simulated threads. The text is leaked, because the debugger reads it after the call.
-// SAFETY: no other symbol has this name.
-#[unsafe(no_mangle)]
-extern "C" fn lab_debug_threads() -> *const c_char {
-    let text = match labsim::moments::threads() {
-        Some(threads) => format!("at {}\n{}", labsim::moments::position().unwrap_or_default(), threads.join("\n")),
-        None => "cannot list the threads here; continue to a breakpoint in your own code first".to_owned(),
-    };
-    CString::new(text.replace('\0', "")).unwrap_or_default().into_raw()
+    // An optimized build would remove the call of an empty function.
+    black_box(());
 }
