@@ -223,6 +223,18 @@ fn assert_reports_and_ends(cli: &Cli, program: &Program) {
 }
 
 #[test]
+fn a_failure_that_ends_the_process_is_recorded_for_the_debugger() {
+    let cli = cli();
+    let cli = cli.with("CARGO_TARGET_DIR", cli.folder.join("target"));
+    let killed = programs(UnderCargo::Dies).next().unwrap().test.name;
+    for name in ["thread_panics", "exit_endings", killed] {
+        run(&cli, name);
+        let latest = cli.read("target/lab/latest-failure-1");
+        assert!(latest.contains(name), "{name} is not recorded: {latest}");
+    }
+}
+
+#[test]
 fn the_last_line_after_a_death_names_the_run() {
     for name in programs(UnderCargo::Dies).map(|program| program.test.name) {
         let output = run(&cli(), name);

@@ -18,15 +18,19 @@ pub(super) struct CrashReporter(Option<Child>);
 impl CrashReporter {
     #[cfg(unix)]
     pub(super) fn start() -> Self {
-        use std::os::unix::process::CommandExt;
         use std::process::{Command, Stdio};
 
-        const SCRIPT: &str = r#"while read -r first && read -r second; do again=$first run=$second; done
-            [ -z "$run" ] || printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' \
-                "$again" "$run" >&2"#;
+        // Each run sends two lines: its `cargo test` command, and then its arguments for `cargo lab`.
+        // The shell survives Ctrl-C. It records the run as the most recent failure only if no such signal came.
+        const SCRIPT: &str = r#"file=$1 run=
+            trap 'file= signaled=yes' HUP INT QUIT TERM
+            while signaled=; { read -r line && again=$run && run=$line; } || [ -n "$signaled" ]; do :; done
+            [ -n "$run" ] || exit
+            [ -z "$file" ] || printf %s "$run" >"$file"
+            printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' "$again" "$run" >&2"#;
         let mut shell = Command::new("/bin/sh");
-        // In a group of its own it survives Ctrl-C.
-        shell.args(["-c", SCRIPT]).stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0);
+        shell.args(["-c", SCRIPT, "sh"]).args(crate::debug::latest_failure::prepared_file());
+        shell.stdin(Stdio::piped()).stdout(Stdio::null());
         Self(shell.spawn().ok())
     }
 

@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use plumbing::process_status::ProcessStatus;
 
 use self::crash_reporter::CrashReporter;
+use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
@@ -231,6 +232,7 @@ fn investigate(run: Run) -> Report {
     let mut pool = pool.unwrap_or_else(|| worker::pool(&Setting::of(0)));
     let mut report = shrunk.map_or_else(|| pool.explain(run.clone()), |shrunk| shrunk.report);
     pool.add_scenario(&mut report, &run, ShrinkBudget::REPORT);
+    latest_failure::record(&report);
     report
 }
 
@@ -248,6 +250,7 @@ fn reported_by(run: &Run) -> Option<String> {
 
 fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashReporter) -> ! {
     let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
+    latest_failure::record(&failed);
     let must_exit = failed.run.process.must_exit();
     let may_be_brief = !style.is_verbose && !must_exit;
     let notice = if may_be_brief { stub_notice::notice(&failed.run, &mut crash_reporter) } else { None };

@@ -130,7 +130,7 @@ pub(super) fn runs_of(report: &Report) -> Runs<'_> {
 
 /// Returns the command that opens a failed run in a debugger, if that run was recorded.
 pub(super) fn debug_command(report: &Report) -> Option<String> {
-    report.story.as_ref().and(report.run.failure())?;
+    report.story.as_ref().and(report.run.failure()).filter(|_| crate::debug::is_available())?;
     Some(format!("cargo lab debug {}", report.command_arguments()))
 }
 
