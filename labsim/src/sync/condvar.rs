@@ -81,14 +81,15 @@ impl Condvar {
     /// Releases the lock, waits to be notified, and takes the lock again.
     #[track_caller]
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
-        self.wait_timeout(guard, None, Location::caller());
+        self.wait_at_most(guard, None, Location::caller());
     }
 
     /// Waits for a notification like [`wait`](Self::wait), for at most `timeout`. Taking the lock again may take
     /// longer.
     #[track_caller]
+    #[doc(alias = "wait_timeout")] // The compiler suggests this method to a user who writes std's name.
     pub fn wait_for<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, timeout: Duration) -> WaitTimeoutResult {
-        self.wait_timeout(guard, Some(timeout), Location::caller())
+        self.wait_at_most(guard, Some(timeout), Location::caller())
     }
 
     /// Releases the lock and waits for a notification, until `deadline` at most. Then takes the lock again.
@@ -99,7 +100,7 @@ impl Condvar {
             Mode::Simulated => Instant::at(sim::with(sim::Core::clock_now)),
             Mode::Real | Mode::Outside => Instant::now(),
         };
-        self.wait_timeout(guard, Some(deadline.saturating_duration_since(now)), Location::caller())
+        self.wait_at_most(guard, Some(deadline.saturating_duration_since(now)), Location::caller())
     }
 
     /// Waits for notifications until `condition` returns false for the locked data.
@@ -108,7 +109,7 @@ impl Condvar {
         let place = Location::caller();
         if mode() != Mode::Simulated {
             while condition(guard) {
-                self.wait_timeout(guard, None, place);
+                self.wait_at_most(guard, None, place);
             }
             return;
         }
@@ -164,7 +165,7 @@ impl Condvar {
     ) -> WaitTimeoutResult {
         while condition(guard) {
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-            if left == Some(Duration::ZERO) || self.wait_timeout(guard, left, place).timed_out {
+            if left == Some(Duration::ZERO) || self.wait_at_most(guard, left, place).timed_out {
                 return WaitTimeoutResult { timed_out: condition(guard) };
             }
         }
@@ -224,7 +225,7 @@ impl Condvar {
         self.condvar.wait_for(data, timeout.unwrap_or(for_ever)).timed_out()
     }
 
-    fn wait_timeout<T: ?Sized>(
+    fn wait_at_most<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
         timeout: Option<Duration>,
