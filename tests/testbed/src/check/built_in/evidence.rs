@@ -6,8 +6,8 @@
 use crate::check::{Code, Finding};
 
 const ROLE: &str = "`role`, `term` and `voted_for` change together, in one critical section";
-const LOG: &str = "`last`, `base` and `changed` reflect every log change, one message at a time";
-const COMMIT: &str = "`commit_index` and `changed` are current at each unlock, and digests match across servers";
+const LOG: &str = "its entries and `base` reflect every log change, one message at a time";
+const COMMIT: &str = "`commit_index` and the entries are current at each unlock, and any digests match across servers";
 const APPLIED: &str = "`commit_index` covers all delivered entries at each unlock, and `last_applied` starts at 0";
 const PROGRESS: &str = "`progress` lists each peer's `next` and `matched`, or is empty";
 const DISK: &str = "the term, vote and log are current at each unlock and complete after startup";
