@@ -58,7 +58,9 @@ impl FirstTask {
         let (line, text) = task(&fs::read_to_string(root.join(&part.page)).ok()?, 1)?;
         let mut introduction = format!("You can start on part {} ({}) now.", part.name.to_uppercase(), part.title);
         if let Some(required) = required {
-            introduction += &format!(" It is optional; to skip it, start with {}.", required.page);
+            let Part { name, page, .. } = required;
+            introduction +=
+                &format!(" It is optional; to skip it, add `{name}` to this command, or start with {page}.");
         }
         Some(Self { introduction, place: format!("Task 1 in {}:{line}", part.page), text })
     }

@@ -1,6 +1,6 @@
 //! Renders the Markdown of tasks and hints for a terminal.
 //!
-//! Paragraphs and list items are rewrapped, tables and code blocks keep their lines, and links keep only their text.
+//! Paragraphs and list items are rewrapped, tables and code blocks keep their lines, and a link is followed by its page.
 //! Inline code is colored. Without colors it keeps its backticks, as in the compiler's messages.
 
 use console::Style;
@@ -87,8 +87,10 @@ impl Renderer {
             } else if let Some((words, rest)) = emphasis(text) {
                 letters.extend(self.inline(words, Font::Emphasis));
                 rest
-            } else if let Some((words, rest)) = link(text) {
+            } else if let Some(Link { words, target, rest }) = link(text) {
                 letters.extend(self.inline(words, font));
+                let page = target.split('#').next().filter(|page| !page.is_empty()).unwrap_or("the handout");
+                letters.extend(format!(" (see {page})").chars().map(|char| (char, font)));
                 rest
             } else {
                 letters.push((first, font));
@@ -128,10 +130,18 @@ fn emphasis(text: &str) -> Option<(&str, &str)> {
     (!words.is_empty() && words.trim() == words && !ends_in_code).then_some((words, rest))
 }
 
-fn link(text: &str) -> Option<(&str, &str)> {
-    let (words, target) = text.strip_prefix('[')?.split_once("](")?;
+/// A link at the start of a text, and the text after it.
+struct Link<'a> {
+    words: &'a str,
+    target: &'a str,
+    rest: &'a str,
+}
+
+fn link(text: &str) -> Option<Link<'_>> {
+    let (words, tail) = text.strip_prefix('[')?.split_once("](")?;
+    let (target, rest) = tail.split_once(')')?;
     let is_balanced = words.matches('[').count() == words.matches(']').count() && words.find('[') <= words.find(']');
-    is_balanced.then_some((words, target.split_once(')')?.1))
+    is_balanced.then_some(Link { words, target, rest })
 }
 
 #[cfg(test)]
@@ -142,13 +152,14 @@ mod tests {
     fn blocks_are_rewrapped() {
         let text = "### A\n1. See the [limits](#limits)\n   and `ends[i]`.\n2. Write:\n\n```rust\n  a();\n```\n\
                     | x | y |\n|---|--:|\n| 1 | 2 |";
-        let expected = "A\n1. See the limits and\n   `ends[i]`.\n2. Write:\n\n  a();\n| x | y |\n| 1 | 2 |";
+        let expected =
+            "A\n1. See the limits (see\n   the handout) and\n   `ends[i]`.\n2. Write:\n\n  a();\n| x | y |\n| 1 | 2 |";
         assert_eq!(plain_text(text, 24), expected);
     }
 
     #[test]
     fn only_markup_is_removed() {
-        assert_eq!(plain_text("**Goal.** *All* of a[0], [`b[1]`](c)", 80), "Goal. All of a[0], `b[1]`");
+        assert_eq!(plain_text("**Goal.** *All* of a[0], [`b[1]`](c.md#d)", 80), "Goal. All of a[0], `b[1]` (see c.md)");
         for text in ["2 * 3 * 4", "`*a = *b` and `calls[0](x)`", "a lone ` or *"] {
             assert_eq!(plain_text(text, 80), text);
         }

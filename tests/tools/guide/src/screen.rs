@@ -40,6 +40,8 @@ pub(crate) struct Screen {
     is_task_new: bool,
     /// Whether the student wants the whole task, or `None` if the key was not pressed.
     wants_whole_task: Option<bool>,
+    /// True if the student has asked for a hint or the task since the latest compiler errors, which then follow both.
+    is_help_first: bool,
     /// How many lines are scrolled out at the top.
     scrolled: usize,
     /// How many lines had room between the header and the footer, when the screen was last laid out.
@@ -69,10 +71,12 @@ impl Screen {
 
     pub(crate) fn show_trouble(&mut self, trouble: Trouble) {
         (self.trouble, self.scrolled) = (Some(trouble), 0);
+        self.is_help_first = false;
     }
 
     pub(crate) fn give_hint(&mut self) {
         self.scrolled = 0;
+        self.is_help_first = true;
         match self.obstacle().map_or(0, |obstacle| obstacle.hints.len()) {
             0 => self.answer = Some("No hints are available.".to_owned()),
             all if all <= self.hints_shown => self.answer = Some("That was the last hint.".to_owned()),
@@ -82,6 +86,7 @@ impl Screen {
 
     pub(crate) fn toggle_task(&mut self) {
         (self.wants_whole_task, self.scrolled) = (Some(!self.is_task_whole()), 0);
+        self.is_help_first = self.trouble.is_none() || !self.is_help_first;
     }
 
     /// The report of a new task or of a stub says little more than that the task is still to be done.
@@ -138,7 +143,7 @@ impl Screen {
             (text::hints(obstacle, self.hints_shown, prose_width), text::task(obstacle, prose_width));
         // The last report is of other code, so the compiler's errors take its place.
         if let Some(trouble) = trouble {
-            return joined([trouble, hints, task]);
+            return joined(if self.is_help_first { [hints, task, trouble] } else { [trouble, hints, task] });
         }
         let report = text::failure(obstacle, width);
         let is_folded = !self.is_task_whole();
@@ -259,6 +264,18 @@ mod tests {
         assert!(shown(&mut screen).contains("expected `;`\n\nplace") && !shown(&mut screen).contains("report"));
         screen.show(standing("one", str::to_owned));
         assert!(!shown(&mut screen).contains("expected"));
+    }
+
+    #[test]
+    fn a_hint_or_the_task_appears_above_compiler_errors_that_fill_the_screen() {
+        let mut screen = Screen::default();
+        screen.show(standing("one", |name| format!("<{name}>")));
+        for (press, expected) in [(Screen::give_hint as fn(&mut Screen), "<first>"), (Screen::toggle_task, "<task>")] {
+            screen.show_trouble(Trouble::Build("error: expected `;`\n".repeat(200)));
+            assert!(!shown(&mut screen).contains(expected));
+            press(&mut screen);
+            assert!(shown(&mut screen).contains(expected), "{expected}");
+        }
     }
 
     #[test]

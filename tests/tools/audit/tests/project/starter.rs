@@ -430,7 +430,12 @@ fn the_first_task_is_known_without_a_build() {
     let usual = written("");
     let usual = usual.path();
     assert_eq!(page(usual, None).as_deref(), Some("kvraft/single/docs/1a.md"));
-    assert!(FirstTask::find(usual, None).unwrap().introduction.ends_with("to skip it, start with raft/docs/2a.md."));
+    assert!(
+        FirstTask::find(usual, None)
+            .unwrap()
+            .introduction
+            .ends_with("add `2a` to this command, or start with raft/docs/2a.md.")
+    );
     for chosen in ["2A", "3a"] {
         assert_eq!(page(usual, Some(chosen)).as_deref(), Some("raft/docs/2a.md"), "{chosen}");
     }
