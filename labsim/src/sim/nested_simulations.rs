@@ -5,6 +5,7 @@
 //! runs counts as the outer one's, so that an observer that starts one after the other without end is
 //! noticed.
 
+use std::sync::Once;
 use std::sync::atomic::Ordering;
 
 use super::core::Core;
@@ -13,6 +14,10 @@ use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::OnDrop;
+
+/// The warning for a user who follows a run's output as it is printed.
+const NESTED_OUTPUT: &str = "note: from here on, printed lines may also come from separate simulations that the test \
+                             starts, such as a copy of a server that checks its disk";
 
 /// Starts a simulation by calling `run`, and handles the case that the caller is itself a simulated thread. `run` gets
 /// the ids of the enclosing simulations, if there are any, and these stand still until it returns.
@@ -26,6 +31,10 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
             core.stop_here(place);
         }
         core.record_printed();
+        if core.world.prints_notes.load(Ordering::Relaxed) {
+            static NOTED: Once = Once::new();
+            NOTED.call_once(|| println!("{NESTED_OUTPUT}"));
+        }
         let inner = core.wait_for_another(|| run([&core.outer[..], &[core.id]].concat()));
         core.take_printed(); // No thread of the outer run has printed these lines.
         core.pulse.account(&inner);

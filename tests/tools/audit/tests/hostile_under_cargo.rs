@@ -277,5 +277,8 @@ fn a_mistake_that_fails_two_tests_has_one_full_report() {
     let output = run_plainly("drop_panics crash_panics thread_panics");
     let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
     assert_eq!(counts, [3, 2, 1], "{output}");
-    output.prints(&["= report: LAB_SEED=0 cargo test -p course "]);
+    output.prints(&[
+        "-- any output above is from seed 0\nerror[panic]: see ",
+        "= report: LAB_SEED=0 cargo test -p course ",
+    ]);
 }

@@ -97,6 +97,7 @@ pub fn cargo_test_of(test: &'static LabTest) {
         report::to_stderr(&report::dependency_warnings());
         report::to_stderr(&report::std_use_warnings(Style::for_stderr(false)));
     });
+    let _running = output_labels::RunningTest::begin();
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
     if let Some(failed) = failed {
@@ -263,7 +264,9 @@ fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashRepor
             Some(first) => report::repeated(&reported, &first, style),
             None => report::full_report(&reported, style),
         };
-        preface.text + &report + &report::std_use_reminder()
+        // If the process ends, the captured output that a label refers to is never shown.
+        let label = if must_exit { String::new() } else { preface.text };
+        label + &report + &report::std_use_reminder()
     });
     drop(crash_reporter);
     if must_exit {

@@ -3,6 +3,7 @@
 //! The test runner shows everything that a failed test has printed, which includes the seeds that passed and the run
 //! before shrinking. That text cannot be withdrawn, so it is labeled, and the output of the reported run follows it.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{LazyLock, Once};
 
 use crate::report;
@@ -27,12 +28,33 @@ pub(super) fn announce(run: &str) {
     static INTRODUCED: Once = Once::new();
     INTRODUCED.call_once(|| {
         once::print_notes();
-        println!("note: to check a disk, the tests start a copy of its server, whose printed lines also appear below");
         if let Logging::OwnLogger(logger) = logger::install() {
             println!("note: `log` records are not printed as notes because {logger} may install its own logger");
         }
     });
+    static WARNED: Once = Once::new();
+    if RUNNING_TESTS.load(Ordering::Relaxed) > 1 && !std::env::args().any(|word| word == "--show-output") {
+        WARNED.call_once(|| println!("note: parallel tests mix their output; run one test, or add --test-threads=1"));
+    }
     println!("-- run {run}");
+}
+
+static RUNNING_TESTS: AtomicUsize = AtomicUsize::new(0);
+
+/// Counts a test as running until this value is dropped.
+pub(super) struct RunningTest(());
+
+impl RunningTest {
+    pub(super) fn begin() -> Self {
+        RUNNING_TESTS.fetch_add(1, Ordering::Relaxed);
+        Self(())
+    }
+}
+
+impl Drop for RunningTest {
+    fn drop(&mut self) {
+        RUNNING_TESTS.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 /// The text that precedes a report.
@@ -52,17 +74,22 @@ pub(super) fn preface(reported: &Report, seeds: Option<SeedRange>) -> Preface {
     let transcript = report::transcript(reported);
     let lines = transcript.as_deref().unwrap_or_default();
 
-    let mut text = String::new();
-    if let Some(seeds) = seeds.filter(|seeds| seeds.len() > 1 || is_shrunk || !lines.is_empty()) {
-        let source = match seeds.len() {
-            1 => format!("seed {}", seeds.first),
-            _ => format!("seeds {} to {}", seeds.first, seeds.end - 1),
-        };
-        let source = if is_uncaptured() { "the runs named there" } else { &source };
-        text += &format!("-- any output above is from {source}{}\n", if is_shrunk { ", before shrinking" } else { "" });
-    }
+    let source = seeds.map(|seeds| match seeds.len() {
+        _ if is_uncaptured() => "the runs named there".to_owned(),
+        1 => format!("seed {}", seeds.first),
+        _ => format!("seeds {} to {}", seeds.first, seeds.end - 1),
+    });
+    let is_only_run = !is_shrunk && seeds.is_some_and(|seeds| seeds.len() == 1);
+    let mut text = match source {
+        Some(_) if is_only_run && transcript.is_some() => String::new(),
+        Some(source) if is_shrunk => format!("-- any output above is from {source}, before shrinking\n"),
+        Some(source) => format!("-- any output above is from {source}\n"),
+        None => String::new(),
+    };
     if !lines.is_empty() {
-        text += &format!("-- output of the {} run:\n{lines}\n", if is_shrunk { "shrunk" } else { "reported" });
+        let run = if is_shrunk { "shrunk" } else { "reported" };
+        let repeats = if is_only_run { ", which repeats any lines above with their times and servers" } else { "" };
+        text += &format!("-- output of the {run} run{repeats}:\n{lines}\n");
     }
     Preface { text, has_output: transcript.is_some() }
 }

@@ -9,7 +9,7 @@ use super::source_excerpt::{Excerpt, split_place};
 
 /// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
-/// The width at which `--verbose` shortens a source line.
+/// The width at which `--verbose` and `cargo test` shorten a source line.
 const VERBOSE_SOURCE_COLUMNS: usize = 200;
 /// The number of columns that line numbers and the bar after them take up.
 const GUTTER: usize = 7;
@@ -189,7 +189,7 @@ impl Diagnostic<'_> {
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(excerpt)) => {
                 let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
-                let columns = if style.is_verbose { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
+                let columns = if style.is_verbose || style.is_cargo_test { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
                 let fitted = FittedExcerpt::new(excerpt, self.code, columns - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
                 let context = fitted.context.into_iter().filter(|_| rows > 0);

@@ -14,8 +14,7 @@ use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
 pub(super) const SCREEN_LINES: usize = 40;
-/// The number of screen lines that a report leaves free for cargo's output, or for the typed command and the shell's
-/// prompt.
+/// The number of screen lines that a report leaves free for cargo's output, the typed command and the shell's prompt.
 const LINES_OF_OTHERS: usize = 8;
 /// The largest number of lines in a report's note with the further details of a finding, such as the blocked threads.
 const DETAIL_LINES_MAX: usize = 12;
@@ -31,7 +30,9 @@ const OMITTED_LINES_MAX: usize = 3;
 /// Formats the full report of a failed run.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
-    screen(report, finding, false, Vec::new(), LINES_OF_OTHERS, style)
+    // Under `cargo test`, other tests follow the report, so it never shares the last screen with the prompt.
+    let lines_above = if style.is_cargo_test { 0 } else { LINES_OF_OTHERS };
+    screen(report, finding, false, Vec::new(), lines_above, style)
 }
 
 /// Formats a brief report for a run that has failed with the same mistake as the test `earlier`, whose report is above.

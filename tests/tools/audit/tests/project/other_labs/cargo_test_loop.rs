@@ -75,7 +75,9 @@ fn the_commands_of_a_report_repeat_its_run() {
     // A shell may have exported a number of seeds.
     let whole = shell.run(&format!("export LAB_SEEDS=50; {}", command(&failed, "whole run"))).exits(101);
     assert!(!whole.stdout.contains("seed 0") && !whole.stdout.contains("shrunk"), "{whole}");
-    whole.prints(&["0.001 S0 seed 1 prints fault 0\n"]).warns(&["LAB_SEEDS is ignored"]);
+    whole
+        .prints(&["which repeats any lines above", "0.001 S0 seed 1 prints fault 0\n"])
+        .warns(&["LAB_SEEDS is ignored"]);
     shell.run(command(&failed, "after a fix")).exits(101).prints(&["seed 0 prints"]);
 }
 
@@ -88,6 +90,7 @@ fn nocapture_prints_records_and_notes_between_the_printed_lines() {
     let expected =
         "seed 0 prints fault 1 S0 worker DEBUG raft: seed 0 logs fault 1 S0 worker mine: seed 0 notes fault 1";
     assert_eq!(words.join(" "), expected, "{passed}");
+    passed.prints(&["a copy of a server that checks its disk\na copy starts\n"]);
 }
 
 #[test]
