@@ -4,15 +4,18 @@
 //! ahead, and the RequestVotes of all others are lost. The clock of a server that is cut off runs slowly, so that the server
 //! returns as it has left.
 //!
-//! Most steps only bring a situation about, and expect that the servers go on. The watchers judge what is unsafe.
+//! Most steps only bring a situation about, and expect that the servers go on. The watchers judge what is unsafe. If a
+//! step is about a mistake that the watchers only warn of, it needs a check of its own: a warning does not fail a step,
+//! and a server whose clock has been changed gets no warnings.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use labrpc::CallPhase;
 use labsim::note;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft_interface::{Bytes, EntryId, ServerId, Term};
+use raft_interface::{Bytes, EntryId, RoleName, ServerId, Term};
 
 use super::calls::{ANY, Call, Calls, Fate, Route, Rpc, appends, votes};
 use grading::events;
@@ -25,6 +28,7 @@ pub(super) const S0: usize = 0;
 pub(super) const S1: usize = 1;
 pub(super) const S2: usize = 2;
 pub(super) const S3: usize = 3;
+pub(super) const S4: usize = 4;
 
 /// The longest election timeout that the tests allow for.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
@@ -53,6 +57,15 @@ pub(super) struct Offer {
     pub(super) command: Bytes,
 }
 
+/// The parts of a server's view that the steps check.
+#[derive(Clone, Copy)]
+pub(super) struct Published {
+    pub(super) term: Term,
+    pub(super) role: RoleName,
+    pub(super) voted_for: Option<ServerId>,
+    pub(super) base: EntryId,
+}
+
 /// The servers of a step, and the network between them.
 pub(super) struct Cluster<'a> {
     pub(super) lab: &'a Lab,
@@ -63,6 +76,8 @@ pub(super) struct Cluster<'a> {
 #[derive(Default)]
 struct State {
     calls: Calls,
+    /// The latest view of each server that publishes one.
+    views: BTreeMap<usize, Published>,
     /// The fates of calls. The last rule that covers a call counts.
     rules: Vec<(Route, Fate)>,
     /// The only server whose RequestVotes arrive.
@@ -111,6 +126,11 @@ impl<'a> Cluster<'a> {
                 lab.network().divert(message.call, phase, diversion);
             }
         });
+        let shared = Arc::clone(&state);
+        student().subscribe(Box::new(move |_, _, view| {
+            let published = Published { term: view.term, role: view.role, voted_for: view.voted_for, base: view.base };
+            shared.lock().views.insert(view.server.0 as usize, published);
+        }));
         let cluster = Self { lab, state };
         rules.iter().for_each(|(route, fate)| cluster.set(*route, *fate));
         lab.start_all();
@@ -203,6 +223,11 @@ impl Cluster<'_> {
 
     pub(super) fn leads(&self, server: usize) -> bool {
         self.lab.status(server).is_some_and(|(_, leads)| leads)
+    }
+
+    /// Returns the server's latest view, or `None` if it publishes none.
+    pub(super) fn view(&self, server: usize) -> Option<Published> {
+        self.state.lock().views.get(&server).copied()
     }
 
     /// The servers that are not cut off.

@@ -1,8 +1,9 @@
 //! The steps of part 2A. Before task 3 no RequestVote arrives, and before task 5 no AppendEntries.
 
 use labsim::time::Duration;
+use raft_interface::RoleName;
 
-use super::calls::{ANY, Call, Fate, appends, votes};
+use super::calls::{ANY, Call, Fate, Reply, appends, votes};
 use super::cluster::{Cluster, S0, S1, S2, S3, TIMEOUT_MAX, check, heartbeats, timeouts};
 use grading::harness::Lab;
 use grading::student::student;
@@ -36,14 +37,14 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation("Three servers start. RequestVote calls are never delivered and never return.")
         .hints(&[
             "The rules for candidates in Figure 2 list four things that happen when an election starts.",
-            "`run_elections` is a loop like the watchdog in raft/docs/working.md: it waits until the deadline and \
-             then checks the state again. Remember to set the first deadline.",
+            "`run_elections` is a loop like the watchdog in raft/docs/working.md: it waits until the deadline \
+             has passed. Remember to set the first deadline.",
             "While holding the lock, increment the term, become a candidate, vote for yourself, set a new deadline, \
              and build the request. Then release the lock and spawn one thread per peer to send the request.",
         ]),
     step(PART_2A, 2, "step_asks_again_2a", THREE, asks_again)
         .shows("starts a new election after each random timeout")
-        .situation("Every RequestVote is lost, so no election has a winner.")
+        .situation("Every RequestVote is lost, so no election has a winner. Later, the calls no longer return.")
         .hints(&[
             "The last rule for candidates in Figure 2 says what happens if an election has no winner.",
             "A candidate needs an election timer too. Reset it when the election starts, and do not let the election \
@@ -52,7 +53,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2A, 3, "step_grants_vote_2a", THREE, grants_vote)
         .shows("grants its vote and adopts the candidate's term")
-        .situation("S0 times out first, and its RequestVotes reach only S1. Every AppendEntries is lost.")
+        .situation(
+            "S1 starts an election, but its RequestVotes are lost. Then S0 asks for S1's vote in several later terms. \
+             Every AppendEntries is lost.",
+        )
         .hints(&[
             "The candidate's term is higher than the voter's. Figure 2 lists rules for all servers. Which one must \
              the voter apply before it follows the \"RequestVote RPC\" box?",
@@ -83,19 +87,18 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2A, 4, "step_leads_2a", THREE, leads)
         .shows("becomes leader with a majority of the votes")
-        .situation("S2 is cut off. S0 times out first and asks S1 for its vote. Every AppendEntries is lost.")
+        .situation("S0 times out first and asks for votes. Its calls to S2 never return. Every AppendEntries is lost.")
         .hints(&[
             "How many votes does a candidate need in a three-server cluster, and whose vote does it start with?",
             "Do not wait for all the replies, because one server never answers. Each thread that sends a request \
              should count the vote in the reply that it receives.",
             "When the call returns, reacquire the lock and add the vote to this election's count. Once more than \
-             half of all servers have voted for you, become the leader and stop the election timer.",
+             half of all servers have voted for you, become the leader.",
         ]),
     step(PART_2A, 4, "step_needs_majority_2a", Setup::reliable(4).volatile(), needs_majority)
         .shows("does not win with only half of the votes")
         .situation(
-            "Two of the four servers, S2 and S3, are cut off. S0 asks for S1's vote in several elections. Then S2 \
-             reconnects.",
+            "S0 is one of four servers. It reaches only S1 in several elections, then only S2, and finally both.",
         )
         .hints(&[
             "If half of the votes were enough, each half of the cluster could elect its own leader. A majority is \
@@ -124,9 +127,13 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2A, 5, "step_follows_2a", THREE, follows)
         .shows("follows a leader without starting an election")
-        .situation("Three servers run on a reliable network.")
+        .situation(
+            "Three servers run on a reliable network. Later, a heartbeat reaches a leader that has been replaced, and \
+             then a candidate that has lost the election.",
+        )
         .hints(&[
-            "What keeps a follower from starting an election, according to the rules for followers in Figure 2?",
+            "What keeps a follower from starting an election, according to the rules for followers in Figure 2? The \
+             deadline can move while the election thread sleeps, so the thread must check the deadline again.",
             "A server becomes a follower when a heartbeat carries a higher term. A candidate also becomes a follower \
              when the heartbeat's term equals its own. Remember that a leader has no election timer.",
             "In `answer_append_entries`, adopt the term if it is higher, become a follower, set a new deadline, and \
@@ -135,7 +142,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2A, 5, "step_old_leader_2a", THREE, old_leader)
         .shows("rejects heartbeats from an earlier term")
         .situation(
-            "The leader is cut off, and another server is elected. Then the old leader's heartbeats get through again.",
+            "The leader is cut off, and another server is elected. Then the old leader's heartbeats get through again. \
+             Finally, the new leader's heartbeats are lost.",
         )
         .hints(&[
             "Read rule 1 in the \"AppendEntries RPC\" box of Figure 2.",
@@ -170,7 +178,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "`kill` only sets `State::killed`. Which of your threads run in a loop, and do they all check that flag?",
             "Every loop should exit once the flag is set. If a thread waits on a Condvar, include the flag in its \
-             wait condition and make sure that `kill` notifies that Condvar.",
+             wait condition and make sure that `kill` notifies that Condvar. A thread that waits forever does not fail \
+             this step, but it triggers a warning that costs points in the graded tests.",
         ]),
 ];
 
@@ -190,16 +199,34 @@ fn constants(lab: &Lab) {
     check(heartbeat.saturating_add(TRAVEL_MAX) <= timeout.start, &what);
 }
 
-fn asks_for_votes(lab: &Lab) {
-    let cluster = Cluster::start(lab, &[(votes(ANY, ANY), Fate::Held), (appends(ANY, ANY), Fate::Lost)]);
+/// Waits for the first RequestVote, and checks that its sender does not start the next election immediately.
+fn first_request(cluster: &Cluster<'_>) -> Call {
     let what = "a server to time out and ask for votes";
     let first = cluster.expect(what, Some(votes(ANY, ANY)), || cluster.calls(votes(ANY, ANY)).into_iter().next());
+    let candidate = first.route.from;
+    let is_hasty = |call: &Call| call.term > first.term && call.sent_at < first.sent_at + heartbeats(0) / 2;
+    if let Some(next) = cluster.wait(heartbeats(0) / 2, || cluster.find(votes(candidate, ANY), is_hasty)) {
+        cluster.check_call(&next, false, &format!("S{candidate} to set a new deadline when it starts an election"));
+    }
+    first
+}
+
+fn asks_for_votes(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[(votes(ANY, ANY), Fate::Held), (appends(ANY, ANY), Fate::Lost)]);
+    let first = first_request(&cluster);
     let (candidate, shortest) = (first.route.from, student().election_timeout().start);
     let what = format!("S{candidate} to wait for an election timeout (at least {shortest:?}) before asking for votes");
     cluster.check_call(&first, first.sent_at >= shortest, &what);
     cluster.check_call(&first, first.term > 0, &format!("S{candidate} to increment its term before asking for votes"));
     let what = format!("S{candidate} to name itself as the candidate, not S{}", first.sender);
     cluster.check_call(&first, first.sender == candidate, &what);
+    // The view of a server that has only sent a pre-vote is still in the previous term.
+    if let Some(view) = cluster.view(candidate).filter(|view| view.term == first.term) {
+        let what = format!("S{candidate} to become a candidate before asking for votes");
+        cluster.check_call(&first, view.role != RoleName::Follower, &what);
+        let what = format!("S{candidate} to vote for itself by setting `voted_for`");
+        cluster.check_call(&first, view.voted_for.is_some(), &what);
+    }
     for peer in cluster.peers(candidate) {
         let what = format!("S{candidate} to ask for S{peer}'s vote without waiting for another server's reply");
         cluster.expect_call(&what, votes(candidate, peer), |call| call.term == first.term);
@@ -211,28 +238,34 @@ fn asks_again(lab: &Lab) {
     const RANGE_MIN: Duration = Duration::from_millis(30);
     /// With fewer elections, the timeouts could all be equal by chance.
     const ELECTIONS_MIN: usize = 15;
+    /// Equal timeouts usually differ by less than this. A late thread makes a few of them differ by more.
+    const JITTER: Duration = Duration::from_millis(3);
 
     let cluster = Cluster::start(lab, &[(votes(ANY, ANY), Fate::Lost), (appends(ANY, ANY), Fate::Lost)]);
-    let first = cluster.expect_call("a server to time out and ask for votes", votes(ANY, ANY), |_| true);
+    let first = first_request(&cluster);
     if cluster.term(first.route.from) < first.term {
         return; // It is a pre-vote, and no election begins without a reply.
     }
-    cluster.run_for(timeouts(8));
-    let (range, mut count, mut is_constant) = (student().election_timeout(), 0, true);
+    cluster.run_for(timeouts(16));
+    let range = student().election_timeout();
+    let mut count = 0;
+    let mut repeated = 0;
     for server in cluster.connected() {
         let mut elections = cluster.calls(votes(server, ANY));
         // A candidate may ask again, and such a request may even leave after the next election has begun.
         elections.dedup_by(|call, latest| call.term <= latest.term);
-        let gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
+        let mut gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
         for (gap, call) in gaps.iter().zip(elections.iter().skip(1)) {
             let what = format!("S{server} to wait for a timeout between elections, but it waited only {gap:.0?}");
             cluster.check_call(call, *gap >= range.start / 2, &what);
         }
         count += gaps.len();
-        is_constant &= gaps.iter().all(|gap| gap.abs_diff(gaps[0]) < Duration::from_millis(1));
+        gaps.sort_unstable();
+        repeated += gaps.iter().filter(|gap| gap.abs_diff(gaps[gaps.len() / 2]) < JITTER).count();
     }
     let last = cluster.find(votes(ANY, ANY), |_| true).unwrap_or(first);
     cluster.check_call(&last, count > 0, "a candidate to start an election in a new term when its timer expires");
+    let is_constant = repeated * 5 >= count * 4;
     let is_random = !is_constant || count < ELECTIONS_MIN || range.end - range.start < RANGE_MIN;
     check(
         lab,
@@ -240,6 +273,13 @@ fn asks_again(lab: &Lab) {
         "a new random timeout for each election",
         "each server used the same timeout in every election",
     );
+
+    // The first of the next two elections gets no replies, not even an error.
+    cluster.set(votes(ANY, ANY), Fate::Held);
+    let candidate = last.route.from;
+    let term = cluster.term(candidate);
+    let what = format!("S{candidate} to start another election while its calls have not returned");
+    cluster.expect(&what, Some(votes(candidate, ANY)), || (cluster.term(candidate) >= term + 2).then_some(()));
 }
 
 /// Lets `candidate` ask until `voter` has voted for it. It must reach no other voter, or it may win and ask no more.
@@ -254,7 +294,43 @@ fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
 }
 
 fn grants_vote(lab: &Lab) {
-    gets_vote(&Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S2), Fate::Lost)]), S0, S1);
+    let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), Fate::Lost)]);
+    // As a candidate, S1 has a vote and a role to give up.
+    cluster.wait(timeouts(3), || cluster.find(votes(S1, ANY), |_| true));
+    // Without replies, S0 asks in one term after another.
+    cluster.set(votes(S0, S1), Fate::ReplyLost);
+    cluster.favour(S0);
+    cluster.run_for(timeouts(15));
+    check_timer_after_votes(&cluster, S0, S1);
+    cluster.set(votes(S0, S1), Fate::Arrives);
+    gets_vote(&cluster, S0, S1);
+
+    // S1 may have timed out since that vote, in which case S0 asks again.
+    let just_voted = || Some((cluster.find(votes(S0, S1), Call::is_accepted)?, cluster.view(S1)?));
+    let in_term_of_vote = || just_voted().filter(|(vote, view)| view.term == vote.term);
+    if let Some((vote, view)) = cluster.wait(timeouts(3), in_term_of_vote) {
+        let what = "S1 to become a follower when it adopts a higher term";
+        cluster.check_call(&vote, view.role == RoleName::Follower, what);
+        cluster.check_call(&vote, view.voted_for.is_some(), "S1 to record its vote in `voted_for`");
+    }
+}
+
+/// Checks that `voter` has started no election soon after any of its votes for `candidate`.
+fn check_timer_after_votes(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
+    // An election that starts immediately after the vote may have been decided on before it.
+    let too_soon = heartbeats(0)..student().election_timeout().start * 3 / 4;
+    let elections = cluster.calls(votes(voter, ANY));
+    let mut granted = cluster.calls(votes(candidate, voter));
+    granted.retain(Call::is_accepted);
+    granted.dedup_by_key(|call| call.term);
+    for vote in granted {
+        let Some(election) = elections.iter().find(|call| call.term > vote.term) else { continue };
+        let waited = election.sent_at.saturating_sub(vote.replies[0].sent_at);
+        let what = format!(
+            "S{voter} to reset its election timer when it grants a vote, but it started an election {waited:.0?} later"
+        );
+        cluster.check_call(&vote, !too_soon.contains(&waited), &what);
+    }
 }
 
 /// S2 votes for S0, `meanwhile` happens, and S1 asks S2. That is in the same term, unless S1 uses pre-votes.
@@ -279,27 +355,32 @@ fn old_candidate(lab: &Lab) {
     // Without replies S0 goes on to later terms.
     cluster.set(votes(S0, ANY), Fate::ReplyLost);
     let what = "S1 to answer the delayed request";
-    cluster.expect_call(what, votes(S0, S1), |call| call.number == late.number && call.is_answered());
+    let late = cluster.expect_call(what, votes(S0, S1), |call| call.number == late.number && call.is_answered());
+    let is_newer = |reply: &Reply| reply.term > late.term && reply.sent_at < late.replies[0].sent_at;
+    if cluster.find(votes(S0, S1), |call| call.replies.iter().any(is_newer)).is_some() {
+        let what = "S1 to reject the delayed request and reply with its own higher term";
+        cluster.check_call(&late, !late.is_accepted() && late.is_outdated(), what);
+    }
 }
 
 fn leads(lab: &Lab) {
-    let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost)]);
-    cluster.cut_off(S2);
-    cluster.wins(S0);
+    Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S2), Fate::Held)]).wins(S0);
 }
 
 fn needs_majority(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost)]);
-    cluster.cut_off(S2);
-    cluster.cut_off(S3);
+    [S1, S2, S3].into_iter().for_each(|server| cluster.cut_off(server));
     cluster.favour(S0);
-    cluster.run_for(timeouts(2));
-    check(
-        lab,
-        !cluster.leads(S0),
-        "S0 not to win with only two of four votes",
-        "`status` reported that S0 is the leader",
-    );
+    for voter in [S1, S2] {
+        cluster.connect(voter);
+        cluster.run_for(timeouts(2));
+        let seen = "`status` reported that S0 is the leader";
+        check(lab, !cluster.leads(S0), "S0 not to win with only two of four votes", seen);
+        cluster.cut_off(voter);
+        // A candidate may ask again, and two voters in one term are a majority.
+        cluster.run_for(timeouts(1));
+    }
+    cluster.connect(S1);
     cluster.connect(S2);
     cluster.wins(S0);
 }
@@ -346,38 +427,87 @@ fn follows(lab: &Lab) {
         let what = format!("at most {HEARTBEATS_MAX} heartbeats per second to each peer");
         check(lab, is_few, &what, &format!("S{leader} sent {sent} heartbeats to S{peer} in {lasted:.1?}"));
     }
+    let successor = follows_in_higher_term(&cluster, leader);
+    follows_as_candidate(&cluster, successor);
+}
+
+/// Replaces the leader `old`, which learns of the new term only from a heartbeat. Returns the new leader.
+fn follows_in_higher_term(cluster: &Cluster<'_>, old: usize) -> usize {
+    cluster.cut_off(old);
+    let new = cluster.any_leader();
+    let term = cluster.term(new);
+    cluster.set(appends(old, ANY), Fate::Lost);
+    cluster.connect(old);
+    let what = format!("the old leader, S{old}, to adopt term {term} from a heartbeat and become a follower");
+    cluster.expect(&what, Some(appends(new, old)), || (cluster.term(old) >= term).then_some(()));
+    cluster.set(appends(old, ANY), Fate::Arrives);
+    cluster.any_leader()
+}
+
+/// Silences `leader`, so that both followers become candidates. The winner's heartbeats then reach the loser.
+fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
+    let [winner, loser] = cluster.peers(leader)[..] else { unreachable!("the leader has two peers") };
+    for route in [appends(ANY, loser), appends(leader, ANY), votes(loser, ANY), votes(ANY, loser)] {
+        cluster.set(route, Fate::Lost);
+    }
+    // With pre-vote, for example, the two may never be in the same term.
+    let shared_term = || cluster.lab.status(winner).filter(|(term, leads)| *leads && *term == cluster.term(loser));
+    let Some((term, _)) = cluster.wait(timeouts(2), shared_term) else { return };
+    // The loser may time out first, and a reply with its higher term belongs to the next task.
+    let route = appends(winner, loser);
+    cluster.set(route, Fate::ReplyLost);
+    let is_accepted = |call: &Call| call.term == term && call.is_accepted();
+    let Some(call) = cluster.wait(heartbeats(2), || cluster.find(route, is_accepted)) else { return };
+    cluster.run_for(heartbeats(0));
+    let is_candidate = cluster.view(loser).is_some_and(|view| view.term == term && view.role == RoleName::Candidate);
+    let what = format!("the candidate S{loser} to become a follower of the leader of its own term");
+    cluster.check_call(&call, !is_candidate, &what);
 }
 
 /// Replaces the leader while it is cut off, and connects it again. Its heartbeats then have the fate `fate`, and no
-/// request reaches it. Returns that old leader, which may have given up by itself if it checks for a quorum.
-fn replace_leader(cluster: &Cluster<'_>, fate: Fate) -> usize {
+/// request reaches it. Returns the old leader and the new one. The old leader may have given up by itself if it checks
+/// for a quorum.
+fn replace_leader(cluster: &Cluster<'_>, fate: Fate) -> (usize, usize) {
     let old = cluster.any_leader();
     cluster.cut_off(old);
-    cluster.any_leader();
+    let new = cluster.any_leader();
     [appends(ANY, old), votes(ANY, ANY)].into_iter().for_each(|route| cluster.set(route, Fate::Lost));
     cluster.set(appends(old, ANY), fate);
     cluster.connect(old);
-    old
+    (old, new)
 }
 
 fn old_leader(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
-    let old = replace_leader(&cluster, Fate::ReplyLost);
-    let (route, since) = (appends(old, ANY), labsim::elapsed());
-    let answered = cluster.expect(&format!("a reply to a heartbeat from the old leader, S{old}"), Some(route), || {
-        let call = cluster.find(route, |call| call.sent_at >= since && call.is_answered());
-        (call.is_some() || !cluster.leads(old)).then_some(call)
-    });
-    if let Some(call) = answered {
-        let what =
-            format!("S{} to reject the old leader's heartbeat and reply with its own higher term", call.route.to);
+    let (old, new) = replace_leader(&cluster, Fate::ReplyLost);
+    let since = labsim::elapsed();
+    let status = lab.status(new);
+    for peer in cluster.peers(old) {
+        let route = appends(old, peer);
+        let what = format!("S{peer} to answer a heartbeat from the old leader, S{old}");
+        let answered = cluster.expect(&what, Some(route), || {
+            let call = cluster.find(route, |call| call.sent_at >= since && call.is_answered());
+            (call.is_some() || !cluster.leads(old)).then_some(call)
+        });
+        let Some(call) = answered else { return };
+        let what = format!("S{peer} to reject the old leader's heartbeat and reply with its own higher term");
         cluster.check_call(&call, !call.is_accepted() && call.is_outdated(), &what);
+        let what = format!("S{new} to remain the leader after a heartbeat from an earlier term");
+        cluster.check_call(&call, peer != new || lab.status(new) == status, &what);
+    }
+
+    // Only the old leader's heartbeats now reach the third server.
+    cluster.set(appends(new, ANY), Fate::Lost);
+    let since = labsim::elapsed();
+    for follower in cluster.peers(old).into_iter().filter(|peer| *peer != new) {
+        let what = format!("S{follower} to start an election, since its only heartbeats are from an earlier term");
+        cluster.expect(&what, Some(appends(old, follower)), || cluster.last_request(follower).filter(|at| *at > since));
     }
 }
 
 fn steps_down(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
-    let old = replace_leader(&cluster, Fate::Arrives);
+    let (old, _) = replace_leader(&cluster, Fate::Arrives);
     let what = format!("the old leader, S{old}, to step down when a reply has a higher term");
     cluster.expect(&what, Some(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
     let since = labsim::elapsed() + heartbeats(0);
@@ -400,7 +530,7 @@ fn candidate_learns(lab: &Lab) {
     cluster.check_call(&call, adopts.is_some(), &format!("S2 to adopt term {term} from the reply to its RequestVote"));
 }
 
-/// A thread that waits for ever is only a warning, here as in the graded tests.
+/// A thread that waits forever is only a warning, here as in the graded tests.
 fn kill(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     cluster.any_leader();

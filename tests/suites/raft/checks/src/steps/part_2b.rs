@@ -3,7 +3,7 @@
 //! A step takes every index from what `start` returns.
 
 use super::calls::{ANY, Call, Fate, appends, votes};
-use super::cluster::{Cluster, Offer, S0, S1, S2, S3, check, heartbeats, timeouts};
+use super::cluster::{Cluster, Offer, S0, S1, S2, S3, S4, check, heartbeats, timeouts};
 use grading::harness::Lab;
 use grading::suites::PART_2B;
 use grading::suites::{HandoutStep, Setup, step};
@@ -20,7 +20,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "The second rule for leaders in Figure 2 has two parts. `start` implements only the first and returns \
              without waiting.",
             "Log indexes start at 1, but positions in `State::log` start at 0. Write a method that returns the \
-             `EntryId` of the last entry and also handles an empty log. You will need it often.",
+             `EntryId` of the last entry. You will need it often.",
         ]),
     step(PART_2B, 2, "step_last_entry_2b", THREE, last_entry)
         .shows("identifies its last entry in RequestVote")
@@ -28,11 +28,12 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "A voter compares its own log with the candidate's. Which two RequestVote arguments in Figure 2 describe \
              the candidate's log?",
-            "`last` holds the index and term of your last entry. That term may differ from your current term.",
+            "`last` holds the index and term of your last entry. That term may differ from your current term. \
+             Remember to handle an empty log, whose `last` has index 0 and term 0.",
         ]),
     step(PART_2B, 2, "step_short_log_2b", THREE, short_log)
         .shows("rejects a candidate whose log is shorter")
-        .situation("S0 accepts a command but cannot replicate it. Then S1 asks for S0's vote in a later term.")
+        .situation("S0 accepts a command but cannot replicate it. Then S1 and S2 ask for S0's vote in later terms.")
         .hints(&[
             "A leader never fetches entries from its followers. Section 5.4.1 explains why the leader is still \
              guaranteed to have every committed entry.",
@@ -41,7 +42,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2B, 2, "step_later_term_2b", THREE, later_term)
         .shows("rejects a longer log that ends in an earlier term")
-        .situation("S0 has three unreplicated entries, and S1 has one from a later term. Then S0 asks for S1's vote.")
+        .situation(
+            "S0 has three unreplicated entries, and S1 has one from a later term. Each asks for the other's vote.",
+        )
         .hints(&[
             "The last paragraph of section 5.4.1 defines which of two logs is more up-to-date.",
             "Compare the terms of the last entries first, and use the log length only to break a tie. `EntryId` \
@@ -52,22 +55,29 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation("The leader, S0, accepts two commands. Its AppendEntries are lost.")
         .hints(&[
             "The \"State\" box in Figure 2 lists what a leader tracks for each peer, along with the initial values.",
-            "Initialize each peer's next index when you become the leader. A heartbeat is an ordinary AppendEntries \
-             that happens to carry no entries.",
+            "Initialize each peer's next index when you become the leader.",
             "A request carries the entries starting at the peer's next index, and `prev` identifies the entry just \
              before them. At the start of the log, `prev` has index 0 and term 0.",
         ]),
     step(PART_2B, 4, "step_stores_2b", THREE, stores)
         .shows("stores the leader's entries")
-        .situation("The leader, S0, accepts two commands, one at a time. No messages are lost.")
+        .situation(
+            "The leader, S0, accepts two commands, one at a time. S2's replies are lost, so it may receive an entry \
+             twice. A third command reaches only S1. Then S2 asks for S1's vote.",
+        )
         .hints(&[
             "Read rules 2 and 4 in the \"AppendEntries RPC\" box of Figure 2. A `prev` with index 0 matches every log.",
             "A request's first entry belongs at the index after `prev`. The request may include entries that you \
              already have, so append only the new ones.",
+            "Two logs can now end in the same term. In that case, the longer log is more up-to-date, and a voter \
+             must deny its vote to a candidate with the shorter one.",
         ]),
     step(PART_2B, 4, "step_gap_2b", THREE, gap)
         .shows("rejects a mismatched `prev` but remains a follower")
-        .situation("S2 misses an entry. S1 is elected, and its heartbeats reach S2, but S2's replies are lost.")
+        .situation(
+            "S2 is elected, and S0 has a different entry at the `prev` of S2's heartbeats. Then S1 is elected, and \
+             S0's log ends before the `prev` of S1's heartbeats. S0's replies are lost.",
+        )
         .hints(&[
             "Rule 2 in the \"AppendEntries RPC\" box also applies to heartbeats. What would the leader conclude from \
              a successful reply?",
@@ -96,7 +106,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2B, 5, "step_next_index_2b", THREE, next_index)
         .shows("does not resend entries that a peer has stored")
-        .situation("The leader, S0, accepts two commands, one at a time. No messages are lost.")
+        .situation(
+            "The leader, S0, accepts commands one at a time. One of them arrives while a reply from S1 is delayed.",
+        )
         .hints(&[
             "The third rule for leaders in Figure 2 says what to update after a successful reply.",
             "Compute the new match index from the request that you sent, not from your log, which may have grown \
@@ -111,13 +123,17 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
              when that assumption is wrong.",
             "When a peer rejects a request in your current term, decrease its next index and wake the thread that \
-             sends requests to that peer.",
+             sends requests to that peer. Waiting for the next heartbeat instead does not fail this step, but it \
+             costs points in the graded tests.",
             "The follower must check the term of `prev` as well as its index. Otherwise it accepts a request too \
              early and keeps its conflicting entries.",
         ]),
-    step(PART_2B, 5, "step_old_reply_2b", THREE, old_reply)
+    step(PART_2B, 5, "step_old_reply_2b", Setup::reliable(5).volatile(), old_reply)
         .shows("ignores a reply to a request from an earlier term")
-        .situation("A reply from S1 to S0 is delayed until S0 has been deposed and reelected.")
+        .situation(
+            "Of five servers, only S1 stores S0's entries, and its last reply is delayed. S2 is elected and replaces \
+             those entries. The reply arrives after S0 has been reelected and has accepted new commands.",
+        )
         .hints(&[
             "The reply describes the follower's log in an earlier term. What might another leader have done to that \
              log since?",
@@ -150,10 +166,11 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2B, 7, "step_applies_2b", THREE, applies)
         .shows("delivers committed commands to its service")
-        .situation("The leader, S0, accepts three commands. No messages are lost.")
+        .situation("The leader, S0, accepts several commands. No messages are lost. For a while, S1's service is busy.")
         .hints(&[
             "The first rule for all servers in Figure 2 also applies to followers. They learn the commit index \
-             through rule 5 in the \"AppendEntries RPC\" box.",
+             through rule 5 in the \"AppendEntries RPC\" box. A heartbeat is an ordinary AppendEntries, so it needs \
+             `prev` and `leader_commit` too.",
             "In `new`, spawn a single applier thread that owns `apply`. Notify that thread whenever the commit index \
              advances, on both leaders and followers.",
             "The applier thread should copy the committed entries while holding the lock, then release the lock and \
@@ -161,7 +178,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2B, 7, "step_catches_up_2b", Setup { batches: &[2], ..THREE }, catches_up)
         .shows("catches up after being cut off")
-        .situation("S2 is cut off while seven commands are committed. Then it reconnects. `batch_entries` is 2.")
+        .situation(
+            "S0 is cut off with two unreplicated entries while seven other commands are committed. Then it \
+             reconnects. `batch_entries` is 2.",
+        )
         .hints(&[
             "The leader has committed more entries than fit in one request. How far can the follower safely advance \
              its commit index after that request?",
@@ -219,13 +239,26 @@ fn is_refused(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offe
 fn short_log(lab: &Lab) {
     let (cluster, last) = lone_entries(lab, 1);
     is_refused(&cluster, S1, S0, &last);
+
+    // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, and asks it in one term after another.
+    cluster.elect(S1);
+    cluster.set(votes(S2, S1), Fate::Lost);
+    cluster.favour(S2);
+    cluster.run_for(timeouts(4));
+    let what = "S0 to adopt the term of the candidate S2, even though it denies its vote";
+    cluster.expect(what, Some(votes(S2, S0)), || (cluster.term(S0) >= cluster.term(S2)).then_some(()));
 }
 
 fn later_term(lab: &Lab) {
     let (cluster, _) = lone_entries(lab, 3);
     cluster.elect(S1);
     cluster.set(appends(S1, ANY), Fate::Lost);
+    // Without S2, each of the two needs the other's vote.
+    cluster.set(votes(ANY, S2), Fate::Lost);
     is_refused(&cluster, S0, S1, &cluster.offer(S1));
+    cluster.favour(S1);
+    let what = "S0 to vote for S1, whose log is shorter but ends in a later term";
+    cluster.expect(what, Some(votes(S1, S0)), || cluster.leads(S1).then_some(()));
 }
 
 fn sends_entries(lab: &Lab) {
@@ -240,31 +273,55 @@ fn sends_entries(lab: &Lab) {
 fn stores(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     cluster.elect(S0);
-    for _ in 0..2 {
-        let offer = cluster.offer(S0);
-        cluster.stores(S0, S1, &offer);
-        cluster.stores(S0, S2, &offer);
+    cluster.set(appends(S0, S2), Fate::ReplyLost);
+    let first = cluster.offer(S0);
+    cluster.stores(S0, S1, &first);
+    cluster.stores(S0, S2, &first);
+    cluster.set(appends(S0, S2), Fate::Arrives);
+    let second = cluster.offer(S0);
+    cluster.stores(S0, S1, &second);
+    cluster.stores(S0, S2, &second);
+
+    // This is the first task after which two logs can end in the same term and differ in length.
+    cluster.set(appends(S0, S2), Fate::Lost);
+    let third = cluster.offer(S0);
+    cluster.stores(S0, S1, &third);
+    cluster.favour(S2);
+    // A server that uses pre-vote may never send this request.
+    let is_answered = |call: &Call| call.term > third.id.term && call.is_answered();
+    if let Some(call) = cluster.wait(timeouts(3), || cluster.find(votes(S2, S1), is_answered)) {
+        let what =
+            format!("S1 to deny its vote, since its own log ends with entry {} of the same term", third.id.index);
+        cluster.check_call(&call, !call.is_accepted(), &what);
     }
 }
 
 fn gap(lab: &Lab) {
-    let cluster = Cluster::start(lab, &[]);
-    cluster.elect(S0);
-    cluster.set(appends(S0, S2), Fate::Lost);
-    let missed = cluster.offer(S0);
-    cluster.stores(S0, S1, &missed);
-    cluster.set(appends(S1, S2), Fate::ReplyLost);
+    let (cluster, _) = lone_entries(lab, 1);
     cluster.elect(S1);
-    let term = cluster.term(S1);
-    let what = "S2 to answer a heartbeat from S1";
-    let call = cluster.expect_call(what, appends(S1, S2), |call| call.term >= term && call.is_answered());
+    // S0 has a different entry at the index of the first command, and no entry at the index of the second.
+    rejects_prev(&cluster, S1, S2);
+    rejects_prev(&cluster, S2, S1);
+}
+
+/// Gives `leader` a command that only `successor` stores, and elects `successor`, whose heartbeats S0 has to reject.
+fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
+    cluster.set(appends(leader, S0), Fate::Lost);
+    let missed = cluster.offer(leader);
+    cluster.stores(leader, successor, &missed);
+    let route = appends(successor, S0);
+    cluster.set(route, Fate::ReplyLost);
+    cluster.elect(successor);
+    let term = cluster.term(successor);
+    let what = format!("S0 to answer a heartbeat from S{successor}");
+    let call = cluster.expect_call(&what, route, |call| call.term >= term && call.is_answered());
     if call.is_outdated() {
-        return; // S2 has timed out twice during the election, and S1 cannot learn of that.
+        return; // S0 has timed out twice during the election, and the leader cannot learn of that.
     }
-    let what = format!("S2 to reject the request, since it lacks entry {}", missed.id.index);
+    let what = format!("S0 to reject the request, since it lacks entry {} of term {}", missed.id.index, missed.id.term);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
-    let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S2) > call.term).then_some(()));
-    let what = "S2 to reset its election timer on every request from its leader instead of starting an election";
+    let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S0) > call.term).then_some(()));
+    let what = "S0 to reset its election timer on every request from its leader instead of starting an election";
     cluster.check_call(&call, has_timed_out.is_none(), what);
 }
 
@@ -295,51 +352,96 @@ fn late_request(lab: &Lab) {
     repeat_request(&cluster, || drop(cluster.stores(S0, S1, &cluster.offer(S0))));
 }
 
-/// Gives the leader, S0, two commands, and expects that it sends `peer` the second without the first.
-fn advances(cluster: &Cluster<'_>, peer: usize) {
-    let first = cluster.offer(S0);
-    cluster.stores(S0, peer, &first);
-    cluster.offer(S0);
-    let what = format!("S0 to advance past entry {}, which S{peer} has already stored", first.id.index);
-    cluster.expect_call(&what, appends(S0, peer), |call| call.entry.index >= first.id.index);
-}
-
 fn next_index(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
+    let route = appends(S0, S1);
     cluster.elect(S0);
-    advances(&cluster, S1);
+    let first = cluster.offer(S0);
+    cluster.stores(S0, S1, &first);
+    cluster.run_for(heartbeats(1));
+
+    cluster.set(route, Fate::ReplyLate(heartbeats(0)));
+    let second = cluster.offer(S0);
+    let delayed = cluster.stores(S0, S1, &second);
+    let what = format!("S0 to advance past entry {}, which S1 has already stored", first.id.index);
+    cluster.check_call(&delayed, delayed.entry.index >= first.id.index, &what);
+
+    // The log grows before the reply arrives, and no follower receives the new entry until afterward.
+    cluster.set(appends(S0, ANY), Fate::Lost);
+    let third = cluster.offer(S0);
+    cluster.wait(heartbeats(0), || cluster.find(route, |call| call.number == delayed.number && call.has_returned));
+    cluster.set(appends(S0, ANY), Fate::Arrives);
+    cluster.stores(S0, S1, &third);
 }
 
-/// Gives S0 `wrong` entries that no other server has, and the others `right` entries of a later term. Then S2 is elected,
-/// and has to repair the log of S0. Returns its requests to S0.
-pub(super) fn repair(lab: &Lab, wrong: usize, right: usize) -> Vec<Call> {
-    let (cluster, _) = lone_entries(lab, wrong);
+/// Cuts S0 off, and elects S1, which replicates `count` new commands to S2. Returns the last of them.
+fn continues_without_s0(cluster: &Cluster<'_>, count: usize) -> Offer {
     cluster.cut_off(S0);
     cluster.elect(S1);
-    let last = cluster.offer_many(S1, right);
+    let last = cluster.offer_many(S1, count);
     cluster.stores(S1, S2, &last);
+    last
+}
+
+/// Reconnects S0 in place of S1, and elects S2, which has to repair the log of S0 up to the entry of `last`.
+fn repairs_s0(cluster: &Cluster<'_>, last: &Offer) {
     cluster.cut_off(S1);
     // A server that ignores candidates while it leads learns from the replies that its term is over.
     cluster.set(appends(S0, ANY), Fate::Arrives);
     cluster.favour(S2);
     cluster.connect(S0);
     cluster.wins(S2);
-    cluster.stores(S2, S0, &last);
+    cluster.stores(S2, S0, last);
+}
+
+/// Gives S0 `wrong` entries that no other server has, and the others `right` entries of a later term. Then S2 is
+/// elected, and has to repair the log of S0. Returns its requests to S0.
+pub(super) fn repair(lab: &Lab, wrong: usize, right: usize) -> Vec<Call> {
+    let (cluster, _) = lone_entries(lab, wrong);
+    let last = continues_without_s0(&cluster, right);
+    repairs_s0(&cluster, &last);
     cluster.calls(appends(S2, S0))
 }
 
+/// The step needs five servers, because an entry that two of three servers have stored is never replaced.
 fn old_reply(lab: &Lab) {
-    let (cluster, delay) = (Cluster::start(lab, &[]), timeouts(6));
+    let cluster = Cluster::start(lab, &[]);
+    let set_from_s0 = |peers: &[usize], fate| peers.iter().for_each(|peer| cluster.set(appends(S0, *peer), fate));
+    let delay = timeouts(8);
+
+    // S1 acknowledges two entries in time, and a third one late.
     cluster.elect(S0);
-    cluster.set(appends(S0, S1), Fate::ReplyLate(delay));
-    let offer = cluster.offer(S0);
-    let late = cluster.stores(S0, S1, &offer);
-    cluster.set(appends(S0, S1), Fate::Lost);
-    cluster.stores(S0, S2, &offer);
+    set_from_s0(&[S2, S3, S4], Fate::Lost);
+    cluster.stores(S0, S1, &cluster.offer_many(S0, 2));
+    set_from_s0(&[S1], Fate::ReplyLate(delay));
+    let late = cluster.stores(S0, S1, &cluster.offer(S0));
+    set_from_s0(&[S1], Fate::Lost);
+
+    // S2 replaces all three entries.
     cluster.elect(S2);
+    let replacement = cluster.offer(S2);
+    cluster.stores(S2, S0, &replacement);
+    cluster.stores(S2, S1, &replacement);
+
+    // S0 leads again and never reaches S1. When the reply arrives, only S0 and S2 have new entries at those indexes.
+    set_from_s0(&[S2, S3, S4], Fate::Arrives);
     cluster.elect(S0);
-    cluster.run_for((late.sent_at + delay + heartbeats(0)).saturating_sub(labsim::elapsed()));
-    advances(&cluster, S2);
+    cluster.run_for((late.sent_at + delay).saturating_sub(labsim::elapsed() + heartbeats(1)));
+    set_from_s0(&[S3, S4], Fate::Lost);
+    let first = cluster.offer(S0).id;
+    let last = cluster.offer(S0);
+    let early = || cluster.find(appends(S0, S2), |call| call.term == first.term && call.leader_commit >= first.index);
+    if let Some(call) = cluster.wait(heartbeats(3), early) {
+        let what = format!(
+            "S0 not to commit entry {}, which only two of five servers have; S1's replies are from term {}",
+            first.index, late.term
+        );
+        cluster.check_call(&call, false, &what);
+    }
+
+    set_from_s0(&[S3, S4], Fate::Arrives);
+    cluster.elect(S0);
+    cluster.stores(S0, S3, &last);
 }
 
 /// Gives the leader, S0, a command, and expects that its requests say that the command is committed.
@@ -382,14 +484,36 @@ fn applies(lab: &Lab) {
     cluster.elect(S0);
     cluster.applies(&[S0, S1, S2], &cluster.offer(S0));
     cluster.applies(&[S0, S1, S2], &cluster.offer_many(S0, 2));
+
+    // S1 has to answer requests while its applier thread waits for the service. The wait must end without the step's
+    // help, because the step cannot even call `status` on a server whose lock is held.
+    let busy = heartbeats(12);
+    let busy_until = labsim::elapsed() + busy;
+    lab.stall(S1, busy);
+    let waiting = cluster.offer_many(S0, 10).id.index;
+    let route = appends(S0, S1);
+    let what = format!("S0 to tell S1 that entry {waiting} is committed");
+    let told = cluster.expect_call(&what, route, |call| call.leader_commit >= waiting);
+    cluster.run_for(heartbeats(0));
+    let last = cluster.offer(S0);
+    let call = cluster.stores(S0, S1, &last);
+    let is_prompt = call.replies[0].sent_at < busy_until || told.sent_at + heartbeats(4) > busy_until;
+    let what = "S1 to answer requests while its service is busy; release the lock before sending on `apply`";
+    cluster.check_call(&call, is_prompt, what);
+    cluster.applies(&[S0, S1, S2], &last);
 }
 
 fn catches_up(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     cluster.elect(S0);
-    cluster.cut_off(S2);
-    let last = cluster.offer_many(S0, 7);
-    cluster.applies(&[S0, S1], &last);
-    cluster.connect(S2);
-    cluster.applies(&[S2], &last);
+    // A leader that backs up by whole terms resends these entries in a request that ends before the two wrong ones.
+    let shared = cluster.offer_many(S0, 3);
+    cluster.stores(S0, S1, &shared);
+    cluster.stores(S0, S2, &shared);
+    cluster.set(appends(S0, ANY), Fate::Lost);
+    cluster.offer_many(S0, 2);
+    let last = continues_without_s0(&cluster, 7);
+    cluster.applies(&[S1, S2], &last);
+    repairs_s0(&cluster, &last);
+    cluster.applies(&[S0], &last);
 }

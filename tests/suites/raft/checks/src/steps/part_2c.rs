@@ -1,5 +1,6 @@
 //! The steps of part 2C. The watchers check what is on a disk only in the steps whose setup is not volatile.
 
+use super::calls::{ANY, Fate, appends, votes};
 use super::cluster::{Cluster, S0, S1, S2, check, heartbeats};
 use super::part_2a::two_candidates;
 use super::part_2b::repair;
@@ -14,14 +15,18 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("restarts after a crash")
         .situation("S1 crashes and restarts before it has anything to save. Then S0 is elected and accepts a command.")
         .hints(&[
-            "The \"State\" box in Figure 2 lists the three values that must survive a crash.",
-            "`new` does not need to know whether this is a restart. Always call `disk.load()`, and decode the saved \
-             state unless it is empty.",
+            "A server may crash before it has saved anything. What does `disk.load()` return in that case?",
+            "`new` does not need to know whether this is a restart. Decode the state that `disk.load()` returns \
+             unless it is empty.",
         ]),
     step(PART_2C, 2, "step_keeps_term_2c", THREE.volatile(), keeps_term)
         .shows("remembers its term after a crash")
-        .situation("S0 is the leader. Its follower S1 is cut off, crashes, and restarts.")
+        .situation(
+            "S2 votes for S0, crashes, and restarts. S1 misses the election and learns the term from a heartbeat. \
+             Then it crashes and restarts too.",
+        )
         .hints(&[
+            "The \"State\" box in Figure 2 lists the three values that must survive a crash.",
             "Where does your code change the term? The election thread is not the only place.",
             "Write one method that encodes the term, vote and log and then calls `disk.save`. `new` must decode the \
              same types in the same order.",
@@ -33,7 +38,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "A server that forgets its vote can vote twice in one term. Which two messages reveal a server's vote to \
              its peers?",
             "Save after you have updated both the term and the vote. A voter must save before its handler returns, \
-             and a candidate must save before it spawns the threads that request votes.",
+             and a candidate must save before it releases the lock and requests votes.",
         ]),
     step(PART_2C, 2, "step_keeps_log_2c", THREE, keeps_log)
         .shows("keeps committed commands when all servers crash")
@@ -68,14 +73,25 @@ fn restarts(lab: &Lab) {
 }
 
 fn keeps_term(lab: &Lab) {
-    let cluster = Cluster::start(lab, &[]);
-    cluster.elect(S0);
-    let term = cluster.term(S1);
+    let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S1), Fate::Lost)]);
     cluster.cut_off(S1);
-    cluster.restart(&[S1]);
-    let is_kept = cluster.wait(heartbeats(1), || (cluster.term(S1) >= term).then_some(())).is_some();
-    let seen = format!("`status` reported term {}", cluster.term(S1));
-    check(lab, is_kept, &format!("S1 to still be in term {term} after restarting"), &seen);
+    cluster.wins(S0);
+    restarts_in_leaders_term(&cluster, S2);
+    cluster.connect(S1);
+    cluster.set(appends(ANY, ANY), Fate::Arrives);
+    cluster.elect(S0);
+    restarts_in_leaders_term(&cluster, S1);
+}
+
+/// Restarts a server that has answered the leader, S0, and checks its term while no message reaches it.
+fn restarts_in_leaders_term(cluster: &Cluster<'_>, server: usize) {
+    let term = cluster.term(S0);
+    cluster.cut_off(server);
+    cluster.restart(&[server]);
+    let is_kept = cluster.wait(heartbeats(1), || (cluster.term(server) >= term).then_some(())).is_some();
+    let seen = format!("`status` reported term {}", cluster.term(server));
+    check(cluster.lab, is_kept, &format!("S{server} to still be in term {term} after restarting"), &seen);
+    cluster.connect(server);
 }
 
 fn keeps_log(lab: &Lab) {

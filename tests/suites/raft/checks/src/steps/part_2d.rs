@@ -1,17 +1,13 @@
 //! The steps of part 2D. Before task 3 no leader needs an entry that it has dropped.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-
 use labsim::time::Duration;
-use raft_interface::Index;
+use raft_interface::{EntryId, Index};
 
-use super::calls::{ANY, Fate, appends, snapshots};
+use super::calls::{ANY, Call, Fate, appends, snapshots, votes};
 use super::cluster::{Cluster, Offer, S0, S1, S2, check, heartbeats};
 use super::part_2b::repeat_request;
 use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX};
 use grading::harness::{Lab, TIME_LIMIT};
-use grading::student::student;
 use grading::suites::PART_2D;
 use grading::suites::{HandoutStep, Setup, step};
 
@@ -26,7 +22,10 @@ const SHORT_LOG: Index = 2 * SNAPSHOT_EVERY - 1;
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2D, 1, "step_drops_entries_2d", THREE.volatile(), drops_entries)
         .shows("discards the entries that a snapshot covers")
-        .situation("All servers store 119 commands. Then their services take snapshots, and S0 accepts more commands.")
+        .situation(
+            "All servers store 119 commands, and their services take snapshots. S1 is elected. Then S0 is reelected \
+             and accepts more commands.",
+        )
         .hints(&[
             "After a snapshot, the entry with index i is no longer at position i - 1 of your Vec. How many places in \
              your code compute that position?",
@@ -37,7 +36,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2D, 1, "step_before_snapshot_2d", THREE.volatile(), before_snapshot)
         .shows("handles a request that overlaps its snapshot")
-        .situation("S1 discards its first entry and then receives a duplicate request that contains that entry.")
+        .situation(
+            "S1 discards its first entry and then receives a duplicate request that contains that entry. Later, its \
+             replies are lost, so the leader sends discarded entries together with a new one.",
+        )
         .hints(&[
             "You cannot check the term of an entry that you have discarded. What do you know about every discarded \
              entry?",
@@ -66,7 +68,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "When you save the log, also save the `EntryId` of the last entry that the snapshot covers. After a \
              restart, set the commit index to that entry's index.",
             "Whenever `last_applied` is below the snapshot's last index, the applier thread should send the snapshot \
-             and advance `last_applied` to that index.",
+             and advance `last_applied` to that index. Omitting the snapshot does not fail this step, but it triggers \
+             a warning in the graded tests.",
         ]),
     step(PART_2D, 3, "step_sends_snapshot_2d", THREE, sends_snapshot)
         .shows("sends its snapshot to a peer that is too far behind")
@@ -79,7 +82,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2D, 4, "step_installs_2d", THREE, installs)
         .shows("installs the leader's snapshot and continues from it")
-        .situation("S2 is cut off while the others take snapshots. Then it reconnects, and S0 accepts more commands.")
+        .situation(
+            "S2 is cut off while the others take snapshots. Then it reconnects, and S0 accepts more commands. This \
+             happens again while S2's service is still busy with earlier commands.",
+        )
         .hints(&[
             "Follow rules 1 and 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
              AppendEntries.",
@@ -99,16 +105,22 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
 ];
 
+/// Gives the leader, S0, at least one command, and more until its log reaches `index`. Returns the last.
+fn offer_up_to(cluster: &Cluster<'_>, index: Index) -> Offer {
+    let mut last = cluster.offer(S0);
+    for _ in last.id.index..index {
+        last = cluster.offer(S0);
+    }
+    last
+}
+
 /// Lets the connected servers commit and apply commands up to `index`, with S0 as their leader. The services wait until
 /// the leader knows that its followers have all entries, so that it needs no entry after its snapshot has dropped it.
 fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
     let (lab, servers) = (cluster.lab, cluster.connected());
     cluster.elect(S0);
     servers.iter().for_each(|server| lab.stall(*server, TIME_LIMIT));
-    let mut last = cluster.offer(S0);
-    for _ in last.id.index..index {
-        last = cluster.offer(S0);
-    }
+    let last = offer_up_to(cluster, index);
     cluster.peers(S0).into_iter().for_each(|peer| drop(cluster.stores(S0, peer, &last)));
     cluster.run_for(heartbeats(0));
     servers.iter().for_each(|server| lab.stall(*server, Duration::ZERO));
@@ -117,15 +129,24 @@ fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
     last
 }
 
+/// Lets `candidate` ask for votes while its log is empty and its snapshot ends with the entry `last`.
+fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId) {
+    let EntryId { term, index } = last;
+    cluster.favour(candidate);
+    let what = format!("S{candidate} to ask for votes");
+    let call = cluster.expect_call(&what, votes(candidate, ANY), |call| call.term > term);
+    let what = format!("S{candidate} to set `last` to entry {index} of term {term}, where its snapshot ends");
+    cluster.check_call(&call, call.entry >= last, &what);
+}
+
 fn drops_entries(lab: &Lab) {
-    // A Raft that publishes no view leaves this value as it is.
-    let base = Arc::new(AtomicU64::new(Index::MAX));
-    let shown = Arc::clone(&base);
-    student().subscribe(Box::new(move |_, _, view| shown.store(view.base.index, Ordering::Relaxed)));
     let cluster = Cluster::start(lab, &[]);
-    fill(&cluster, LONG_LOG);
-    let what = "the log to be trimmed after a snapshot";
-    check(lab, base.load(Ordering::Relaxed) > 0, what, "`State::view` still shows index 0 as `base`");
+    let last = fill(&cluster, LONG_LOG).id;
+    let is_trimmed = cluster.view(S0).is_none_or(|view| view.base.index > 0);
+    check(lab, is_trimmed, "the log to be trimmed after a snapshot", "`State::view` still shows index 0 as `base`");
+
+    names_end_of_snapshot(&cluster, S1, last);
+    cluster.elect(S1);
     fill(&cluster, LONG_LOG + 3);
 }
 
@@ -133,6 +154,18 @@ fn before_snapshot(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     repeat_request(&cluster, || drop(fill(&cluster, SHORT_LOG + 2)));
     fill(&cluster, SHORT_LOG + 4);
+
+    // S0 takes no snapshot for now, so it can resend entries that S1 has already discarded.
+    let route = appends(S0, S1);
+    lab.stall(S0, TIME_LIMIT);
+    cluster.set(route, Fate::ReplyLost);
+    let covered = offer_up_to(&cluster, SHORT_LOG + SNAPSHOT_EVERY).id.index;
+    cluster.wait(heartbeats(3), || (lab.applied(S1) >= covered).then_some(()));
+    let new = cluster.offer(S0);
+    cluster.wait(heartbeats(2), || cluster.find(route, |call| call.reach() >= new.id.index && call.is_answered()));
+    cluster.set(route, Fate::Arrives);
+    cluster.applies(&[S1], &new);
+    fill(&cluster, new.id.index + 1);
 }
 
 fn saves_snapshot(lab: &Lab) {
@@ -151,19 +184,23 @@ fn saves_snapshot(lab: &Lab) {
 
 fn from_snapshot(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
+    let last = fill(&cluster, SHORT_LOG).id;
+    cluster.restart(&[S0, S1, S2]);
+    names_end_of_snapshot(&cluster, S0, last);
     fill(&cluster, SHORT_LOG + 2);
-    for more in [4, 6] {
-        cluster.restart(&[S0, S1, S2]);
-        fill(&cluster, SHORT_LOG + more);
-    }
+    cluster.restart(&[S0, S1, S2]);
+    fill(&cluster, SHORT_LOG + 4);
 }
 
 /// Cuts S2 off while the other servers drop entries that it lacks, and connects it again. Each InstallSnapshot has the fate
 /// `fate`. Returns the last command.
 fn leave_behind(lab: &Lab, fate: Fate) -> (Cluster<'_>, Offer) {
     let cluster = Cluster::start(lab, &[(snapshots(ANY, ANY), fate)]);
-    cluster.elect(S0);
+    fill(&cluster, SHORT_LOG - 1);
     cluster.cut_off(S2);
+    // For a while, the only entry that S2 lacks is the last one in the leader's snapshot.
+    fill(&cluster, SHORT_LOG);
+    cluster.run_for(heartbeats(2));
     let last = fill(&cluster, LONG_LOG);
     cluster.connect(S2);
     (cluster, last)
@@ -174,22 +211,45 @@ fn sends_snapshot(lab: &Lab) {
     let route = snapshots(S0, S2);
     cluster.expect("S0 to send its snapshot to S2, which needs an entry that S0 has discarded", Some(route), || {
         // A Raft may also send snapshots in chunks, by an RPC of its own.
-        (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) > 0).then_some(())
+        (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) >= SHORT_LOG).then_some(())
     });
 }
 
 fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
     let what = "S2's service to receive S0's snapshot";
-    cluster.expect(what, Some(snapshots(S0, S2)), || (cluster.lab.applied(S2) > 0).then_some(()));
+    cluster.expect(what, Some(snapshots(S0, S2)), || (cluster.lab.applied(S2) >= SHORT_LOG).then_some(()));
     cluster.applies(&[S2], last);
 }
 
 fn installs(lab: &Lab) {
-    let (cluster, last) = leave_behind(lab, Fate::Arrives);
+    let (cluster, last) = leave_behind(lab, Fate::ReplyLost);
+    // The snapshot has to reach the service without the help of a later AppendEntries.
+    let is_answered = || cluster.find(snapshots(S0, S2), Call::is_answered).is_some() || lab.applied(S2) >= SHORT_LOG;
+    cluster.expect("S2 to answer an InstallSnapshot", Some(snapshots(S0, S2)), || is_answered().then_some(()));
+    cluster.set(appends(S0, S2), Fate::Lost);
+    // If S2 has timed out, it rejects the snapshot, and S0 can learn of that only once the replies arrive again.
+    let is_settled = || lab.applied(S2) >= SHORT_LOG || cluster.term(S2) > cluster.term(S0);
+    cluster.expect("S2's service to receive S0's snapshot", Some(snapshots(S0, S2)), || is_settled().then_some(()));
+    cluster.set(appends(S0, S2), Fate::Arrives);
+    cluster.set(snapshots(S0, S2), Fate::Arrives);
     expect_snapshot(&cluster, &last);
     let what = "S0 to resume sending AppendEntries once S2 has answered its InstallSnapshot";
     cluster.expect_call(what, appends(S0, S2), |call| call.reach() >= last.id.index && call.is_accepted());
-    fill(&cluster, LONG_LOG + 3);
+    fill(&cluster, LONG_LOG + 2);
+
+    // S2 commits several commands at once, and the next snapshot arrives before its service has taken them.
+    lab.stall(S2, TIME_LIMIT);
+    cluster.set(appends(S0, S2), Fate::Lost);
+    let backlog = offer_up_to(&cluster, LONG_LOG + SNAPSHOT_EVERY - 2);
+    cluster.applies(&[S0], &backlog);
+    cluster.set(appends(S0, S2), Fate::Arrives);
+    cluster.stores(S0, S2, &backlog);
+    cluster.run_for(heartbeats(2));
+    cluster.cut_off(S2);
+    let last = fill(&cluster, LONG_LOG + SNAPSHOT_EVERY);
+    lab.stall(S2, heartbeats(3));
+    cluster.connect(S2);
+    cluster.applies(&[S2], &last);
 }
 
 fn late_snapshot(lab: &Lab) {
