@@ -96,13 +96,23 @@ impl Grader {
         self.run(habits, parts, None, Weights::default().harm_search_steps)
     }
 
-    fn run(
+    /// Runs one test with the named `habits` switched on, and returns the seeds with which it passes.
+    pub fn passing_seeds(&self, habits: &[&str], test: &str, seeds: Range<u64>) -> Result<Vec<String>, String> {
+        let passing = |line| match line {
+            Line::Run { seed, end: Finding { code: None, .. }, .. } => Some(seed),
+            _ => None,
+        };
+        Ok(self.output(habits, &[test], Some(seeds), 0)?.into_iter().filter_map(passing).collect())
+    }
+
+    /// Runs `lab run`, and returns the lines of its output, which include a summary.
+    fn output(
         &self,
         habits: &[&str],
         parts: &[&str],
         seeds: Option<Range<u64>>,
         search_steps: u64,
-    ) -> Result<Grade, String> {
+    ) -> Result<Vec<Line>, String> {
         let mut command = Command::new(&self.lab);
         command.current_dir(&self.root).env(VARIABLE, habits.join(",")).env_remove("LAB_STRICT");
         command.arg("run").args(parts).args(["--json", "--no-shrink", "--jobs", &self.workers.to_string()]);
@@ -110,9 +120,26 @@ impl Grader {
         command.args(seeds.map(|seeds| format!("--seeds={seeds:?}")));
         let output = command.output().map_err(|error| format!("cannot start {}: {error}", self.lab.display()))?;
 
+        let parse =
+            |line| serde_json::from_str(line).map_err(|_| format!("expected a run or a summary, found: {line}"));
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let lines = stdout.lines().map(parse).collect::<Result<Vec<Line>, String>>()?;
+        if !lines.iter().any(|line| matches!(line, Line::Summary { .. })) {
+            return Err(format!("`lab run` did not print a summary: {}", String::from_utf8_lossy(&output.stderr)));
+        }
+        Ok(lines)
+    }
+
+    fn run(
+        &self,
+        habits: &[&str],
+        parts: &[&str],
+        seeds: Option<Range<u64>>,
+        search_steps: u64,
+    ) -> Result<Grade, String> {
         let (mut reports, mut failures, mut summary) = (BTreeMap::new(), BTreeMap::new(), None);
-        for line in String::from_utf8_lossy(&output.stdout).lines() {
-            match serde_json::from_str(line).map_err(|_| format!("expected a run or a summary, found: {line}"))? {
+        for line in self.output(habits, parts, seeds, search_steps)? {
+            match line {
                 Line::Summary { points, of, parts } => summary = Some((points, of, parts)),
                 Line::Run { test, seed, end, warnings } => {
                     if let Some(code) = end.code {
@@ -126,8 +153,7 @@ impl Grader {
                 }
             }
         }
-        let no_summary = || format!("`lab run` did not print a summary: {}", String::from_utf8_lossy(&output.stderr));
-        let (points, of, parts) = summary.ok_or_else(no_summary)?;
+        let (points, of, parts) = summary.expect("the output includes a summary");
         let limited = parts.into_iter().filter(|part| part.limited).map(|part| part.part).collect();
         Ok(Grade { points, of, reports, failures, limited })
     }

@@ -90,12 +90,7 @@ impl Habit {
         let mut edits = Edit::parse(text, 1)?;
         let program = programs().iter().copied().find(|program| Path::new(&edits[0].file).starts_with(program.folder));
         let program = program.ok_or_else(|| format!("{} is not in a solution that supports habits", edits[0].file))?;
-        if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
-            return Err("no edit checks `HABIT`, so the habit cannot be disabled".to_owned());
-        }
-        for edit in &mut edits {
-            edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
-        }
+        add_switch(&mut edits, name)?;
 
         let parts: Vec<String> = parts.split_whitespace().map(str::to_owned).collect();
         if parts.is_empty() || parts.iter().any(|part| !program.parts.contains(&part.as_str())) {
@@ -141,6 +136,17 @@ impl Expectation {
         let code = CodeDefinition::find(code).ok_or_else(|| format!("`{code}` is not a known finding code"))?;
         Ok(Self { code, function: function.map(str::to_owned), is_required: optional.is_none() })
     }
+}
+
+/// Replaces the placeholder `HABIT` in `edits` with a call that returns whether the switch `name` is on.
+pub(super) fn add_switch(edits: &mut [Edit], name: &str) -> Result<(), String> {
+    if !edits.iter().any(|edit| edit.with.contains("HABIT")) {
+        return Err("no edit checks `HABIT`, so the habit cannot be disabled".to_owned());
+    }
+    for edit in edits {
+        edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
+    }
+    Ok(())
 }
 
 /// Reads all habits, then all deliberate mistakes, and then all slips of all labs. They are returned in the order

@@ -1,0 +1,141 @@
+//! Parses the mistakes that the titles and hints of the handouts' steps name.
+//!
+//! A file lists several mistakes, separated by blank lines:
+//!
+//! ```text
+//! # no-first-deadline: `new` does not start the election timer
+//! # Step:   step_asks_for_votes_2a
+//! # Quote:  Remember to set the first deadline
+//! # Result: failure
+//! in raft/skeleton/src/peer.rs
+//! replace  state.restart_timer();
+//! with     if !HABIT { state.restart_timer(); }
+//! ```
+//!
+//! `Quote` is the part of the step's title or hints that names the mistake. `Result` is one of the forms of
+//! [`Detection`]. The edits are switched at run time, like those of a habit. If several steps name a mistake, only its
+//! first entry has edits.
+
+use ::tests::check::{Class, CodeDefinition};
+
+use super::habit::add_switch;
+use crate::bank::{Edit, header_parser};
+
+/// A mistake that a step names, and the edits that add it to a correct program.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct StepMistake {
+    /// The name of the switch that enables the mistake.
+    pub name: String,
+    /// The name of the step.
+    pub step: String,
+    /// The words of the step's title or hints that name the mistake.
+    pub quote: String,
+    /// How a student learns of the mistake.
+    pub detection: Detection,
+    /// The edits. The list is empty if an earlier entry has them, or if the mistake cannot be detected.
+    pub edits: Vec<Edit>,
+}
+
+/// How a student learns of a mistake that a step names.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Detection {
+    /// `failure`: the step fails on every seed.
+    Failure,
+    /// `CODE in TEST TEST`: the mistake is a harmless habit, which no step may reject. Each test reports the warning.
+    Warning {
+        /// The code of the warning.
+        code: CodeDefinition,
+        /// The tests that report it. One must be graded, because `lab watch` lists only the warnings of graded tests.
+        tests: Vec<String>,
+    },
+    /// `nothing, since REASON`: the mistake has no effect in the step's situation, so the step cannot detect it.
+    Nothing,
+}
+
+impl StepMistake {
+    /// Parses the mistakes in the text of a file.
+    ///
+    /// # Errors
+    ///
+    /// If an entry is malformed. The error names the line on which the entry starts.
+    pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
+        let mut line = 1;
+        let mut mistakes = Vec::new();
+        for entry in text.split("\n\n") {
+            mistakes.push(Self::parse(entry, line).map_err(|error| format!("the entry on line {line}: {error}"))?);
+            line += entry.lines().count() + 1;
+        }
+        Ok(mistakes)
+    }
+
+    fn parse(entry: &str, first_line: usize) -> Result<Self, String> {
+        let name = entry.strip_prefix("# ").and_then(|rest| rest.split_once(": ")).map_or("NAME", |(name, _)| name);
+        let (_, [step, quote, result]) = header_parser::parse(entry, name, ["Step:", "Quote:", "Result:"])?;
+        let mut edits = Vec::new();
+        if entry.lines().any(|line| !line.starts_with('#')) {
+            edits = Edit::parse(entry, first_line)?;
+            add_switch(&mut edits, name)?;
+        }
+        Ok(Self { name: name.to_owned(), step, quote, detection: Detection::parse(&result)?, edits })
+    }
+}
+
+impl Detection {
+    fn parse(text: &str) -> Result<Self, String> {
+        match text {
+            "failure" => Ok(Self::Failure),
+            _ if text.starts_with("nothing, since ") => Ok(Self::Nothing),
+            _ => {
+                let forms = "`Result:` must be `failure`, `CODE in TEST` or `nothing, since REASON`";
+                let (name, tests) = text.split_once(" in ").ok_or(forms)?;
+                let code = CodeDefinition::find(name).filter(|code| code.class() == Class::Warning);
+                let code = code.ok_or_else(|| format!("`{name}` is not the code of a warning"))?;
+                Ok(Self::Warning { code, tests: tests.split_whitespace().map(str::to_owned).collect() })
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "\
+# late: a heartbeat is late
+# Step:   step_one_2a
+# Quote:  and when
+# Result: failure
+in a.rs
+replace  now
+with     if HABIT { later } else { now }
+
+# late: a heartbeat is late
+# Step:   step_two_2a
+# Quote:  immediately
+# Result: heartbeat-late in one_2a two_2a
+";
+
+    #[test]
+    fn a_second_entry_reuses_the_edits_of_the_first() {
+        let [first, second] = &StepMistake::parse_all(TEXT).unwrap()[..] else { panic!("there are two entries") };
+        assert_eq!(first.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
+        assert_eq!((&first.detection, &*first.quote), (&Detection::Failure, "and when"));
+        assert!(matches!(&second.detection, Detection::Warning { tests, .. } if tests == &["one_2a", "two_2a"]));
+        assert_eq!((&*second.name, &*second.step, second.edits.len()), ("late", "step_two_2a", 0));
+    }
+
+    #[test]
+    fn a_malformed_entry_is_rejected_with_its_line() {
+        for (from, to, error) in [
+            ("Result: failure", "Result: nothing", "line 1: `Result:` must be"),
+            ("HABIT", "true", "line 1: no edit checks `HABIT`"),
+            ("heartbeat-late in", "two-leaders in", "line 9: `two-leaders` is not the code of a warning"),
+            ("# Quote:  immediately\n", "", "line 9: the header is missing `Quote:`"),
+        ] {
+            let found = StepMistake::parse_all(&TEXT.replacen(from, to, 1)).unwrap_err();
+            assert!(found.contains(error), "{to:?}: {found}");
+        }
+    }
+}
