@@ -235,6 +235,15 @@ fn a_failure_that_ends_the_process_is_recorded_for_the_debugger() {
 }
 
 #[test]
+fn a_failure_that_ends_the_process_does_not_blame_a_parallel_test() {
+    // The innocent test has enough seeds to outlast the other one.
+    let cli = cli().with("LAB_SEEDS", "100000000");
+    let output = run(&cli, "exit_endings innocent_first --test-threads=2 --show-output").exits(FAILED);
+    assert!(!output.stderr.contains("innocent_first"), "{output}");
+    output.warns(&["any captured output is lost"]);
+}
+
+#[test]
 fn the_last_line_after_a_death_names_the_run() {
     for name in programs(UnderCargo::Dies).map(|program| program.test.name) {
         let output = run(&cli(), name);

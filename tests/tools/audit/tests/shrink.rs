@@ -252,7 +252,7 @@ fn cargo_test_shrinks_and_tries_saved_runs_2a() {
     };
     let report = test(&[("LAB_SEED", "9")], 101, &["shrunk to 1 fault and no preemption", "S1 crashes", file]);
     assert!(report.lines().filter(|line| line.ends_with("one run")).count() <= 2, "what trials print is not shown");
-    test(&[("LAB_SEED", "9"), ("LAB_SHRINK", "0")], 101, &["again: cargo lab run runs_2a --seed 9"]);
+    test(&[("LAB_SEED", "9"), ("LAB_SHRINK", "0")], 101, &["again: LAB_SEED=9 LAB_SHRINK=0 cargo test "]);
     test(&[("LAB_RUN", file)], 101, &["S1 crashes"]);
     test(&[], 0, &[]);
     student.write("raft/runs/nine.run", &student.read(file));

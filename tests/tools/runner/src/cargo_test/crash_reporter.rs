@@ -7,13 +7,40 @@
 
 use std::io::Write;
 use std::process::Child;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
 
 use crate::report::{self, Runs};
 use crate::run::sources::quoted_path;
 use crate::run::{Job, strictness};
 
 /// A child shell that prints the name of the current run if this process dies.
-pub(super) struct CrashReporter(Option<Child>);
+pub(super) struct CrashReporter(Arc<Shell>);
+
+type Shell = Mutex<Option<Child>>;
+
+/// The shells of all tests in this process.
+static SHELLS: Mutex<Vec<Weak<Shell>>> = Mutex::new(Vec::new());
+
+/// Ends the shells of all running tests before a deliberate exit, for which those tests are not to blame.
+pub(super) fn dismiss_all() {
+    let shells = SHELLS.lock();
+    for shell in shells.iter().filter_map(Weak::upgrade) {
+        let mut shell = shell.lock();
+        dismiss(&mut shell);
+        // The locks are never released, so that no test announces another run before the exit.
+        std::mem::forget(shell);
+    }
+    std::mem::forget(shells);
+}
+
+fn dismiss(shell: &mut Option<Child>) {
+    if let Some(mut shell) = shell.take() {
+        let _ = shell.kill();
+        let _ = shell.wait();
+    }
+}
 
 impl CrashReporter {
     #[cfg(unix)]
@@ -31,12 +58,14 @@ impl CrashReporter {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", SCRIPT, "sh"]).args(crate::debug::latest_failure::prepared_file());
         shell.stdin(Stdio::piped()).stdout(Stdio::null());
-        Self(shell.spawn().ok())
+        let shell = Arc::new(Mutex::new(shell.spawn().ok()));
+        SHELLS.lock().push(Arc::downgrade(&shell));
+        Self(shell)
     }
 
     #[cfg(not(unix))]
     pub(super) fn start() -> Self {
-        Self(None)
+        Self(Arc::default())
     }
 
     /// Announces the run that begins now to the child shell, which prints it if this process dies. The run is that of
@@ -53,7 +82,8 @@ impl CrashReporter {
     }
 
     fn send(&mut self, again: &str, arguments: &str) {
-        let pipe = self.0.as_mut().and_then(|shell| shell.stdin.as_mut());
+        let mut shell = self.0.lock();
+        let pipe = shell.as_mut().and_then(|shell| shell.stdin.as_mut());
         if pipe.is_none_or(|pipe| pipe.write_all(format!("{again}\n{arguments}\n").as_bytes()).is_err()) {
             report::to_stderr(&format!("run {arguments}\n"));
         }
@@ -62,9 +92,6 @@ impl CrashReporter {
 
 impl Drop for CrashReporter {
     fn drop(&mut self) {
-        if let Some(shell) = &mut self.0 {
-            let _ = shell.kill();
-            let _ = shell.wait();
-        }
+        dismiss(&mut self.0.lock());
     }
 }

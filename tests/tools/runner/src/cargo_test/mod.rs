@@ -24,8 +24,8 @@ use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
 use crate::run::sources::{self, Difference};
 use crate::run::{
-    Job, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, once, parse_seed, strictness,
-    variable,
+    Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, once, parse_seed,
+    strictness, variable,
 };
 use crate::worker;
 
@@ -38,6 +38,9 @@ const LIST_OF_TESTS: &str = "tests/labs/tests/labs.rs";
 /// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
 /// never release it. The time is long because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The limit on what one run may print in a worker: 1 GiB.
+const WORKER_OUTPUT_KIB: u64 = 1 << 20;
 
 /// Runs a lab test as a `#[test]`: under a few seeds, in this process.
 ///
@@ -186,7 +189,9 @@ fn replay(job: Job, saved: Saved) -> Report {
 fn worker_pool(job: Job) -> Option<Pool> {
     let thread = std::thread::current();
     let name = thread.name().filter(|name| name.ends_with(job.case.test.name))?;
-    Some(Pool::of_test(&Setting::of(1), name))
+    // This process has no limit on output, so a run that has ended here must also be able to end there.
+    let limits = Limits { output_kib: WORKER_OUTPUT_KIB, ..Limits::default() };
+    Some(Pool::of_test(&Setting { limits, ..Setting::of(1) }, name))
 }
 
 /// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
@@ -259,7 +264,7 @@ fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashRepor
         let first = reported_by(&failed.run).filter(|_| may_be_brief);
         let reported = if first.is_some() || failed.saved.is_some() { failed } else { investigate(failed.run) };
         let preface = output_labels::preface(&reported, seeds);
-        let style = style.under_cargo_test(preface.has_output);
+        let style = style.under_cargo_test(preface.has_output && (!must_exit || output_labels::is_live()));
         let report = match first {
             Some(first) => report::repeated(&reported, &first, style),
             None => report::full_report(&reported, style),
@@ -279,10 +284,10 @@ fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashRepor
 
 /// Prints `why` to standard error, past the test runner's output capture, and exits the process.
 fn end_process(why: &str) -> ! {
-    let lost =
-        if output_labels::is_uncaptured() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
+    let lost = if output_labels::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
     report::to_stderr(&format!(
         "{why}{lost}  this failure ended the test process, so the remaining tests did not run\n"
     ));
+    crash_reporter::dismiss_all();
     labsim::exit(101)
 }

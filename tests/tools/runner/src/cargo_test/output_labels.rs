@@ -11,13 +11,21 @@ use crate::run::logger;
 use crate::run::logger_detection::Logging;
 use crate::run::{Report, SeedRange, once, variable};
 
-/// True if the user has asked to see the output of all tests.
+/// True if the test runner shows output as it is printed.
+pub(super) fn is_live() -> bool {
+    has_flag("--nocapture")
+        || has_flag("--no-capture")
+        || variable("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0")
+}
+
+/// True if the user has asked to see the output of all tests, either live or at the end.
 pub(super) fn is_uncaptured() -> bool {
-    static IS_UNCAPTURED: LazyLock<bool> = LazyLock::new(|| {
-        let has_flag = std::env::args().any(|word| ["--nocapture", "--no-capture", "--show-output"].contains(&&*word));
-        has_flag || variable("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0")
-    });
+    static IS_UNCAPTURED: LazyLock<bool> = LazyLock::new(|| is_live() || has_flag("--show-output"));
     *IS_UNCAPTURED
+}
+
+fn has_flag(flag: &str) -> bool {
+    std::env::args().any(|word| word == flag)
 }
 
 /// If output is not captured, names the `run` that begins now, and has its notes and log records printed too.
@@ -33,7 +41,7 @@ pub(super) fn announce(run: &str) {
         }
     });
     static WARNED: Once = Once::new();
-    if RUNNING_TESTS.load(Ordering::Relaxed) > 1 && !std::env::args().any(|word| word == "--show-output") {
+    if RUNNING_TESTS.load(Ordering::Relaxed) > 1 && is_live() {
         WARNED.call_once(|| println!("note: parallel tests mix their output; run one test, or add --test-threads=1"));
     }
     println!("-- run {run}");

@@ -14,6 +14,7 @@ use grading::watch::Strictness;
 use guide::stub::Stub;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
+use super::possible_causes::explanation;
 use super::run_facts::{command, runs_of};
 use super::run_json::{FindingFields, RunSummary};
 use super::run_report::screen;
@@ -37,8 +38,8 @@ const OCCURRENCES_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Mistakes {
     all: Vec<Mistake>,
-    /// The codes of the findings that have led to harm in some run.
-    harmful: BTreeSet<String>,
+    /// For each run with harm, the code of its finding, and that of a later violation that came closer to the harm.
+    harmful: BTreeSet<(String, Option<String>)>,
 }
 
 /// How close a finding has come to harm, the worst case first.
@@ -133,8 +134,8 @@ impl Mistakes {
         let class = run.class().filter(|_| name != Code::NotTried.name())?;
         let continuation = run.continuation.as_ref();
         if run.harm.is_some() || continuation.is_some_and(|continuation| continuation.harm.is_some()) {
-            let cause = continuation.and_then(|continuation| continuation.harm_from.as_deref());
-            self.harmful.insert(cause.unwrap_or(name).to_owned());
+            let later = continuation.and_then(|continuation| continuation.harm_from.clone());
+            self.harmful.insert((name.to_owned(), later));
         }
         let twice = if run.kind == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
         let message = run.message.as_deref().unwrap_or_default();
@@ -205,7 +206,10 @@ impl Mistakes {
     }
 
     fn danger_of(&self, code: &str) -> Danger {
-        if self.harmful.contains(code) {
+        // A later violation is a separate bug if other runs begin with it. Otherwise it is a consequence of the first.
+        let is_separate = |later: &&String| self.all.iter().any(|mistake| mistake.name == **later);
+        let mut causes = self.harmful.iter().map(|(first, later)| later.as_ref().filter(is_separate).unwrap_or(first));
+        if causes.any(|cause| cause == code) {
             Danger::Harm
         } else if Code::ALL.iter().any(|known| known.name() == code && Harm::is_near(&Finding::new(*known))) {
             Danger::NearHarm
@@ -244,7 +248,11 @@ impl Mistakes {
         let Some((worst, others)) = ranked.split_first() else {
             return notice.map_or(String::new(), |notice| format!("\n{notice}"));
         };
-        let (warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) = others.iter().partition(|mistake| mistake.is_warning);
+        let (mut warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) =
+            others.iter().partition(|mistake| mistake.is_warning);
+        // The full report begins with the warning that explains it.
+        let leading = worst_run.filter(|_| !worst.is_warning).and_then(|report| explanation(&report.run));
+        warnings.retain(|warning| leading.is_none_or(|leading| leading.definition().name() != warning.name));
         let mut reports = Vec::from_iter(notice);
         let mut closing = None;
         if worst.is_warning || style.is_verbose {
@@ -528,6 +536,7 @@ mod tests {
         assert_eq!(worst(&[(Code::GapAccepted, &[], harm)]), Code::GapAccepted);
         assert_eq!(worst(&[(Code::TooFewVotes, &[], None)]), Code::TooFewVotes);
         assert_eq!(worst(&[(Code::TooFewVotes, &[], None), (Code::GapAccepted, &[], harm)]), Code::GapAccepted);
+        assert_eq!(worst(&[(Code::CommitOfOldTerm, &[Code::ElectableWithoutEntry], harm)]), Code::CommitOfOldTerm);
         let two_bugs = [(Code::TermNotSaved, &[Code::TooFewVotes][..], harm), (Code::TooFewVotes, &[], None)];
         assert_eq!(worst(&two_bugs), Code::TooFewVotes);
     }

@@ -59,16 +59,19 @@ pub(crate) fn guided_report(report: &Report) -> String {
 /// Formats the warning with which a report begins because it may explain the failure.
 fn leading_warning(warning: Option<&Finding>, style: Style) -> String {
     let Some(warning) = warning else { return String::new() };
-    let headline = warning.headline();
-    let message = Some(warning.message()).filter(|message| *message != headline).unwrap_or_default();
+    // A long message of labsim has more room below the source line.
+    let sentence = warning.sentence();
+    let is_moved = warning.quoted.is_some() && sentence != warning.headline();
+    let title = if is_moved { warning.headline() } else { sentence.clone() };
+    let facts = is_moved.then_some(&*sentence).into_iter().chain(warning.further_lines());
     let notes = vec![
-        Note::of("note", message.lines().map(str::trim), 2).at_most(FACT_LINES_MAX),
+        Note::of("note", facts.map(str::trim), 2).at_most(FACT_LINES_MAX),
         Note::of("help", ["fix this warning first: it may cause the error below"], 0),
     ];
     let diagnostic = Diagnostic {
         is_warning: true,
         code: warning.definition().name(),
-        title: &headline,
+        title: &title,
         place: warning.place.as_deref(),
         label: None,
         source_lines: SourceLines::Marked,

@@ -21,7 +21,7 @@ pub struct Continuation {
     pub code: Option<String>,
     /// The harm that the run then shows.
     pub harm: Option<Harm>,
-    /// The code of the violation that has most likely caused the harm, if that is not the run's first violation.
+    /// The code of a later violation that has come close to the harm, if the first violation has not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) harm_from: Option<String>,
     /// True if the run then shows harm, or breaks a safety rule that needs no harm, such as a rule of lab 4.
@@ -64,7 +64,7 @@ impl Continuation {
             other => other.fatal_code() == Some(code),
         };
         let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
-        // A program may have two bugs, of which the first to be noticed is the harmless one.
+        // That violation is either a consequence of the first one, or a second bug.
         let mut violations = red.finding().into_iter().chain(&continued.warnings);
         let cause = violations.find(|violation| Harm::is_near(violation)).map(Finding::definition);
         let cause = cause.filter(|cause| harm.is_some() && Some(*cause) != red.finding().map(Finding::definition));

@@ -63,6 +63,13 @@ fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
 }
 
 #[test]
+fn a_run_that_prints_more_than_a_graded_run_may_is_still_shrunk() {
+    let failed = Shell::new().test("VERBOSE_PROGRAM=1 LAB_SEED=1", "");
+    let report = failed.stdout.rsplit("xxx").next().unwrap_or_default();
+    assert!(report.contains("seed 1, shrunk") && !report.contains("does not reproduce"), "{report}");
+}
+
+#[test]
 fn the_commands_of_a_report_repeat_its_run() {
     let shell = Shell::new();
     let failed = shell.test("LAB_STRICT=heartbeat-late", "").exits(101);

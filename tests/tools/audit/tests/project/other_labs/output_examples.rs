@@ -117,6 +117,9 @@ fn shrinks(_: &Lab) {
         thread::sleep(MS);
         // The tests start a copy of a server in this way, to check its disk.
         labsim::simulate(labsim::Config::seed(0), || println!("a copy starts")).result.expect("it only prints");
+        if std::env::var_os("VERBOSE_PROGRAM").is_some() {
+            (0..5).for_each(|_| println!("{}", "x".repeat(1 << 20)));
+        }
         for fault in 0..3 {
             if decision::keeps(Name(Kind::Fault, 9000, fault), || format!("fault {fault} happens")) {
                 println!("seed {seed} prints fault {fault}");
