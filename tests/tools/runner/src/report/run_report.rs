@@ -214,9 +214,15 @@ fn omitted(dropped: &[Note], report: &Report, output: &Excerpts, style: Style) -
     let names = Vec::from_iter(dropped.iter().map(|note| note.name).filter(|name| *name != "notes"));
     let has_notes = names.len() == dropped.len();
     let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "use --verbose" };
-    let details = (!names.is_empty()).then(|| format!("{} ({option})", names.join(", ")));
-    let parts = Vec::from_iter(details.into_iter().chain(output.omitted(report, has_notes, style)));
-    Note::of("omitted", (!parts.is_empty()).then(|| parts.join("; ")), 0)
+    let lines = output.omitted(report, has_notes, style);
+    let note_with = |details: String| {
+        let details = (!names.is_empty()).then(|| format!("{details} ({option})"));
+        let parts = Vec::from_iter(details.into_iter().chain(lines.clone()));
+        Note::of("omitted", (!parts.is_empty()).then(|| parts.join("; ")), 0)
+    };
+    // The screen is already full, so a list of names is not worth a second line.
+    let named = note_with(names.join(", "));
+    if named.height() > 1 && names.len() > 1 { note_with(format!("{} details", names.len())) } else { named }
 }
 
 /// Returns the optional notes of a report, the most useful first. Each is shown only if the screen has room.
