@@ -4,7 +4,7 @@ use labsim::time::Duration;
 use raft_interface::{EntryId, Index};
 
 use super::calls::{ANY, Call, Fate, appends, snapshots, votes};
-use super::cluster::{Cluster, Offer, S0, S1, S2, check, heartbeats};
+use super::cluster::{Cluster, Offer, S0, S1, S2, check, heartbeats, timeouts};
 use super::part_2b::repeat_request;
 use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX};
 use grading::harness::{Lab, TIME_LIMIT};
@@ -65,8 +65,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "After a restart, the service has no state, and the start of the log has been discarded. What does the \
              service need to receive first?",
-            "When you save the log, also save the `EntryId` of the last entry that the snapshot covers. After a \
-             restart, set the commit index to that entry's index.",
+            "When you save the log, also save the `EntryId` of the last entry that the snapshot covers.",
             "Whenever `last_applied` is below the snapshot's last index, the applier thread should send the snapshot \
              and advance `last_applied` to that index. Omitting the snapshot does not fail this step, but it triggers \
              a warning in the graded tests.",
@@ -83,25 +82,31 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2D, 4, "step_installs_2d", THREE, installs)
         .shows("installs the leader's snapshot and continues from it")
         .situation(
-            "S2 is cut off while the others take snapshots. Then it reconnects, and S0 accepts more commands. This \
-             happens again while S2's service is still busy with earlier commands.",
+            "S2 receives several snapshots from S0: after it was cut off, while its service is busy, while its log \
+             continues past the snapshot with matching or conflicting entries, and just before it restarts.",
         )
         .hints(&[
-            "Follow rules 1 and 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
+            "Follow rules 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
              AppendEntries.",
-            "The handler should update the log, the snapshot and the commit index, and then save. Finally, it should \
-             wake the applier thread, which sends the snapshot to the service. The handler must not send it directly.",
+            "The handler should update the log, the snapshot and the commit index, and then save, so that the \
+             snapshot survives a restart. Finally, it should wake the applier thread, which sends the snapshot to the \
+             service. The handler must not send it directly.",
             "If the snapshot is installed but no more commands arrive, check the leader: it must advance the peer's \
              next index when it receives the reply.",
         ]),
     step(PART_2D, 4, "step_late_snapshot_2d", THREE, late_snapshot)
         .shows("ignores a stale snapshot")
-        .situation("S2 installs a snapshot and applies more commands. Then the same InstallSnapshot arrives again.")
+        .situation(
+            "S2 receives four stale snapshots: a duplicate, one whose entries it has already committed, a duplicate \
+             right after a restart, and one from an earlier term.",
+        )
         .hints(&[
             "The service has already applied commands that are newer than the snapshot. What would it lose if it \
              installed the snapshot now?",
             "Compare the snapshot's last index with your commit index. If the snapshot contains nothing new, reply \
-             without installing it.",
+             without installing it. Do the same if the request is from an earlier term (rule 1 in Figure 13).",
+            "Everything in your own snapshot is committed, so after a restart, set the commit index to that \
+             snapshot's last index.",
         ]),
 ];
 
@@ -132,9 +137,10 @@ fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
 /// Lets `candidate` ask for votes while its log is empty and its snapshot ends with the entry `last`.
 fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId) {
     let EntryId { term, index } = last;
+    let since = labsim::elapsed();
     cluster.favour(candidate);
     let what = format!("S{candidate} to ask for votes");
-    let call = cluster.expect_call(&what, votes(candidate, ANY), |call| call.term > term);
+    let call = cluster.expect_call(&what, votes(candidate, ANY), |call| call.term > term && call.sent_at >= since);
     let what = format!("S{candidate} to set `last` to entry {index} of term {term}, where its snapshot ends");
     cluster.check_call(&call, call.entry >= last, &what);
 }
@@ -250,13 +256,122 @@ fn installs(lab: &Lab) {
     lab.stall(S2, heartbeats(3));
     cluster.connect(S2);
     cluster.applies(&[S2], &last);
+
+    install_inside_log(&cluster, LONG_LOG + 2 * SNAPSHOT_EVERY);
+    install_over_conflict(&cluster, LONG_LOG + 3 * SNAPSHOT_EVERY);
+    restart_after_install(&cluster, LONG_LOG + 5 * SNAPSHOT_EVERY);
+}
+
+/// Waits until S2 has answered a snapshot that ends at `index`. A leader that delays its snapshots may not send one.
+fn answered_snapshot(cluster: &Cluster<'_>, index: Index) -> Option<Call> {
+    let is_meant = |call: &Call| call.entry.index == index && call.is_answered();
+    cluster.wait(heartbeats(4), || cluster.find(snapshots(S0, S2), is_meant))
+}
+
+/// Sends S2 a snapshot that ends at `index`, after S2 has stored later entries but before it has committed that index.
+fn install_inside_log(cluster: &Cluster<'_>, index: Index) {
+    let route = appends(S0, S2);
+    fill(cluster, index - 1);
+    cluster.set(appends(S0, ANY), Fate::ReplyLost);
+    let last = offer_up_to(cluster, index + 2).id.index;
+    cluster.wait(heartbeats(2), || cluster.find(route, |call| call.reach() >= last && call.is_accepted()));
+
+    // S0 commits the entries with S1 alone, and S2 does not learn of that.
+    cluster.set(route, Fate::Lost);
+    cluster.set(appends(S0, S1), Fate::Arrives);
+    answered_snapshot(cluster, index);
+    cluster.set(route, Fate::Arrives);
+    fill(cluster, index + 3);
+}
+
+/// Sends S2 a snapshot that ends at `index`, while S2 has uncommitted entries of its own at that index and after it.
+fn install_over_conflict(cluster: &Cluster<'_>, index: Index) {
+    cluster.elect(S2);
+    cluster.cut_off(S2);
+    cluster.offer_many(S2, SNAPSHOT_EVERY as usize);
+    let last = fill(cluster, index);
+    cluster.connect(S2);
+    cluster.applies(&[S2], &last);
+    fill(cluster, index + 1);
+}
+
+/// Restarts S2 after it has installed a snapshot that ends at `index`, before another request makes it save.
+fn restart_after_install(cluster: &Cluster<'_>, index: Index) {
+    cluster.cut_off(S2);
+    let last = fill(cluster, index).id;
+    cluster.set(appends(S0, S2), Fate::Lost);
+    cluster.connect(S2);
+    let installed = cluster.wait(heartbeats(4), || (cluster.lab.applied(S2) >= last.index).then_some(()));
+    if installed.is_some() {
+        cluster.run_for(heartbeats(0));
+        cluster.restart(&[S2]);
+        names_end_of_snapshot(cluster, S2, last);
+    }
 }
 
 fn late_snapshot(lab: &Lab) {
-    let delay = heartbeats(8);
+    let delay = heartbeats(10);
     let (cluster, last) = leave_behind(lab, Fate::Repeated(delay));
     expect_snapshot(&cluster, &last);
     fill(&cluster, LONG_LOG + 3);
     cluster.run_for(delay);
     fill(&cluster, LONG_LOG + 5);
+
+    let stale = send_committed_snapshot(&cluster, LONG_LOG + SNAPSHOT_EVERY);
+    fill(&cluster, LONG_LOG + 2 * SNAPSHOT_EVERY);
+    if let Some(call) = stale {
+        restart_before(&cluster, call.sent_at + delay);
+    }
+    fill(&cluster, LONG_LOG + 2 * SNAPSHOT_EVERY + 1);
+    send_in_earlier_term(&cluster, LONG_LOG + 4 * SNAPSHOT_EVERY);
+}
+
+/// Sends S2 a snapshot that ends at `index`, after S2 has committed later entries but before its service has taken that
+/// snapshot itself. Returns the call.
+fn send_committed_snapshot(cluster: &Cluster<'_>, index: Index) -> Option<Call> {
+    let route = appends(S0, S2);
+    fill(cluster, index - 1);
+    cluster.lab.stall(S0, TIME_LIMIT);
+    cluster.lab.stall(S2, TIME_LIMIT);
+    cluster.set(route, Fate::ReplyLost);
+    let last = offer_up_to(cluster, index + 2).id.index;
+    cluster.wait(heartbeats(3), || cluster.find(route, |call| call.leader_commit >= last && call.is_accepted()));
+
+    cluster.lab.stall(S0, Duration::ZERO);
+    let call = answered_snapshot(cluster, index);
+    cluster.lab.stall(S2, Duration::ZERO);
+    cluster.set(route, Fate::Arrives);
+    call
+}
+
+/// Restarts S2 just before the time `arrival`, and keeps it from learning the commit index until that time has passed.
+fn restart_before(cluster: &Cluster<'_>, arrival: Duration) {
+    let margin = heartbeats(0);
+    cluster.run_for(arrival.saturating_sub(labsim::elapsed() + 2 * margin));
+    cluster.set(appends(S0, S2), Fate::Lost);
+    cluster.run_for(margin);
+    cluster.restart(&[S2]);
+    cluster.run_for(2 * margin);
+    cluster.set(appends(S0, S2), Fate::Arrives);
+}
+
+/// Sends S2 a snapshot that ends at `index`, after S2 has timed out and left S0's term.
+fn send_in_earlier_term(cluster: &Cluster<'_>, index: Index) {
+    let lab = cluster.lab;
+    cluster.cut_off(S2);
+    let term = fill(cluster, index).id.term;
+    cluster.set(appends(S0, S2), Fate::Lost);
+    cluster.set(snapshots(S0, S2), Fate::Lost);
+    cluster.connect(S2);
+    // With pre-votes, S2 stays in its term.
+    let has_left = cluster.wait(timeouts(2), || (cluster.term(S2) > term).then_some(())).is_some();
+    let applied = lab.applied(S2);
+
+    // The replies are lost, so that S0 stays in its term.
+    cluster.set(snapshots(S0, S2), Fate::ReplyLost);
+    cluster.run_for(heartbeats(2));
+    if has_left && cluster.term(S0) == term {
+        let what = format!("S2 to reject S0's snapshot, because S2 has already left term {term}");
+        check(lab, lab.applied(S2) == applied, &what, "S2's service received the snapshot");
+    }
 }
