@@ -224,7 +224,7 @@ fn asks_for_votes(lab: &Lab) {
     if let Some(view) = cluster.view(candidate).filter(|view| view.term == first.term) {
         let what = format!("S{candidate} to become a candidate before asking for votes");
         cluster.check_call(&first, view.role != RoleName::Follower, &what);
-        let what = format!("S{candidate} to vote for itself by setting `voted_for`");
+        let what = format!("S{candidate} to vote for itself, and `State::view` to show that in `voted_for`");
         cluster.check_call(&first, view.voted_for.is_some(), &what);
     }
     for peer in cluster.peers(candidate) {
