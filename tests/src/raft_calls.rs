@@ -1,4 +1,6 @@
-//! Converts the settings of a student's Raft and the result of its `start`. The adapter of a lab on Raft includes this file.
+//! Converts the settings of a student's Raft and the result of its `start`.
+//!
+//! Instructors' labs may include this file by its path, so it must not move.
 
 use grading::raft_interface as known;
 

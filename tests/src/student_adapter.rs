@@ -53,7 +53,7 @@ impl Student for Own {
         let raft = raft_settings(settings);
         let mut settings = kvraft::Settings { max_raft_state, reads, raft, ..kvraft::Settings::default() };
         settings.sessions_max = sessions_max.unwrap_or(settings.sessions_max);
-        Box::new(move || Arc::new(UnderService(kvraft::KvServer::new(ends, raft::ServerId(me.0), disk, settings))))
+        Box::new(move || grading::server_on_raft!(kvraft::KvServer::new(ends, raft::ServerId(me.0), disk, settings)))
     }
 
     fn clerk(&self, servers: Vec<ClientEnd>) -> Box<dyn Clerk> {
@@ -115,9 +115,6 @@ struct Client(kvraft::Clerk);
 /// The student's Raft peer without a key-value service on top, adapted for the tests.
 struct Alone(Arc<raft::Raft>);
 
-/// The student's key-value server with its Raft peer, adapted for the tests.
-struct UnderService(Arc<kvraft::KvServer>);
-
 impl Server for Alone {
     fn service(&self) -> Service {
         self.0.service()
@@ -133,24 +130,6 @@ impl Server for Alone {
     }
     fn kill(&self) {
         self.0.kill();
-    }
-}
-
-impl Server for UnderService {
-    fn service(&self) -> Service {
-        self.0.service()
-    }
-    fn status(&self) -> (known::Term, bool) {
-        self.0.raft().status()
-    }
-    fn start(&self, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-        started(self.0.raft().start(command))
-    }
-    fn snapshot(&self, index: known::Index, data: known::Bytes) {
-        self.0.raft().snapshot(index, data);
-    }
-    fn kill(&self) {
-        self.0.raft().kill();
     }
 }
 

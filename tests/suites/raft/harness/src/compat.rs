@@ -1,6 +1,11 @@
 //! Keeps code from earlier releases compiling.
 
-use crate::harness::{Events, Lab, Reports};
+use std::sync::Arc;
+
+use testbed::{Host, Testbed};
+
+use crate::harness::{Events, Lab, Reports, Setup};
+use crate::student::{Server, Start};
 use crate::suites::{self, LabTest};
 
 /// Returns the first lab test, as a placeholder during deserialization. The real test replaces it afterwards.
@@ -19,5 +24,16 @@ impl Lab {
         Self: Reports<E>,
     {
         self.observe(callback);
+    }
+
+    /// The former name of [`with_service`](Self::with_service).
+    #[deprecated = "renamed to `with_service`"]
+    pub fn with_constructor(
+        testbed: &Testbed,
+        name: &str,
+        setup: &Setup,
+        constructor: impl Fn(&Host, Start) -> Arc<dyn Server> + Send + Sync + 'static,
+    ) -> Self {
+        Self::with_service(testbed, name, setup, constructor)
     }
 }

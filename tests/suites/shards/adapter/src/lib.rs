@@ -3,12 +3,8 @@
 //!
 //! A student may have added fields and variants to the messages, so each is read by the fields that the tests know.
 
-#[path = "../../../../src/raft_calls.rs"]
-mod raft_calls;
-
 use std::sync::Arc;
 
-use grading::raft_interface as known;
 use grading::student::{Clerk, Server, Start};
 use labrpc::{ClientEnd, Message, Service};
 use shard_tests::student::{
@@ -16,14 +12,12 @@ use shard_tests::student::{
 };
 use shards::Refusal;
 
-use self::raft_calls::{raft_settings, started};
-
 #[linkme::distributed_slice(PROGRAMS)]
 static OWN: &'static dyn Programs = &Own;
 
 struct Own;
 
-/// The student's server, clerk or controller, adapted for the tests.
+/// The student's clerk or controller, adapted for the tests.
 struct ForTests<T>(T);
 
 impl Programs for Own {
@@ -33,9 +27,10 @@ impl Programs for Own {
 
     fn server(&self, group: GroupId, start: Start, max_raft_state: Option<usize>) -> Arc<dyn Server> {
         let mut settings = shards::Settings::default();
-        (settings.max_raft_state, settings.raft) = (max_raft_state, raft_settings(start.settings));
+        settings.max_raft_state = max_raft_state;
+        settings.raft = raft::Settings { batch_entries: start.settings.batch_entries };
         let me = raft::ServerId(start.me.0);
-        Arc::new(ForTests(shards::ShardServer::new(group, start.ends, me, start.disk, settings)))
+        grading::server_on_raft!(shards::ShardServer::new(group, start.ends, me, start.disk, settings))
     }
 
     fn clerk(&self, store: ClientEnd) -> Box<dyn Clerk> {
@@ -101,24 +96,6 @@ impl Programs for Own {
         } else {
             Reply::Unknown
         }
-    }
-}
-
-impl Server for ForTests<Arc<shards::ShardServer>> {
-    fn service(&self) -> Service {
-        self.0.service()
-    }
-    fn status(&self) -> (known::Term, bool) {
-        self.0.raft().status()
-    }
-    fn start(&self, command: known::Bytes) -> Result<known::EntryId, known::StartError> {
-        started(self.0.raft().start(command))
-    }
-    fn snapshot(&self, index: known::Index, data: known::Bytes) {
-        self.0.raft().snapshot(index, data);
-    }
-    fn kill(&self) {
-        self.0.raft().kill();
     }
 }
 

@@ -89,7 +89,7 @@ impl Cluster {
         let id = self.groups.lock().len() as GroupId + 1;
         let (programs, max_raft_state, shared) = (self.programs, self.max_raft_state, Arc::downgrade(&self.shared));
         let setup = Setup::reliable(SERVERS).key_value(max_raft_state);
-        let group = RaftGroup::with_constructor(self, &format!("g{id}"), &setup, move |_, start| {
+        let group = RaftGroup::with_service(self, &format!("g{id}"), &setup, move |_, start| {
             let server = programs.server(id, start, max_raft_state);
             if let Some(shared) = shared.upgrade().filter(|shared| shared.methods.lock().is_empty()) {
                 let names = Vec::from_iter(server.service().names());

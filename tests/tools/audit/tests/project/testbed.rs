@@ -86,12 +86,11 @@ impl Clerk for ShardedClerk {
 #[test]
 fn servers_call_another_group_and_a_client_has_one_history_of_two_groups() {
     let failure = run(Setup::reliable(3).key_value(None), |controller| {
-        let shard =
-            Lab::with_constructor(controller, "shard", &Setup::reliable(5).key_value(Some(1000)), |host, start| {
-                let (mut clerk, me) = (student().clerk(host.ends("")), host.number().to_string());
-                labsim::thread::spawn("registration", move || clerk.append("all", &me));
-                student().key_value(start, Some(1000), false, None)()
-            });
+        let shard = Lab::with_service(controller, "shard", &Setup::reliable(5).key_value(Some(1000)), |host, start| {
+            let (mut clerk, me) = (student().clerk(host.ends("")), host.number().to_string());
+            labsim::thread::spawn("registration", move || clerk.append("all", &me));
+            student().key_value(start, Some(1000), false, None)()
+        });
         let clerk =
             |host: &Host| Box::new(ShardedClerk(["", "shard"].map(|group| student().clerk(host.ends(group))))) as _;
         let client = controller.client_with(&[0, 1, 2], clerk, |client| {

@@ -114,7 +114,7 @@ fn a_call_into_a_server_ends_with_its_crash() {
     let outcome = simulate(Config::seed(1), || {
         FindingLog::default().install();
         let lab = Lab::new(&Setup::empty(), RunArtifacts::default());
-        let group = Lab::with_constructor(&lab, "g", &Setup::reliable(1).key_value(None), |_, _| {
+        let group = Lab::with_service(&lab, "g", &Setup::reliable(1).key_value(None), |_, _| {
             let (request_tx, requests) = channel::unbounded::<channel::Sender<()>>();
             thread::spawn("loop", move || {
                 for reply in requests {

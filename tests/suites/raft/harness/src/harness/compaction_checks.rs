@@ -39,14 +39,12 @@ impl RaftGroup {
 
     /// Returns true if a running server has compacted its log: the log on disk is smaller than `value_bytes`, the total
     /// size of the values written.
-    #[doc(hidden)]
     pub fn has_dropped(&self, server: usize, value_bytes: usize) -> bool {
         self.is_up(server) && self.state_bytes(server) < value_bytes
     }
 
     /// Ends the run unless the server has received a snapshot from a leader and has one on its disk. Call it once the
     /// other servers have dropped entries that this server lacked.
-    #[doc(hidden)]
     pub fn check_snapshot_installed(&self, server: usize) {
         let has_received = self.shared.snapshot_receivers.lock().contains(&server);
         if !has_received || self.snapshot_bytes(server) == 0 {
@@ -58,7 +56,6 @@ impl RaftGroup {
     }
 
     /// Ends the run if a log on disk is too large or, when snapshots are turned off, if there is a snapshot.
-    #[doc(hidden)]
     pub fn check_sizes(&self) {
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if !self.shared.limits_log_size {

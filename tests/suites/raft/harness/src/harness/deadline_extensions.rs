@@ -19,7 +19,6 @@ const HEARTBEAT_MIN: Duration = Duration::from_millis(100);
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 
 /// Scales a time limit in milliseconds up in proportion to the election timeout that the program declares.
-#[doc(hidden)]
 pub fn for_declared_timeouts(limit_ms: u64) -> u64 {
     for_election_timeout(student().election_timeout().end, limit_ms)
 }

@@ -31,6 +31,7 @@ mod clerk_diagnosis;
 mod client_shrinking;
 mod clients;
 mod compaction_checks;
+mod custom_service;
 mod deadline_extensions;
 mod forwarded_methods;
 mod leader_checks;
@@ -49,6 +50,8 @@ pub use self::agreement::Retry;
 #[doc(hidden)]
 pub use self::client_shrinking::Timetable;
 pub use self::clients::Client;
+#[doc(hidden)]
+pub use self::custom_service::AdaptedServer;
 pub use self::deadline_extensions::for_declared_timeouts;
 pub(crate) use self::deadline_extensions::{BatchAllowance, for_election_timeout};
 pub use self::observer::{Events, Reports, ServerEvent, WeakLab};
@@ -135,24 +138,6 @@ impl testbed::compat::GroupSetup for Setup {
 }
 
 impl RaftGroup {
-    /// Adds a Raft group that runs a custom service, such as one shard of a store. `constructor` builds each server.
-    /// The group is otherwise treated like one set up with [`Setup::key_value`].
-    ///
-    /// # Panics
-    ///
-    /// If `setup` does not have that service, and for the reasons of [`raft_group`](Testbed::raft_group).
-    #[doc(hidden)]
-    pub fn with_constructor(
-        testbed: &Testbed,
-        name: &str,
-        setup: &Setup,
-        constructor: impl Fn(&Host, Start) -> Arc<dyn student::Server> + Send + Sync + 'static,
-    ) -> RaftGroup {
-        assert!(matches!(setup.service, Service::KeyValue { .. }), "group `{name}` needs `Setup::key_value`");
-        let setup = setup.kept_in_group(testbed.next_group() + 1);
-        Self::build(testbed, Some(name), setup.servers, &setup, Some(Arc::new(constructor))).started()
-    }
-
     /// Creates a testbed with the servers of `setup`, and starts and connects them. Must be called inside a simulation.
     pub fn new(setup: &Setup, artifacts: RunArtifacts) -> Self {
         Self::with_first_members(setup.servers, setup, artifacts)
@@ -166,7 +151,6 @@ impl RaftGroup {
 
     /// Creates a testbed with the servers of `setup`, and starts none of them.
     pub(crate) fn unstarted(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
-        let _ = artifacts.servers.set(setup.servers);
         let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts.log());
         Self::build(&testbed, None, first_members, setup, None)
     }
@@ -230,6 +214,9 @@ impl RaftGroup {
             })
         });
         let lab = Self { group, shared };
+        if name.is_none() && setup.servers > 0 {
+            let _ = lab.artifacts().servers.set(setup.servers);
+        }
         if setup.servers > 0 {
             lab.install_watchers();
         }

@@ -28,7 +28,7 @@ pub struct RunArtifacts {
     pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
     /// The time at which the test called `kill` on all servers, if it did.
     pub killed: Arc<Mutex<Option<Duration>>>,
-    /// The number of servers that the test's setup has asked for. Groups that the test adds are not counted.
+    /// The number of servers in the unnamed Raft group, if the run has one.
     pub servers: Arc<OnceLock<usize>>,
     /// True if shrinking has left out a fault that the test's assertions may rely on, such as the partition before "no
     /// leader is elected". A failed assertion then does not count as a failure.

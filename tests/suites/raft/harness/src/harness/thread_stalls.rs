@@ -56,6 +56,8 @@ struct Order {
     /// The owner of the order's random numbers and decisions.
     owner: u64,
     sections: Vec<Section>,
+    /// The number of unlocks that an order for a single thread still ignores.
+    skipped_unlocks: u64,
     /// True once an order for a single thread has stalled it.
     is_done: bool,
 }
@@ -85,25 +87,50 @@ enum FieldValue {
 }
 
 impl RaftGroup {
+    /// Stalls random threads of `server` between two of their critical sections, for the next `duration`. The timing
+    /// checks allow for these stalls, and shrinking may remove each of them.
+    pub fn stall_random_threads(&self, server: usize, duration: Duration) {
+        let threads = if self.chance(0.5) { Threads::Drawn } else { Threads::AtDrawnSections };
+        self.add_order(self.new_order(server, threads, duration, self.any_number()));
+    }
+
+    /// Stalls one thread of `server` until `duration` has passed from now. The threads called `name` may release their
+    /// locks `skipped_unlocks` times, and the next one that does so stalls. The timing checks allow for the stall.
+    pub fn stall_thread(&self, server: usize, name: &str, skipped_unlocks: u64, duration: Duration) {
+        if self.keeps_fault(|| format!("a thread `{name}` of {} stalls after an unlock", self.name_of(server))) {
+            let order = self.new_order(server, Threads::Named(name.to_owned()), duration, 0);
+            self.add_order(Order { skipped_unlocks, ..order });
+        }
+    }
+
     /// Stalls threads of `server` from now on, as `stall` says. `owner` identifies the action for shrinking.
     pub(crate) fn stall_threads(&self, server: usize, stall: &ThreadStall, owner: u64) {
-        let life = self.node(server).life(); // This may switch threads, so it comes before the lock.
-        let mut stalls = self.shared.thread_stalls.lock();
-        if let Threads::Named(name) = &stall.threads {
-            stalls.wanted_names.entry(name.clone()).or_default();
-            let waiting = labsim::watch::waiting_thread_infos(self.node(server).id());
-            stalls.seen_names.extend(waiting.iter().map(|thread| first_word(&thread.name).to_owned()));
-        }
-        stalls.orders.push(Order {
+        let order = self.new_order(server, stall.threads.clone(), stall.duration, owner);
+        self.add_order(Order { until: stall.until, ..order });
+    }
+
+    fn new_order(&self, server: usize, threads: Threads, duration: Duration, owner: u64) -> Order {
+        Order {
             server,
-            life,
-            threads: stall.threads.clone(),
-            until: stall.until,
-            end: labsim::elapsed() + stall.duration,
+            life: self.node(server).life(),
+            threads,
+            until: None,
+            end: labsim::elapsed() + duration,
             owner,
             sections: Vec::new(),
+            skipped_unlocks: 0,
             is_done: false,
-        });
+        }
+    }
+
+    fn add_order(&self, order: Order) {
+        let mut stalls = self.shared.thread_stalls.lock();
+        if let Threads::Named(name) = &order.threads {
+            stalls.wanted_names.entry(name.clone()).or_default();
+            let waiting = labsim::watch::waiting_thread_infos(self.node(order.server).id());
+            stalls.seen_names.extend(waiting.iter().map(|thread| first_word(&thread.name).to_owned()));
+        }
+        stalls.orders.push(order);
         if !std::mem::replace(&mut stalls.is_installed, true) {
             self.start_stalls_at_unlocks();
             self.end_stalls_at_views();
@@ -254,6 +281,10 @@ impl Order {
             return None;
         }
         let (position, visits) = self.count_visit(unlock)?;
+        if self.skipped_unlocks > 0 {
+            self.skipped_unlocks -= 1;
+            return None;
+        }
         let name = unlock.thread.bytes().fold(self.server as u64, |hash, byte| hash.wrapping_mul(31) ^ u64::from(byte));
         let number = name << 32 | position << 20 | visits;
         let seed = labsim::seed().unwrap_or_default();

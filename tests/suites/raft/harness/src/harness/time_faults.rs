@@ -40,6 +40,12 @@ impl RaftGroup {
         self.shared.excuse_timing(server);
     }
 
+    /// Suspends the timing checks of a server for `duration`, such as those of its heartbeats. Call this before the
+    /// test kills or delays the server in a way that the group cannot see.
+    pub fn allow_delays(&self, server: usize, duration: Duration) {
+        self.stall(server, duration);
+    }
+
     /// Returns true if a server is up, and neither paused nor stalled.
     pub(crate) fn is_running(&self, server: usize) -> bool {
         self.is_up(server) && self.shared.held_up_until(server) <= labsim::elapsed()
