@@ -12,6 +12,8 @@ use paxos_checks as _;
 #[rustfmt::skip]
 use raft_tests as _;
 #[rustfmt::skip]
+use rsm_checks as _;
+#[rustfmt::skip]
 use shard_adapter as _;
 #[rustfmt::skip]
 use single_adapter as _;

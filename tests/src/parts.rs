@@ -22,5 +22,7 @@ pub const PARTS: &[Part] = &[
     Part { name: "4c", title: "several controllers" },
     Part { name: "mr", title: "MapReduce" },
     Part { name: "px", title: "Paxos for each key" },
+    Part { name: "rsm", title: "a replicated state machine" },
+    Part { name: "vkv", title: "a replicated store with versioned puts" },
     Part { name: "tk", title: "a ticket server" },
 ];

@@ -1674,6 +1674,342 @@ fn step_maybe_px() {
 }
 
 #[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn adversary_rsm() {
+    cargo_test("adversary_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn basic_rsm() {
+    cargo_test("basic_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn concurrent_rsm() {
+    cargo_test("concurrent_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn leader_failure_rsm() {
+    cargo_test("leader_failure_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn leader_partition_rsm() {
+    cargo_test("leader_partition_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn restart_replay_rsm() {
+    cargo_test("restart_replay_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn restart_submit_rsm() {
+    cargo_test("restart_submit_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn shutdown_rsm() {
+    cargo_test("shutdown_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn snapshot_rsm() {
+    cargo_test("snapshot_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_apply_rsm() {
+    cargo_test("step_apply_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_result_rsm() {
+    cargo_test("step_result_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_early_result_rsm() {
+    cargo_test("step_early_result_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_replaced_rsm() {
+    cargo_test("step_replaced_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_deposed_rsm() {
+    cargo_test("step_deposed_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_kill_rsm() {
+    cargo_test("step_kill_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_snapshot_rsm() {
+    cargo_test("step_snapshot_rsm");
+}
+
+#[test]
+#[cfg(has_part = "rsm")]
+#[cfg_attr(unwritten = "rsm", ignore = "not implemented yet; `cargo test rsm` runs it")]
+fn step_install_rsm() {
+    cargo_test("step_install_rsm");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn adversary_vkv() {
+    cargo_test("adversary_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn basic_vkv() {
+    cargo_test("basic_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn concurrent_vkv() {
+    cargo_test("concurrent_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn many_partitions_many_clients_vkv() {
+    cargo_test("many_partitions_many_clients_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn many_partitions_one_client_vkv() {
+    cargo_test("many_partitions_one_client_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn one_partition_vkv() {
+    cargo_test("one_partition_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_concurrent_unreliable_vkv() {
+    cargo_test("persist_concurrent_unreliable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_concurrent_vkv() {
+    cargo_test("persist_concurrent_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_one_client_vkv() {
+    cargo_test("persist_one_client_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_partition_unreliable_linearizable_vkv() {
+    cargo_test("persist_partition_unreliable_linearizable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_partition_unreliable_vkv() {
+    cargo_test("persist_partition_unreliable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn persist_partition_vkv() {
+    cargo_test("persist_partition_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_recover_many_clients_vkv() {
+    cargo_test("snapshot_recover_many_clients_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_recover_vkv() {
+    cargo_test("snapshot_recover_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_rpc_vkv() {
+    cargo_test("snapshot_rpc_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_size_vkv() {
+    cargo_test("snapshot_size_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_speed_vkv() {
+    cargo_test("snapshot_speed_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_unreliable_recover_partition_linearizable_vkv() {
+    cargo_test("snapshot_unreliable_recover_partition_linearizable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_unreliable_recover_partition_vkv() {
+    cargo_test("snapshot_unreliable_recover_partition_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_unreliable_recover_vkv() {
+    cargo_test("snapshot_unreliable_recover_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn snapshot_unreliable_vkv() {
+    cargo_test("snapshot_unreliable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn speed_vkv() {
+    cargo_test("speed_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn unreliable_vkv() {
+    cargo_test("unreliable_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_get_vkv() {
+    cargo_test("step_get_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_put_vkv() {
+    cargo_test("step_put_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_retry_vkv() {
+    cargo_test("step_retry_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_remember_vkv() {
+    cargo_test("step_remember_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_speed_vkv() {
+    cargo_test("step_speed_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_maybe_vkv() {
+    cargo_test("step_maybe_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_duplicate_vkv() {
+    cargo_test("step_duplicate_vkv");
+}
+
+#[test]
+#[cfg(has_part = "vkv")]
+#[cfg_attr(unwritten = "vkv", ignore = "not implemented yet; `cargo test vkv` runs it")]
+fn step_snapshot_vkv() {
+    cargo_test("step_snapshot_vkv");
+}
+
+#[test]
 #[cfg(has_part = "tk")]
 #[cfg_attr(unwritten = "tk", ignore = "not implemented yet; `cargo test tk` runs it")]
 fn crashes_tk() {

@@ -116,8 +116,12 @@ impl Starter {
 
     /// Returns the pieces of solutions that this workspace has, and whose parts the student writes here.
     pub(crate) fn spoilers(&self) -> Vec<SolutionPiece> {
-        let is_written = |piece: &&SolutionPiece| self.parts.iter().any(|part| part.name == piece.part);
-        self.pieces.iter().filter(is_written).cloned().collect()
+        let mut pieces = self.pieces.clone();
+        for piece in &mut pieces {
+            piece.parts.retain(|name| self.parts.iter().any(|part| part.name == *name));
+        }
+        pieces.retain(|piece| !piece.parts.is_empty());
+        pieces
     }
 
     /// Replaces a crate's solution with its skeleton (the code that students begin with), unless `is_solved` is set.

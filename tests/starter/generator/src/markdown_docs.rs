@@ -137,11 +137,11 @@ pub(crate) fn fill(
         };
         rows += &format!("| [{folder}]({folder}/README.md) | {owner} |\n");
     }
-    for SolutionPiece { folder, part, description, .. } in pieces {
+    for SolutionPiece { folder, parts, description, .. } in pieces {
         let folder = crate::sources::with_slashes(folder);
-        let part = part.to_uppercase();
+        let parts = with_and(&Vec::from_iter(parts.iter().map(|part| part.to_uppercase())));
         rows += &format!(
-            "| [{folder}]({folder}/src/lib.rs) | {description}. Provided; reveals part of the {part} solution. |\n"
+            "| [{folder}]({folder}/src/lib.rs) | {description}. Provided; reveals part of the solution to {parts}. |\n"
         );
     }
     let mut checks = String::new();

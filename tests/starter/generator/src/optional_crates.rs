@@ -1,7 +1,7 @@
 //! Finds the crates that a starter has only if something in it uses them.
 //!
 //! These are the optional dependencies of the tests, and the pieces of solutions. The manifest of a piece names the part
-//! whose solution it was cut from. The mark is not in `tests/course.toml`, since a course's own file may be older than
+//! whose solution it reveals, or a list of such parts. The mark is not in `tests/course.toml`, since a course's own file may be older than
 //! the piece, and would then hand it out.
 //!
 //! ```toml
@@ -21,7 +21,7 @@ use crate::markdown_docs::with_and;
 /// The manifest of the crate that links the tests with the crates of students.
 pub(crate) const TESTS_MANIFEST: &str = "tests/Cargo.toml";
 
-/// A crate that is a piece of the solution of one part, and that another part may build on.
+/// A crate that is a piece of the solution to some parts, and that another part may build on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct SolutionPiece {
@@ -29,8 +29,8 @@ pub struct SolutionPiece {
     pub name: String,
     /// The folder of the crate, from the root of the workspace.
     pub folder: PathBuf,
-    /// The name of the part whose solution the crate shows.
-    pub part: String,
+    /// The names of the parts whose solutions the crate reveals.
+    pub parts: Vec<String>,
     /// The crate's description in its manifest.
     pub description: String,
 }
@@ -45,9 +45,10 @@ impl SolutionPiece {
         let mut pieces = Vec::new();
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
             let manifest = read(files, &folder.join("Cargo.toml"))?;
-            if let Some(part) = setting(&manifest, "solution-of") {
+            let parts = solved_parts(&manifest);
+            if !parts.is_empty() {
                 let description = manifest.get("package").and_then(|package| package.get("description")?.as_str());
-                pieces.push(Self { name, folder, part, description: description.unwrap_or_default().to_owned() });
+                pieces.push(Self { name, folder, parts, description: description.unwrap_or_default().to_owned() });
             }
         }
         Ok(pieces)
@@ -56,8 +57,8 @@ impl SolutionPiece {
 
 /// Says what some pieces show, as in `parts of the solutions of 2A and 2B (in raft/a and raft/b)`.
 pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
-    let mut parts = Vec::from_iter(pieces.iter().map(|piece| piece.part.to_uppercase()));
-    parts.dedup();
+    let parts = BTreeSet::from_iter(pieces.iter().flat_map(|piece| &piece.parts));
+    let parts = Vec::from_iter(parts.into_iter().map(|part| part.to_uppercase()));
     let folders = Vec::from_iter(pieces.iter().map(|piece| piece.folder.display().to_string()));
     let solutions = if parts.len() == 1 { "solution" } else { "solutions" };
     format!("parts of the {solutions} to {} (in {})", with_and(&parts), with_and(&folders))
@@ -65,8 +66,19 @@ pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
 
 /// Returns a text from `[package.metadata.raftlab]`.
 pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
-    let item = ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key));
-    item?.as_str().map(str::to_owned)
+    metadata(manifest, key)?.as_str().map(str::to_owned)
+}
+
+/// Returns the parts that `solution-of` names, as one string or as a list.
+fn solved_parts(manifest: &DocumentMut) -> Vec<String> {
+    match metadata(manifest, "solution-of").and_then(Item::as_array) {
+        Some(list) => list.iter().filter_map(Value::as_str).map(str::to_owned).collect(),
+        None => Vec::from_iter(setting(manifest, "solution-of")),
+    }
+}
+
+fn metadata<'a>(manifest: &'a DocumentMut, key: &str) -> Option<&'a Item> {
+    ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key))
 }
 
 /// Returns the folder of each crate that `[workspace.dependencies]` names by a path.

@@ -1,0 +1,60 @@
+//! Declares the codes that the tests of this lab report. `docs/rules.md` explains their rules.
+
+use testbed::CodeDefinition as Code;
+
+pub(crate) const REPLICAS_DIVERGE: Code = Code::safety(
+    "replicas-diverge",
+    "SameCommands",
+    "The servers' machines now differ, so a client's result depends on which server is the leader.",
+);
+pub(crate) const COMMAND_APPLIED_TWICE: Code = Code::safety(
+    "command-applied-twice",
+    "SameCommands",
+    "A command such as an increment changes the state each time that it is applied.",
+);
+pub(crate) const REPLICA_BEHIND: Code = Code::failure(
+    "replica-behind",
+    "SameCommands",
+    "Any server may become the leader, so every machine must receive every committed command.",
+);
+pub(crate) const WRONG_RESULT: Code = Code::safety(
+    "wrong-result",
+    "OwnResult",
+    "The caller believes that its command took effect, although the command may have been lost.",
+);
+pub(crate) const RESULT_LOST: Code = Code::failure(
+    "result-lost",
+    "OwnResult",
+    "The caller cannot tell whether its command took effect, although nothing has gone wrong.",
+);
+pub(crate) const SUBMIT_NEVER_RETURNS: Code =
+    Code::failure("submit-never-returns", "SubmitReturns", "A client that is stuck here never tries another server.");
+pub(crate) const NO_SUBMIT_SUCCEEDS: Code = Code::failure(
+    "no-submit-succeeds",
+    "SubmitReturns",
+    "The service is unavailable even though a majority of the servers can communicate.",
+);
+pub(crate) const WRONG_STATE_RESTORED: Code = Code::safety(
+    "wrong-state-restored",
+    "TrueSnapshot",
+    "A server that restores this snapshot misses commands or applies them twice.",
+);
+pub(crate) const STORE_NOT_LINEARIZABLE: Code =
+    Code::safety("store-not-linearizable", "OneStore", "A client received an incorrect result.");
+pub(crate) const APPLIED_PUT_DENIED: Code = Code::safety(
+    "applied-put-denied",
+    "FirstAttempt",
+    "A caller that is told its put failed may apply the same change twice.",
+);
+pub(crate) const MAYBE_WITHOUT_RETRY: Code = Code::failure(
+    "maybe-without-retry",
+    "FirstAttempt",
+    "The clerk knew that the put had no effect, but left the caller to find that out.",
+);
+pub(crate) const CLERK_NEVER_RETURNS: Code = Code::failure(
+    "clerk-never-returns",
+    "ClerkReturns",
+    "The client is blocked even though it can reach a majority of the servers.",
+);
+pub(crate) const CLERK_TOO_SLOW: Code =
+    Code::failure("clerk-too-slow", "ClerkReturns", "A call should take only as long as a majority needs to reply.");

@@ -1,0 +1,274 @@
+//! Runs a student's `Rsm` on each server, calls `submit`, and checks that the calls return (SubmitReturns).
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::{Arc, Weak};
+
+use grading::harness::{RaftGroup, Setup};
+use labrpc::Service;
+use labsim::thread;
+use labsim::time::Duration;
+use parking_lot::Mutex;
+use raft::Raft;
+use rsm::Rsm;
+use testbed::{Testbed, narrate};
+
+use super::counter::{Counter, Increment, end_run};
+use super::ledger::{Call, Label, Ledger};
+use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, RESULT_LOST, SUBMIT_NEVER_RETURNS};
+use crate::servers::{MS, SECOND, at_blocked_thread, leader, patience, start_raft, wait_until};
+
+/// The name of the threads on which the test calls `submit`.
+pub(super) const SUBMIT_THREAD: &str = "submit";
+
+/// How long a leader's `submit` must wait before it may give up. The handout asks for a little more.
+const WAIT_MIN: Duration = Duration::from_millis(400);
+/// How long an applied command's result may take to reach the call that waits for it.
+const DELIVERY_MAX: Duration = Duration::from_millis(150);
+
+/// The servers of one run. Clones refer to the same servers.
+#[derive(Clone)]
+pub(super) struct Cluster {
+    group: RaftGroup,
+    pub(super) ledger: Arc<Mutex<Ledger>>,
+    state: Arc<Mutex<State>>,
+}
+
+/// The lock around this state is never held during a call to a student's code.
+#[derive(Default)]
+struct State {
+    /// Each server's current `Rsm`. The group owns it, and drops it when the server crashes.
+    servers: BTreeMap<usize, Weak<Rsm<Counter>>>,
+    submissions: Vec<Submission>,
+    last_label: Label,
+    /// The time until which a leader may return `NoResult` without a reason that the test can see.
+    may_give_up_until: Duration,
+}
+
+struct Submission {
+    server: usize,
+    /// The incarnation of the server's node.
+    life: u32,
+    /// `None` until the submitting thread has started.
+    call: Option<Call>,
+    /// Whether `submit` returned a result, once it has returned.
+    has_result: Option<bool>,
+}
+
+/// An `Rsm` whose only RPC methods are Raft's.
+struct Server(Arc<Rsm<Counter>>);
+
+impl Server {
+    fn raft(&self) -> &Arc<Raft> {
+        self.0.raft()
+    }
+
+    fn service(&self) -> Service {
+        self.raft().service()
+    }
+}
+
+impl Deref for Cluster {
+    type Target = RaftGroup;
+
+    fn deref(&self) -> &RaftGroup {
+        &self.group
+    }
+}
+
+impl Cluster {
+    pub(super) fn start(testbed: &Testbed, servers: usize, max_raft_state: Option<usize>) -> Self {
+        let ledger = Arc::<Mutex<Ledger>>::default();
+        let state = Arc::<Mutex<State>>::default();
+        let setup = Setup::reliable(servers).key_value(max_raft_state).flexible(3);
+        let group = RaftGroup::with_service(testbed, "", &setup, {
+            let ledger = Arc::clone(&ledger);
+            let state = Arc::clone(&state);
+            move |host, start| {
+                let (raft, apply) = start_raft(start);
+                let rsm = Rsm::new(raft, apply, Counter::new(host.number(), &ledger), max_raft_state);
+                state.lock().servers.insert(host.number(), Arc::downgrade(&rsm));
+                grading::server_on_raft!(Server(rsm))
+            }
+        });
+        Self { group, ledger, state }
+    }
+
+    /// Returns a label that no command has had.
+    pub(super) fn new_label(&self) -> Label {
+        let mut state = self.state.lock();
+        state.last_label.0 += 1;
+        state.last_label
+    }
+
+    /// Accepts `NoResult` from a leader during the next `duration`.
+    pub(super) fn allow_giving_up(&self, duration: Duration) {
+        self.state.lock().may_give_up_until = labsim::elapsed() + duration;
+    }
+
+    /// Submits `count` different commands to `server` concurrently, without waiting for the calls.
+    pub(super) fn start_calls(&self, server: usize, count: u64) {
+        (0..count).for_each(|_| _ = self.start_call(server, self.new_label()));
+    }
+
+    /// Calls `submit` on a new thread of `server`, and returns the number of the call.
+    pub(super) fn start_call(&self, server: usize, label: Label) -> usize {
+        let node = self.node(server);
+        let submission = Submission { server, life: node.life(), call: None, has_result: None };
+        let number = {
+            let mut state = self.state.lock();
+            state.submissions.push(submission);
+            state.submissions.len() - 1
+        };
+        let cluster = self.clone();
+        node.spawn(SUBMIT_THREAD, move || cluster.submit(number, server, label));
+        number
+    }
+
+    fn submit(&self, number: usize, server: usize, label: Label) {
+        let rsm = self.rsm_of(server);
+        let status_before = self.status(server);
+        let call = self.ledger.lock().begin_call(server, label);
+        self.state.lock().submissions[number].call = Some(call);
+
+        let result = rsm.submit(Increment::new(label));
+        match result {
+            Ok(output) => {
+                let checked = self.ledger.lock().end_call(call, output);
+                checked.unwrap_or_else(|finding| end_run(*finding));
+            }
+            Err(_) => {
+                let now = narrate(|| format!("submit({label}) on S{server} returns NoResult"));
+                if let Some((term, true)) = status_before
+                    && self.status(server) == status_before
+                {
+                    self.check_leader_may_give_up(&call, term, now);
+                }
+            }
+        }
+        self.state.lock().submissions[number].has_result = Some(result.is_ok());
+    }
+
+    fn rsm_of(&self, server: usize) -> Arc<Rsm<Counter>> {
+        self.state.lock().servers[&server].upgrade().expect("this thread runs on the server, so the server is up")
+    }
+
+    /// Checks a call that returned `NoResult` at `now`, although its server was the leader of `term` throughout.
+    fn check_leader_may_give_up(&self, call: &Call, term: u64, now: Duration) {
+        if call.at < self.state.lock().may_give_up_until {
+            return;
+        }
+        let Call { server, label, at, .. } = *call;
+        let applied_at = self.ledger.lock().applied_at(call);
+        let waited = now - at;
+        let reason = match applied_at {
+            Some(applied_at) if applied_at + DELIVERY_MAX < now => {
+                format!("S{server} had applied the command {} ms earlier", (now - applied_at).as_millis())
+            }
+            _ if waited < WAIT_MIN => format!("S{server} was still the leader of term {term}"),
+            _ => return,
+        };
+        let message = format!("submit({label}) returned NoResult after {} ms, although {reason}", waited.as_millis());
+        let finding = RESULT_LOST.finding(message).evidence([at, now].into_iter().chain(applied_at));
+        end_run(finding.origin(None, "check how `submit` waits for the result of its command"));
+    }
+
+    /// Returns true if a call has returned or its server has crashed.
+    fn is_over(&self, submission: &Submission) -> bool {
+        submission.has_result.is_some() || !self.node(submission.server).is_in_life(submission.life)
+    }
+
+    /// Submits new commands to the connected servers' leader until one call returns a result.
+    pub(super) fn commit(&self) {
+        self.commit_labeled(|| self.new_label());
+    }
+
+    /// Works like [`commit`](Self::commit), but gets the label for each attempt from `next_label`.
+    pub(super) fn commit_labeled(&self, mut next_label: impl FnMut() -> Label) {
+        let begun = labsim::elapsed();
+        let mut attempts = Vec::new();
+        while labsim::elapsed() < begun + patience() {
+            let number = self.start_call(leader(self), next_label());
+            attempts.push(number);
+            // The leader may be deposed meanwhile, and its `submit` may need another command to notice that.
+            wait_until(2 * SECOND, || self.is_over(&self.state.lock().submissions[number]));
+            if self.state.lock().submissions[number].has_result == Some(true) {
+                return;
+            }
+            self.run_for(50 * MS);
+        }
+
+        self.check_calls_returned(attempts[..1].iter().copied(), begun, "its server could reach a majority");
+        let last_call = attempts.iter().rev().find_map(|number| self.state.lock().submissions[*number].call);
+        let message = format!("none of {} calls to `submit` on a leader returned a result", attempts.len());
+        self.end(NO_SUBMIT_SUCCEEDS.finding(message).evidence(last_call.map(|call| call.at)).waited_since(begun));
+    }
+
+    /// Waits until all calls have returned. `reason` says why they must, as in "its server was killed".
+    pub(super) fn finish_calls(&self, reason: &str) {
+        let begun = labsim::elapsed();
+        wait_until(patience(), || self.state.lock().submissions.iter().all(|submission| self.is_over(submission)));
+        let count = self.state.lock().submissions.len();
+        self.check_calls_returned(0..count, begun, reason);
+    }
+
+    fn check_calls_returned(&self, numbers: impl Iterator<Item = usize>, begun: Duration, reason: &str) {
+        let state = self.state.lock();
+        let mut open = numbers.map(|number| &state.submissions[number]).filter(|submission| !self.is_over(submission));
+        let Some(call) = open.find_map(|submission| submission.call) else { return };
+        drop(state);
+
+        let Call { server, label, at, .. } = call;
+        let applied_at = self.ledger.lock().applied_at(&call);
+        let reason = if applied_at.is_some() { "its server had applied the command" } else { reason };
+        let message =
+            format!("submit({label}) on S{server} did not return within {} s, although {reason}", patience().as_secs());
+        let finding = SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at));
+        let finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
+        self.end(at_blocked_thread(finding, self, labsim::elapsed(), |own, name| {
+            own == server && name == SUBMIT_THREAD
+        }));
+    }
+
+    /// Waits until the machines of all connected servers have applied every command that any machine has applied.
+    pub(super) fn catch_up(&self) {
+        let begun = labsim::elapsed();
+        let lagging = || {
+            let ledger = self.ledger.lock();
+            self.connected().into_iter().find_map(|server| Some((server, ledger.next_for(server)?)))
+        };
+        wait_until(patience(), || lagging().is_none());
+        let Some((server, (label, applied_at))) = lagging() else { return };
+        let message =
+            format!("S{server} did not apply {label} within {} s, although it was committed", patience().as_secs());
+        let finding = REPLICA_BEHIND.finding(message).evidence([applied_at]).waited_since(begun);
+        self.end(finding.on_node(Some(self.node(server).id())));
+    }
+
+    /// Commits one more command, then checks that all calls return and all machines agree. No faults may remain.
+    pub(super) fn settle(&self) {
+        self.commit();
+        self.finish_calls("the network had healed and a later command was committed");
+        self.catch_up();
+    }
+
+    /// Kills all servers, and checks that both waiting calls and new calls return. Restart the servers to continue.
+    pub(super) fn kill_all(&self) {
+        self.allow_giving_up(SECOND);
+        for server in 0..self.count() {
+            // A killed Raft may stop sending messages and may give any reply, so nothing must observe it.
+            (0..server).for_each(|peer| self.join(server, peer, false));
+            self.allow_delays(server, 3 * patience());
+        }
+        for server in 0..self.count() {
+            let cluster = self.clone();
+            self.node(server).spawn("kill", move || {
+                narrate(|| format!("the test kills S{server}"));
+                cluster.rsm_of(server).kill();
+            });
+        }
+        thread::sleep(50 * MS);
+        (0..self.count()).for_each(|server| self.start_calls(server, 1));
+        self.finish_calls("its server was killed");
+    }
+}

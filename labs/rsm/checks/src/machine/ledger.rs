@@ -1,0 +1,252 @@
+//! Records every command that is submitted or applied, and checks SameCommands, OwnResult and TrueSnapshot.
+//!
+//! Each command increments a counter, so a machine's counter is the number of commands that it has applied. The first
+//! machine to reach a value defines which command produces that value, and all other machines must agree.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::panic::Location;
+
+use labsim::record;
+use labsim::time::Duration;
+use serde::{Deserialize, Serialize};
+use testbed::{Finding, narrate, narrate_as};
+
+use crate::codes::{COMMAND_APPLIED_TWICE, REPLICAS_DIVERGE, WRONG_RESULT, WRONG_STATE_RESTORED};
+
+/// The name of a command. Several calls may submit commands with the same label, and those commands are equal.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
+pub(super) struct Label(pub(super) u64);
+
+impl fmt::Display for Label {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "#{}", self.0)
+    }
+}
+
+/// The result of a command. A student's code is generic over this type, so only the machine can create one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Output {
+    label: Label,
+    /// The counter after the command.
+    value: usize,
+}
+
+/// A call to `submit` that has begun.
+#[derive(Clone, Copy)]
+pub(super) struct Call {
+    pub(super) server: usize,
+    pub(super) label: Label,
+    pub(super) at: Duration,
+    /// The highest counter of any machine when the call began.
+    highest_before: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Ledger {
+    /// The commands in the order in which they were first applied. The command at position `n` produces `n + 1`.
+    order: Vec<Applied>,
+    /// For each label, the number of submitted commands that are not in `order` yet.
+    unapplied: BTreeMap<Label, u64>,
+    /// The machine of each server's current incarnation.
+    machines: BTreeMap<usize, MachineState>,
+    snapshots: BTreeMap<Vec<u8>, Snapshot>,
+    /// For each value that `submit` has returned, the call and the time of its return.
+    returned: BTreeMap<usize, (Call, Duration)>,
+}
+
+#[derive(Clone, Copy)]
+struct Applied {
+    label: Label,
+    server: usize,
+    at: Duration,
+}
+
+#[derive(Default)]
+struct MachineState {
+    value: usize,
+    /// The snapshot that the machine has restored since its last command, with the time of the restore.
+    restored: Option<(Snapshot, Duration)>,
+    /// For each value that the machine has reached by applying a command, the time at which it did.
+    applied_at: BTreeMap<usize, Duration>,
+}
+
+#[derive(Clone, Copy)]
+struct Snapshot {
+    value: usize,
+    at: Duration,
+}
+
+impl Ledger {
+    /// Returns the highest counter that any machine has reached.
+    pub(super) fn highest(&self) -> usize {
+        self.order.len()
+    }
+
+    pub(super) fn value_of(&self, server: usize) -> usize {
+        self.machines[&server].value
+    }
+
+    /// Returns the label of the first command that `server` lacks, and the time at which another server applied it.
+    pub(super) fn next_for(&self, server: usize) -> Option<(Label, Duration)> {
+        self.order.get(self.value_of(server)).map(|next| (next.label, next.at))
+    }
+
+    pub(super) fn snapshots_taken(&self) -> usize {
+        self.snapshots.len()
+    }
+
+    /// Returns when the server of `call` last applied a command that could be the call's.
+    pub(super) fn applied_at(&self, call: &Call) -> Option<Duration> {
+        // With equal commands, the test cannot tell which one belongs to the call.
+        if self.unapplied[&call.label] > 0 {
+            return None;
+        }
+        let position = self.order.iter().rposition(|applied| applied.label == call.label)?;
+        self.machines[&call.server].applied_at.get(&(position + 1)).copied()
+    }
+
+    pub(super) fn start_machine(&mut self, server: usize) {
+        self.machines.insert(server, MachineState::default());
+    }
+
+    pub(super) fn begin_call(&mut self, server: usize, label: Label) -> Call {
+        *self.unapplied.entry(label).or_default() += 1;
+        let at = narrate(|| format!("the test calls submit({label}) on S{server}"));
+        Call { server, label, at, highest_before: self.highest() }
+    }
+
+    /// Checks that `output` is the result of the command that `call` submitted.
+    pub(super) fn end_call(&mut self, call: Call, output: Output) -> Result<(), Box<Finding>> {
+        let Call { server, label, .. } = call;
+        let Output { label: returned, value } = output;
+        let now = narrate(|| format!("submit({label}) on S{server} returns {value}, the result of {returned}"));
+        let source = self.order[value - 1];
+        let mut evidence = vec![call.at, source.at, now];
+        evidence.extend(self.machines[&server].applied_at.get(&value));
+
+        let problem = if returned != label {
+            format!("the result of {returned}")
+        } else if value <= call.highest_before {
+            "the result of an equal command that was applied before this call began".to_owned()
+        } else if let Some((other, at)) = self.returned.insert(value, (call, now)) {
+            evidence.extend([other.at, at]);
+            format!("the same result as a separate call to submit({label}) on S{}", other.server)
+        } else {
+            return Ok(());
+        };
+        let finding = WRONG_RESULT.finding(format!("submit({label}) on S{server} returned {problem}"));
+        Err(Box::new(finding.evidence(evidence).origin(None, "check how `submit` finds the result of its command")))
+    }
+
+    /// Applies a command to the machine of `server`. `place` is the line that called the machine.
+    pub(super) fn apply(
+        &mut self,
+        server: usize,
+        label: Label,
+        place: &'static Location<'static>,
+    ) -> Result<Output, Box<Finding>> {
+        let position = self.value_of(server);
+        let value = position + 1;
+        let at = narrate_at(place, || format!("S{server} applies {label}, so its counter is {value}"));
+        let applied = Applied { label, server, at };
+
+        let unapplied = self.unapplied.entry(label).or_default();
+        if position == self.order.len() && *unapplied > 0 {
+            *unapplied -= 1;
+            self.order.push(applied);
+        }
+        if self.order.get(position).is_none_or(|first| first.label != label) {
+            return Err(Box::new(self.explain_wrong_command(applied)));
+        }
+
+        let machine = self.machines.entry(server).or_default();
+        machine.value = value;
+        machine.restored = None;
+        machine.applied_at.insert(value, at);
+        Ok(Output { label, value })
+    }
+
+    /// Describes a command that is not the next one for its machine.
+    fn explain_wrong_command(&self, Applied { label, server, at }: Applied) -> Finding {
+        let machine = &self.machines[&server];
+        let expected = self.order.get(machine.value);
+        let earlier = self.order[..machine.value].iter().rfind(|applied| applied.label == label);
+        let repeated = earlier.filter(|_| self.unapplied[&label] == 0);
+
+        if let Some((snapshot, restored_at)) = machine.restored {
+            let problem = match (repeated, expected) {
+                (None, Some(next)) => format!("but the next command after that snapshot is {}", next.label),
+                _ => "which that snapshot already includes".to_owned(),
+            };
+            let message = format!("S{server} restored a snapshot and then applied {label}, {problem}");
+            let evidence =
+                [snapshot.at, restored_at, at].into_iter().chain(repeated.or(expected).map(|other| other.at));
+            return WRONG_STATE_RESTORED
+                .finding(message)
+                .evidence(evidence)
+                .origin(Some(snapshot.at), "the restored snapshot was taken here");
+        }
+        match (repeated, expected) {
+            (None, Some(next)) => {
+                let message = format!(
+                    "S{server} applied {label} as its command number {}, but S{} applied {} at that position",
+                    machine.value + 1,
+                    next.server,
+                    next.label
+                );
+                let previous = machine.applied_at.get(&machine.value).copied();
+                REPLICAS_DIVERGE
+                    .finding(message)
+                    .evidence([next.at, at].into_iter().chain(previous))
+                    .origin(Some(at), format!("S{server} applies {label} here"))
+            }
+            _ => COMMAND_APPLIED_TWICE
+                .finding(format!("S{server} applied {label} more often than it was submitted"))
+                .evidence(earlier.map(|first| first.at).into_iter().chain([at]))
+                .origin(Some(at), format!("S{server} applies {label} again here")),
+        }
+    }
+
+    pub(super) fn snapshot(&mut self, server: usize, place: &'static Location<'static>) -> Vec<u8> {
+        let value = self.value_of(server);
+        let at = narrate_at(place, || format!("S{server} takes a snapshot in which the counter is {value}"));
+        let bytes = format!("snapshot {}: the counter is {value}", self.snapshots.len()).into_bytes();
+        self.snapshots.insert(bytes.clone(), Snapshot { value, at });
+        bytes
+    }
+
+    pub(super) fn restore(
+        &mut self,
+        server: usize,
+        bytes: &[u8],
+        place: &'static Location<'static>,
+    ) -> Result<(), Box<Finding>> {
+        let Some(&snapshot) = self.snapshots.get(bytes) else {
+            let message = format!("S{server} restored {} bytes that no machine's `snapshot` returned", bytes.len());
+            let at = narrate_at(place, || message.clone());
+            let finding = WRONG_STATE_RESTORED.finding(message).evidence([at]);
+            return Err(Box::new(finding.origin(Some(at), "pass the machine exactly the bytes that it produced")));
+        };
+        let at =
+            narrate_at(place, || format!("S{server} restores a snapshot in which the counter is {}", snapshot.value));
+
+        let machine = self.machines.entry(server).or_default();
+        if snapshot.value < machine.value {
+            let message = format!(
+                "S{server} restored a snapshot that lowers its counter from {} to {}",
+                machine.value, snapshot.value
+            );
+            let finding = WRONG_STATE_RESTORED.finding(message).evidence([snapshot.at, at]);
+            return Err(Box::new(finding.origin(Some(snapshot.at), "the restored snapshot was taken here")));
+        }
+        machine.value = snapshot.value;
+        machine.restored = Some((snapshot, at));
+        Ok(())
+    }
+}
+
+/// Records a call to the machine from the source line `place`, and returns its time.
+fn narrate_at(place: &'static Location<'static>, text: impl FnOnce() -> String) -> Duration {
+    narrate_as("machine", text, || vec![("place", record::place(place))])
+}

@@ -1,0 +1,18 @@
+//! The tests of part RSM. They give the student's `Rsm` a machine of their own, so they see every call to it.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `ledger.rs` | what each machine has applied and each call has returned, and the rules for both |
+//! | `counter.rs` | the machine, which reports to the ledger |
+//! | `cluster.rs` | the servers of a run, and the calls to `submit` |
+//! | `graded.rs`, `steps.rs` | the tests |
+
+mod cluster;
+mod counter;
+pub(crate) mod graded;
+mod ledger;
+pub(crate) mod steps;
+
+use grading::suites::Part;
+
+const PART: Part = Part::named("rsm");

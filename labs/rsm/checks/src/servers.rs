@@ -1,0 +1,98 @@
+//! Starts a student's Raft under a service, and provides the waits that the tests of both parts share.
+
+use std::sync::Arc;
+
+use grading::harness::{RaftGroup, for_declared_timeouts};
+use grading::student::Start;
+use labsim::channel::{self, Receiver};
+use labsim::time::Duration;
+use labsim::watch::waiting_thread_infos;
+use raft::{ApplyMsg, Raft};
+use testbed::Finding;
+
+pub(crate) const MS: Duration = Duration::from_millis(1);
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+
+/// The longest run. It leaves room for a Raft with the longest election timeout that the handouts allow.
+pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(300);
+
+/// The log size at which a service takes a snapshot in the scripted tests.
+pub(crate) const MAX_RAFT_STATE: Option<usize> = Some(1000);
+
+/// The interval at which a test checks a condition that it waits for.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Returns how long a call may take once nothing prevents it from returning. The handouts state this limit.
+pub(crate) fn patience() -> Duration {
+    Duration::from_millis(for_declared_timeouts(10_000))
+}
+
+/// Starts a Raft peer, and returns it with its apply channel. The channel is unbuffered, as in lab 2.
+pub(crate) fn start_raft(start: Start) -> (Arc<Raft>, Receiver<ApplyMsg>) {
+    let (apply_tx, apply_rx) = channel::bounded(0);
+    let settings = raft::Settings { batch_entries: start.settings.batch_entries };
+    (Raft::new(start.ends, raft::ServerId(start.me.0), start.disk, apply_tx, settings), apply_rx)
+}
+
+/// Waits until `is_done` returns true, for at most `limit`. Returns false if the time ran out.
+pub(crate) fn wait_until(limit: Duration, mut is_done: impl FnMut() -> bool) -> bool {
+    let deadline = labsim::elapsed() + limit;
+    while !is_done() {
+        if labsim::elapsed() >= deadline {
+            return false;
+        }
+        labsim::thread::sleep(POLL_INTERVAL);
+    }
+    true
+}
+
+/// Waits until a connected server claims to be the leader, and returns the one with the highest term.
+pub(crate) fn leader(group: &RaftGroup) -> usize {
+    let begun = labsim::elapsed();
+    let mut leader = None;
+    wait_until(patience(), || {
+        leader = group.connected_leaders().into_iter().max();
+        leader.is_some()
+    });
+    let Some((_, leader)) = leader else {
+        let message = format!("no connected server became leader within {} s", patience().as_secs());
+        group.fail_waiting("NoLeader", begun, &group.connected(), &message)
+    };
+    leader
+}
+
+/// Waits for a leader that no election is about to replace. It keeps its role for as long as no message is lost.
+pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
+    loop {
+        let leader = leader(group);
+        group.run_for(2 * raft::HEARTBEAT_INTERVAL);
+        let Some((term, true)) = group.status(leader) else { continue };
+        let is_in_term = |server: usize| group.status(server).is_none_or(|(own, _)| own == term);
+        if group.connected().into_iter().all(is_in_term) {
+            return leader;
+        }
+    }
+}
+
+/// Crashes all servers, and restarts them a second later.
+pub(crate) fn outage(group: &RaftGroup) {
+    (0..group.count()).for_each(|server| group.crash(server));
+    group.run_for(SECOND);
+    group.heal();
+}
+
+/// Marks the line at which a thread has been blocked since before `since`, if `is_wanted` accepts its server and name.
+pub(crate) fn at_blocked_thread(
+    finding: Finding,
+    group: &RaftGroup,
+    since: Duration,
+    is_wanted: impl Fn(usize, &str) -> bool,
+) -> Finding {
+    for server in 0..group.count() {
+        let mut threads = waiting_thread_infos(group.node(server).id()).into_iter();
+        if let Some(thread) = threads.find(|thread| thread.since < since && is_wanted(server, &thread.name)) {
+            return finding.origin_line(thread.place.to_string(), &format!("S{server} is still waiting here"));
+        }
+    }
+    finding
+}

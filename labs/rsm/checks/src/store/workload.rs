@@ -1,0 +1,173 @@
+//! The clients of most tests. They race to update a few keys while faults are injected.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use labsim::decision::Kind;
+use labsim::rand::Stream;
+use labsim::time::Duration;
+use testbed::{ClientHandle, Fault, FaultRule, Leg, Testbed};
+
+use super::client::{Client, RecordedClerk};
+use super::cluster::Cluster;
+use crate::adversary::Workload;
+use crate::servers::{MS, SECOND, outage};
+
+const ROUNDS: u32 = 3;
+/// The number of partitions in each round of a test that has them.
+const PARTITIONS: u32 = 2;
+/// The longest pause between a client's turns, per client. More calls would make a run slower, and find nothing more.
+const PAUSE_PER_CLIENT: Duration = Duration::from_millis(60);
+
+/// A test in which clients repeatedly put a key at its latest version and then read it.
+#[derive(Clone, Copy)]
+pub(super) struct Race {
+    pub(super) servers: usize,
+    pub(super) clients: u32,
+    pub(super) keys: u64,
+    pub(super) max_raft_state: Option<usize>,
+    /// True if the servers are split into two random groups several times in each round.
+    pub(super) has_partitions: bool,
+    /// True if all servers crash at the end of each round, while calls are in progress.
+    pub(super) has_crashes: bool,
+}
+
+impl Race {
+    pub(super) fn run(self, testbed: &Testbed) {
+        let cluster = Cluster::start(testbed, self.servers, self.max_raft_state);
+        let clients = Vec::from_iter((0..self.clients).map(|_| cluster.client()));
+        for round in cluster.rounds(ROUNDS) {
+            let is_over = Arc::new(AtomicBool::new(false));
+            let racers = Vec::from_iter(clients.iter().map(|client| {
+                let is_over = Arc::clone(&is_over);
+                client.start(cluster.any_server(), move |clerk| self.race(clerk, round.into(), &is_over))
+            }));
+            if self.has_partitions {
+                cluster.run_for(SECOND / 2);
+                split_repeatedly(&cluster);
+            } else {
+                cluster.run_for(SECOND);
+            }
+            is_over.store(true, Ordering::Relaxed);
+            if self.has_crashes {
+                outage(&cluster);
+            }
+            cluster.heal();
+            racers.into_iter().for_each(|racer| cluster.finish(racer));
+            read_all(&cluster, &clients[0]);
+        }
+        cluster.run_for(SECOND);
+        cluster.check_sizes();
+    }
+
+    fn race(self, clerk: &mut RecordedClerk, round: u64, is_over: &AtomicBool) {
+        /// More turns than a client can take in a round, so that each turn has its own number.
+        const TURNS_MAX: u64 = 10_000;
+
+        if !clerk.calls.takes_part() {
+            return;
+        }
+        let client = clerk.calls.number();
+        let mut draws = Stream::new(labsim::seed().unwrap_or_default(), "racer", client, round);
+        for turn in (round * TURNS_MAX..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
+            let key = format!("k{}", draws.below(self.keys));
+            let pause = draws.between(MS..PAUSE_PER_CLIENT * self.clients);
+            if clerk.calls.keeps_call(turn, &format!("puts and gets {key}")) {
+                clerk.update(&key, &format!("C{client}'s value {turn}"));
+                clerk.get(&key);
+            }
+            labsim::thread::sleep(pause);
+        }
+    }
+}
+
+fn split_repeatedly(cluster: &Cluster) {
+    for _ in 0..PARTITIONS {
+        let side = Vec::from_iter((0..cluster.count()).filter(|_| cluster.chance(0.5)));
+        cluster.split(&side);
+        cluster.run_for(SECOND + MS * cluster.below(200) as u32);
+    }
+}
+
+/// Reads every key that a call has used, which exposes a lost or denied put. Then checks the history.
+pub(super) fn read_all(cluster: &Cluster, client: &Client) {
+    let keys = Vec::from_iter(cluster.versions.lock().keys().cloned());
+    client.run(0, move |clerk| keys.iter().for_each(|key| _ = clerk.get(key)));
+}
+
+/// The adversary's clients.
+pub(super) struct AdversaryCalls {
+    cluster: Cluster,
+    /// The clients that start calls, each with the task that it is running.
+    racers: Vec<(Client, Option<ClientHandle<()>>)>,
+    /// The client whose calls the adversary waits for.
+    steady: Client,
+    keys: u64,
+    calls_made: u64,
+}
+
+impl AdversaryCalls {
+    pub(super) fn new(cluster: &Cluster) -> Self {
+        const RACERS: usize = 4;
+
+        let mut faults = Vec::new();
+        if cluster.chance(0.6) {
+            faults.push(FaultRule::on(Leg::Request).chance(0.5).then(Fault::Duplicate(50 * MS..800 * MS)));
+        }
+        if cluster.chance(0.4) {
+            faults.push(FaultRule::on(Leg::Reply).chance(0.15).then(Fault::Lose));
+        }
+        cluster.set_faults(faults);
+        let steady = cluster.client();
+        let racers = Vec::from_iter((0..RACERS).map(|_| (cluster.client(), None)));
+        Self { cluster: cluster.clone(), racers, steady, keys: 1 + cluster.below(4), calls_made: 0 }
+    }
+
+    /// Draws a get or a put, and returns it as a task. Returns `None` if shrinking has removed the call.
+    fn draw_call(&mut self) -> Option<impl FnOnce(&mut RecordedClerk) + Send + use<>> {
+        self.calls_made += 1;
+        let key = format!("k{}", self.cluster.below(self.keys));
+        let value = match self.cluster.below(10) {
+            0..3 => None,
+            3 => Some("a value that several puts write".to_owned()),
+            _ => Some(format!("the value of call {}", self.calls_made)),
+        };
+        let action = if value.is_some() { "puts" } else { "gets" };
+        let is_kept = self.cluster.keeps(Kind::Operation, 0, || format!("a client {action} {key}"));
+        is_kept.then_some(move |clerk: &mut RecordedClerk| match value {
+            Some(value) => clerk.write(&key, &value),
+            None => _ = clerk.get(&key),
+        })
+    }
+}
+
+impl Workload for AdversaryCalls {
+    fn start_calls(&mut self, server: usize, count: u64) {
+        for _ in 0..count {
+            let Some(call) = self.draw_call() else { continue };
+            let idle = self.racers.iter_mut().find(|(_, task)| task.as_ref().is_none_or(ClientHandle::is_done));
+            if let Some((client, task)) = idle {
+                *task = Some(client.start(server, call));
+            }
+        }
+    }
+
+    fn complete_calls(&mut self, count: u64) {
+        let calls = Vec::from_iter((0..count).filter_map(|_| self.draw_call()));
+        let connected = self.cluster.connected();
+        self.steady.reach(&connected).run(connected[0], |clerk| calls.into_iter().for_each(|call| call(clerk)));
+    }
+
+    fn submitting_thread(&self) -> Option<&'static str> {
+        let methods = Vec::from_iter(self.cluster.traffic.lock().methods.iter().copied());
+        methods.get(self.cluster.below(methods.len().max(1) as u64) as usize).copied()
+    }
+
+    fn settle(&mut self) {
+        self.cluster.connect_clients();
+        for (_, task) in &mut self.racers {
+            task.take().into_iter().for_each(|task| self.cluster.finish(task));
+        }
+        read_all(&self.cluster, &self.steady);
+    }
+}

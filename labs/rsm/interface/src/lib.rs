@@ -1,0 +1,10 @@
+//! The provided types of this lab. `machine.rs` defines a state machine, and `interface.rs` defines the store's client
+//! operations, which are the same as in part 1A.
+//!
+//! Boundary: contains only types and traits.
+
+mod interface;
+mod machine;
+
+pub use self::interface::{KeyValue, PutError, Version, Versioned};
+pub use self::machine::{Machine, NoResult};
