@@ -1,8 +1,8 @@
 //! Finds the crates that a starter has only if something in it uses them.
 //!
 //! These are the optional dependencies of the tests, and the pieces of solutions. The manifest of a piece names the part
-//! whose solution it reveals, or a list of such parts. The mark is not in `tests/course.toml`, since a course's own file may be older than
-//! the piece, and would then hand it out.
+//! whose solution it reveals, or a list of such parts. The mark is not in `tests/course.toml`, since a course's own file
+//! may be older than the piece, and would then hand it out.
 //!
 //! ```toml
 //! [package.metadata.raftlab]

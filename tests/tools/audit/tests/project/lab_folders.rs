@@ -78,6 +78,23 @@ fn a_starter_has_only_the_checks_of_its_labs() {
 }
 
 #[test]
+fn the_state_machine_lab_comes_on_request_and_without_its_solution() {
+    let sources = sources();
+    let usual = Starter::new(&sources, &sources.default_part_names().unwrap()).unwrap();
+    for path in ["Cargo.lock", "tests/Cargo.toml", "tests/src/linked_labs.rs"] {
+        assert!(!text(&usual, path).contains("rsm"), "{path} refers to the lab");
+    }
+
+    let own = Starter::new(&sources, &["rsm", "vkv"]).unwrap();
+    assert!(has(own.files(), "labs/rsm/checks"));
+    for folder in ["kvraft/replica", "kvraft/versioned", "labs/rsm/solutions", "labs/rsm/bugs"] {
+        assert!(!has(own.files(), folder), "the starter contains {folder}");
+    }
+    let manifest = text(&own, "labs/rsm/Cargo.toml");
+    assert!(!manifest.contains("replica.workspace") && !manifest.contains("versioned.workspace"), "{manifest}");
+}
+
+#[test]
 fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     let clone = tempfile::tempdir().unwrap();
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();

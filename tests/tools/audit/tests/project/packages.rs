@@ -215,7 +215,7 @@ fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store()
     }
     let folder = TempDir::new().expect("there is room");
     let told = succeeds(lab_package(folder.path()).args(["--parts", "4a"]));
-    assert!(told.contains("the solution to raft, and parts of the solutions to 3A and 1A"), "{told}");
+    assert!(told.contains("the solution to raft, and parts of the solutions to 1A, 3A, RSM and VKV"), "{told}");
 }
 
 #[test]

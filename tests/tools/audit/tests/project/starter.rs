@@ -231,7 +231,12 @@ fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
 
 #[test]
 fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
-    for (parts, warning) in [("4a,4b,4c", None), ("3a,4a", Some("parts of the solution to 3A (in kvraft/replica),"))] {
+    for (parts, warning) in [
+        ("4a,4b,4c", None),
+        ("3a,4a", Some("parts of the solution to 3A (in kvraft/replica),")),
+        ("rsm,4a", Some("parts of the solution to RSM (in kvraft/replica),")),
+        ("mr,1a,1b,2a,2b,2c,2d,rsm,vkv", None),
+    ] {
         let workspace = Workspace::empty();
         let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
         let told = stderr(&output);

@@ -177,7 +177,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     // The oldest workspaces name no parts, and have all parts of their time.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     workspace.commit();
-    let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 3A and 1A");
+    let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 1A, 3A, RSM and VKV");
     refuses(workspace.update().args(add), warning);
     assert_eq!(workspace.git(&["status", "--short"]), "");
     succeeds(workspace.update().arg("--yes"));

@@ -8,7 +8,10 @@ use course_config::{Alias, Course};
 /// Explains the name of a part that this workspace lacks. The name may be that of a part that is added on request, that
 /// of a part of MIT's course, or both. `parts` are the lab parts of this workspace.
 pub(super) fn hint(name: &str, parts: &[&str], course: &Course) -> Option<String> {
-    let meanings = Vec::from_iter(how_to_add(name, parts, course).into_iter().chain(renamed(name, parts, course)));
+    // MIT has used some names for different labs in different years.
+    let aliases = course.labs.iter().flat_map(|lab| &lab.aliases).filter(|alias| alias.name == name);
+    let at_mit = aliases.map(|alias| renamed(alias, parts, course));
+    let meanings = Vec::from_iter(how_to_add(name, parts, course).into_iter().chain(at_mit));
     (!meanings.is_empty()).then(|| meanings.join("\nAt MIT, "))
 }
 
@@ -24,18 +27,17 @@ fn how_to_add(name: &str, parts: &[&str], course: &Course) -> Option<String> {
     ))
 }
 
-/// Says what MIT's lab part `name` is called in Raftlab, if it is known.
-fn renamed(name: &str, parts: &[&str], course: &Course) -> Option<String> {
-    let Alias { is, part: here, .. } =
-        course.labs.iter().flat_map(|lab| &lab.aliases).find(|alias| alias.name == name)?;
+/// Says what a part of MIT's course is called in Raftlab.
+fn renamed(alias: &Alias, parts: &[&str], course: &Course) -> String {
+    let Alias { name, is, part: here, .. } = alias;
     let here = here.as_str();
-    Some(if parts.contains(&here) {
+    if parts.contains(&here) {
         format!("{name} is {is}; in Raftlab, that is part {here}: cargo lab run {here}")
     } else if let Some(advice) = how_to_add(here, parts, course) {
         format!("{name} is {is}; in Raftlab, that is part {here}.\n{advice}")
     } else {
         format!("{name} is {is}; in Raftlab, that is part {here}, which is not in this workspace")
-    })
+    }
 }
 
 #[cfg(test)]
@@ -61,10 +63,15 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_two_meanings_gets_both() {
+    fn a_name_with_several_meanings_gets_all_of_them() {
         let output = hint_with("4a", &["2a", "3a"]);
         let (ours, theirs) = output.split_once("\nAt MIT, 4a is the key-value service").expect(&output);
         assert!(ours.starts_with("Part 4a, moving shards,") && ours.ends_with("--update --add 4a,4b,4c"), "{output}");
-        assert!(theirs.ends_with("cargo lab run 3a"), "{output}");
+        let (former, current) = theirs.split_once("\nAt MIT, 4a is the replicated state machine").expect(&output);
+        assert!(former.ends_with("cargo lab run 3a"), "{output}");
+        assert!(current.ends_with("--update --add rsm,vkv"), "{output}");
+        for name in ["4b", "4c"] {
+            assert!(hint_with(name, &["rsm", "vkv"]).ends_with("that is part vkv: cargo lab run vkv"), "{name}");
+        }
     }
 }
