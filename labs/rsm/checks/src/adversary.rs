@@ -11,7 +11,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use testbed::Testbed;
 
-use crate::servers::{MS, SECOND, leader};
+use crate::servers::{MS, SECOND, heal_from_successor, leader};
 
 const ROUNDS: u32 = 6;
 
@@ -72,6 +72,9 @@ fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64
     // A service with a timeout has given up on the first calls by now.
     workload.start_calls(old, 1 + group.below(3));
     group.run_for(30 * MS);
+    if group.chance(0.5) {
+        heal_from_successor(group, old);
+    }
 }
 
 /// A thread stalls inside `submit` for long enough that its command is applied before the thread begins to wait.

@@ -74,6 +74,19 @@ pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
     }
 }
 
+/// Heals the network after the former leader `old` was disconnected, beginning with the link from its successor.
+///
+/// So `old` learns of the new term together with the entries that replace its own. A service that only polls Raft's
+/// status would otherwise often end its calls first, which hides how it matches results.
+pub(crate) fn heal_from_successor(group: &RaftGroup, old: usize) {
+    let successor = leader(group);
+    if successor != old {
+        group.change_link(successor, old, |link| link.up = true);
+        group.run_for(2 * raft::HEARTBEAT_INTERVAL);
+    }
+    group.heal();
+}
+
 /// Crashes all servers, and restarts them a second later.
 pub(crate) fn outage(group: &RaftGroup) {
     (0..group.count()).for_each(|server| group.crash(server));

@@ -10,7 +10,9 @@ use super::cluster::{Cluster, SUBMIT_THREAD};
 use super::counter::COMMAND_BYTES;
 use super::graded::commit_many;
 use crate::codes::REPLICA_BEHIND;
-use crate::servers::{MAX_RAFT_STATE, MS, RUN_TIME_MAX, SECOND, leader, outage, patience, stable_leader, wait_until};
+use crate::servers::{
+    MAX_RAFT_STATE, MS, RUN_TIME_MAX, SECOND, heal_from_successor, leader, outage, patience, stable_leader, wait_until,
+};
 
 /// The number of commands that exceed the largest log that a service with snapshots may keep.
 const LONG_LOG: u64 = 90;
@@ -145,7 +147,7 @@ fn replaced(testbed: &Testbed) {
         let lost = if round == 0 { cluster.new_label() } else { committed };
         cluster.start_call(old, lost);
         cluster.commit_labeled(|| committed);
-        cluster.heal();
+        heal_from_successor(&cluster, old);
         cluster.finish_calls("another leader's command was committed at its index");
     }
 }
@@ -197,6 +199,6 @@ fn install(testbed: &Testbed) {
     }
     cluster.start_calls(old, 3);
     cluster.run_for(30 * MS);
-    cluster.heal();
+    heal_from_successor(&cluster, old);
     cluster.settle();
 }

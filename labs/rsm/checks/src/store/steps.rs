@@ -3,7 +3,7 @@
 use grading::harness::Setup;
 use grading::suites::{HandoutStep, step};
 use linear::versioned::Answer;
-use testbed::{Code, Fault, FaultRule, Finding, Leg, Testbed};
+use testbed::{Fault, FaultRule, Leg, Testbed};
 
 use super::PART;
 use super::cluster::Cluster;
@@ -17,7 +17,10 @@ const SCRIPTED: Setup = Setup::empty();
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART, 1, "step_get_vkv", SCRIPTED, |lab| get(lab))
         .shows("a get goes through the log")
-        .situation("The clerk's first server is the leader. The clerk reads a key that does not exist.")
+        .situation(
+            "The clerk's first server is the leader. The clerk reads a key that does not exist, and reads it again \
+             after the leader is disconnected.",
+        )
         .hints(&[
             "`self.servers[0].call::<GetArgs, Result<Option<Versioned>, NoResult>>(\"Get\", &args)` sends the request. \
              Both types must match those of the handler.",
@@ -79,9 +82,14 @@ fn get(testbed: &Testbed) {
     let leader = stable_leader(&cluster);
     let client = cluster.client();
     client.run(leader, |clerk| clerk.get("k"));
-    if cluster.traffic.lock().methods.is_empty() {
-        cluster.end(Finding::quoting(Code::ExpectationMissed, "the clerk's get returned without sending a request"));
-    }
+
+    // The step ends before the leader may give up, because the clerk does not handle that yet.
+    cluster.disconnect(leader);
+    let get = client.start(leader, |clerk| clerk.get("k"));
+    cluster.run_for(100 * MS);
+    cluster.check(!get.is_done(), || {
+        format!("a get returned although S{leader} was disconnected, so the get did not go through the log")
+    });
 }
 
 fn put(testbed: &Testbed) {
@@ -146,7 +154,7 @@ fn lost_reply(testbed: &Testbed) {
 fn late_duplicate(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
     let client = cluster.client();
-    for round in cluster.rounds(4) {
+    for round in cluster.rounds(12) {
         leader(&cluster);
         cluster.restart_all();
         cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
