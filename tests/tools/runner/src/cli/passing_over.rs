@@ -3,13 +3,14 @@
 //! A broken safety rule of Raft is an inference, often from the student's own view, and may be wrong. So the student may
 //! go on if a search finds no harm. Such a finding usually recurs in most runs, so the choice covers its code in all steps
 //! or in all tests of the part. These runs then go on past the finding, and any other failure of theirs is reported.
+//!
+//! A step's expectation that depends only on a view is treated in the same way. Its other expectations cannot be skipped.
 
-use grading::check::Harm;
 use grading::suites::Registry;
 use guide::memory::{PassedOver, Scope};
 use guide::message::RunName;
 
-use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Run};
+use crate::run::{Continuation, HarmSearch, HarmSearcher, Job, Pool, Report, Run};
 
 /// The search for the harm of a step has this share of a part's budget, since it has only that step to try.
 const STEP_BUDGET_DIVISOR: u64 = 10;
@@ -28,14 +29,14 @@ fn scope_of(job: Job) -> Scope {
 
 /// Returns the entry of `list`, which is that of the run's part, that covers the failure of `run`.
 pub(super) fn covering<'a>(list: &'a [PassedOver], run: &Run) -> Option<&'a PassedOver> {
-    let finding = run.finding().filter(|finding| Harm::is_needed_for(finding))?;
+    let finding = run.finding().filter(|finding| Continuation::can_follow(finding))?;
     list.iter().find(|entry| entry.code == finding.definition().name() && entry.scope == scope_of(run.job))
 }
 
 /// Returns the name of the run, if the student may ask to pass over its failure.
 pub(super) fn offer(list: &[PassedOver], report: &Report) -> Option<RunName> {
     let Report { run, saved, .. } = report;
-    let is_passable = run.finding().is_some_and(Harm::is_needed_for) && covering(list, run).is_none();
+    let is_passable = run.finding().is_some_and(Continuation::can_follow) && covering(list, run).is_none();
     (is_passable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
 }
 
@@ -51,7 +52,7 @@ pub(super) fn examine(
     budget: u64,
     on_progress: &dyn Fn(u64),
 ) -> Result<Answer, String> {
-    let Some(finding) = red.finding().filter(|finding| Harm::is_needed_for(finding)) else {
+    let Some(finding) = red.finding().filter(|finding| Continuation::can_follow(finding)) else {
         return Ok(Answer::Refused("Nothing was skipped: that run no longer violates a safety rule.".to_owned()));
     };
     let scope = scope_of(red.job);
@@ -94,5 +95,21 @@ mod tests {
         assert_eq!(offer(&list, &red("rejoin_2b", Code::GapAccepted)), None);
         assert!(offer(&list, &red("rejoin_2b", Code::ConflictKept)).is_some());
         assert!(offer(&list, &red("step_old_term_2b", Code::GapAccepted)).is_some());
+    }
+
+    #[test]
+    fn a_missed_expectation_can_be_skipped_only_if_it_depends_on_a_view() {
+        let step = "step_asks_for_votes_2a";
+        let mut finding = Finding::new(Code::ExpectationMissed);
+        finding.rests_on_view = true;
+        let in_view = Report::from(Run::sample(step, 7, Some(finding)));
+        let in_messages = red(step, Code::ExpectationMissed);
+        assert_eq!(offer(&[], &in_messages), None);
+        assert!(Continuation::job_after(&in_view.run).is_some());
+
+        let run = offer(&[], &in_view).expect("the bug may be in the view");
+        let list = [PassedOver { code: Code::ExpectationMissed.name().to_owned(), scope: Scope::Steps, run }];
+        assert!(covering(&list, &in_view.run).is_some());
+        assert!(covering(&list, &in_messages.run).is_none());
     }
 }

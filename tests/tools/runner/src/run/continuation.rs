@@ -3,7 +3,7 @@
 //! A run that breaks a safety rule of Raft ends there, and is reported there. For its points it is made again, and goes
 //! on until harm or until the end of its test. Both runs take the same steps up to the violation.
 
-use grading::check::{Class, CodeDefinition, Finding, Harm};
+use grading::check::{Class, Code, CodeDefinition, Finding, Harm};
 use grading::watch::Strictness;
 use serde::{Deserialize, Serialize};
 
@@ -32,9 +32,15 @@ pub struct Continuation {
 }
 
 impl Continuation {
-    /// Returns the job that goes on where `run` has ended, if `run` has broken a safety rule of Raft without harm.
+    /// Returns true if a run can continue after `finding`, which may turn out to be harmless. It is either a violation of
+    /// a safety rule of Raft that is not itself harm, or a step's expectation that depends only on a view.
+    pub(crate) fn can_follow(finding: &Finding) -> bool {
+        Harm::is_needed_for(finding) || finding.code == Code::ExpectationMissed && finding.rests_on_view
+    }
+
+    /// Returns the job that continues where `run` ended, if its finding [allows that](Self::can_follow).
     pub(crate) fn job_after(run: &Run) -> Option<Job> {
-        run.finding().is_some_and(Harm::is_needed_for).then_some(Job { strictness: Strictness::UntilHarm, ..run.job })
+        run.finding().is_some_and(Self::can_follow).then_some(Job { strictness: Strictness::UntilHarm, ..run.job })
     }
 
     /// Adds the result of `continued` to the failing run that it continues. The points depend on both runs, so if the
@@ -81,8 +87,6 @@ impl Continuation {
 
 #[cfg(test)]
 mod tests {
-    use grading::check::Code;
-
     use super::*;
     use crate::run::{Outcome, ProcessState};
 

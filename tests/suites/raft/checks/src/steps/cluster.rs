@@ -225,8 +225,13 @@ impl Cluster<'_> {
         self.lab.status(server).is_some_and(|(_, leads)| leads)
     }
 
+    /// Returns the term of the server's latest view. Use [`check_view`](Self::check_view) for any other field.
+    pub(super) fn published_term(&self, server: usize) -> Option<Term> {
+        self.view(server).map(|view| view.term)
+    }
+
     /// Returns the server's latest view, or `None` if it publishes none.
-    pub(super) fn view(&self, server: usize) -> Option<Published> {
+    fn view(&self, server: usize) -> Option<Published> {
         self.state.lock().views.get(&server).copied()
     }
 
@@ -306,6 +311,20 @@ impl Cluster<'_> {
         if !holds {
             fail(self.lab, missed(what, "", Some(call)));
         }
+    }
+
+    /// Fails the step if `server` publishes a view for which `holds` is false. The report shows `call`.
+    ///
+    /// The bug may be in `State::view` alone, so a student can skip this failure, as with a watcher's finding that
+    /// depends on a view. A run that searches for harm therefore continues.
+    pub(super) fn check_view(&self, server: usize, call: Option<&Call>, what: &str, holds: impl Fn(Published) -> bool) {
+        if self.view(server).is_none_or(holds) || self.lab.findings().goes_on_until_harm() {
+            return;
+        }
+        let seen = format!("S{server}'s `State::view` does not show this, so check both the state and its view");
+        let mut finding = missed(what, &seen, call);
+        finding.rests_on_view = true;
+        fail(self.lab, finding);
     }
 
     /// Lets this server win an election, and waits until it leads.

@@ -221,11 +221,11 @@ fn asks_for_votes(lab: &Lab) {
     let what = format!("S{candidate} to name itself as the candidate, not S{}", first.sender);
     cluster.check_call(&first, first.sender == candidate, &what);
     // The view of a server that has only sent a pre-vote is still in the previous term.
-    if let Some(view) = cluster.view(candidate).filter(|view| view.term == first.term) {
+    if cluster.published_term(candidate) == Some(first.term) {
         let what = format!("S{candidate} to become a candidate before asking for votes");
-        cluster.check_call(&first, view.role != RoleName::Follower, &what);
-        let what = format!("S{candidate} to vote for itself, and `State::view` to show that in `voted_for`");
-        cluster.check_call(&first, view.voted_for.is_some(), &what);
+        cluster.check_view(candidate, Some(&first), &what, |view| view.role != RoleName::Follower);
+        let what = format!("S{candidate} to vote for itself by setting `voted_for`");
+        cluster.check_view(candidate, Some(&first), &what, |view| view.voted_for.is_some());
     }
     for peer in cluster.peers(candidate) {
         let what = format!("S{candidate} to ask for S{peer}'s vote without waiting for another server's reply");
@@ -306,12 +306,12 @@ fn grants_vote(lab: &Lab) {
     gets_vote(&cluster, S0, S1);
 
     // S1 may have timed out since that vote, in which case S0 asks again.
-    let just_voted = || Some((cluster.find(votes(S0, S1), Call::is_accepted)?, cluster.view(S1)?));
-    let in_term_of_vote = || just_voted().filter(|(vote, view)| view.term == vote.term);
-    if let Some((vote, view)) = cluster.wait(timeouts(3), in_term_of_vote) {
+    let is_current = |vote: &Call| cluster.published_term(S1) == Some(vote.term);
+    let current_vote = || cluster.find(votes(S0, S1), Call::is_accepted).filter(is_current);
+    if let Some(vote) = cluster.wait(timeouts(3), current_vote) {
         let what = "S1 to become a follower when it adopts a higher term";
-        cluster.check_call(&vote, view.role == RoleName::Follower, what);
-        cluster.check_call(&vote, view.voted_for.is_some(), "S1 to record its vote in `voted_for`");
+        cluster.check_view(S1, Some(&vote), what, |view| view.role == RoleName::Follower);
+        cluster.check_view(S1, Some(&vote), "S1 to record its vote in `voted_for`", |view| view.voted_for.is_some());
     }
 }
 
@@ -459,9 +459,8 @@ fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
     let is_accepted = |call: &Call| call.term == term && call.is_accepted();
     let Some(call) = cluster.wait(heartbeats(2), || cluster.find(route, is_accepted)) else { return };
     cluster.run_for(heartbeats(0));
-    let is_candidate = cluster.view(loser).is_some_and(|view| view.term == term && view.role == RoleName::Candidate);
     let what = format!("the candidate S{loser} to become a follower of the leader of its own term");
-    cluster.check_call(&call, !is_candidate, &what);
+    cluster.check_view(loser, Some(&call), &what, |view| view.term != term || view.role != RoleName::Candidate);
 }
 
 /// Replaces the leader while it is cut off, and connects it again. Its heartbeats then have the fate `fate`, and no

@@ -148,8 +148,8 @@ fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId)
 fn drops_entries(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     let last = fill(&cluster, LONG_LOG).id;
-    let is_trimmed = cluster.view(S0).is_none_or(|view| view.base.index > 0);
-    check(lab, is_trimmed, "the log to be trimmed after a snapshot", "`State::view` still shows index 0 as `base`");
+    let what = "S0 to trim its log after a snapshot, so that `base` is past index 0";
+    cluster.check_view(S0, None, what, |view| view.base.index > 0);
 
     names_end_of_snapshot(&cluster, S1, last);
     cluster.elect(S1);
