@@ -4,9 +4,11 @@
 //! ahead, and the RequestVotes of all others are lost. The clock of a server that is cut off runs slowly, so that the server
 //! returns as it has left.
 //!
-//! Most steps only bring a situation about, and expect that the servers go on. The watchers judge what is unsafe. If a
-//! step is about a mistake that the watchers only warn of, it needs a check of its own: a warning does not fail a step,
-//! and a server whose clock has been changed gets no warnings.
+//! Most steps only set up a situation and check that the servers make progress. The watchers check safety. Warnings do
+//! not fail a step, so a step needs its own check to reject a bug for which the watchers only report a warning.
+//!
+//! The watchers report no warnings for a server whose clock has ever been changed, or whose service was recently
+//! stalled. A step that is meant to trigger a warning needs a phase with a server that is affected by neither.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -184,6 +186,16 @@ impl<'a> Cluster<'a> {
         }
     }
 
+    /// Lets any server win elections again.
+    pub(super) fn favour_nobody(&self) {
+        note!("step", "any server can be elected");
+        let mut state = self.state.lock();
+        state.favourite = None;
+        state.former_favourite = None;
+        drop(state);
+        self.set_clocks();
+    }
+
     fn set_clocks(&self) {
         let connected = self.connected();
         let favourite = self.state.lock().favourite;
@@ -281,7 +293,7 @@ impl Cluster<'_> {
         self.wait(duration, || None::<()>);
     }
 
-    /// Waits until `found` returns something, and fails the step if that takes too long. `what` goes on after the word
+    /// Waits until `found` returns something, and fails the step if that takes too long. `what` follows the word
     /// "expected". The report shows the calls on `route`.
     pub(super) fn expect<T>(&self, what: &str, route: Option<Route>, found: impl FnMut() -> Option<T>) -> T {
         let (since, patience) = (labsim::elapsed(), timeouts(10).max(PATIENCE_MIN));
@@ -379,7 +391,7 @@ impl Cluster<'_> {
     }
 }
 
-/// Fails the step unless `holds` is true. `what` goes on after the word "expected", and `seen` says what happened instead.
+/// Fails the step unless `holds` is true. `what` follows the word "expected", and `seen` says what happened instead.
 pub(super) fn check(lab: &Lab, holds: bool, what: &str, seen: &str) {
     if !holds {
         fail(lab, missed(what, seen, None));

@@ -112,12 +112,12 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "You do not hold the lock while a call is in flight. What might have changed by the time the reply \
              arrives?",
-            "Keep the request until you have handled its reply. Count the vote only if you are still a candidate and \
-             your current term equals the request's term.",
+            "Keep the request until you have handled its reply. Count the vote only if your current term equals \
+             the request's term.",
         ]),
     step(PART_2A, 5, "step_heartbeats_2a", THREE, sends_heartbeats)
         .shows("sends heartbeats without waiting for replies")
-        .situation("S0 is elected. AppendEntries calls are never delivered and never return.")
+        .situation("S0 is elected, and later another server. AppendEntries calls are never delivered and never return.")
         .hints(&[
             "The first rule for leaders in Figure 2 says what a leader sends, and when.",
             "Use a heartbeat thread that waits until this server is the leader and then wakes once per interval. \
@@ -407,6 +407,12 @@ fn sends_heartbeats(lab: &Lab) {
         let what = format!("S0 to send S{peer} the next heartbeat without waiting for the previous call to return");
         cluster.expect_call(&what, route, |call| call.number != first.number);
     }
+
+    // S0's clock has been changed, so only another leader can get a warning about a late first heartbeat.
+    cluster.set(votes(S0, ANY), Fate::Lost);
+    cluster.favour_nobody();
+    cluster.wait(timeouts(3), || cluster.peers(S0).into_iter().find(|peer| cluster.leads(*peer)));
+    cluster.run_for(heartbeats(1));
 }
 
 fn follows(lab: &Lab) {

@@ -114,17 +114,18 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Compute the new match index from the request that you sent, not from your log, which may have grown \
              since. The next index is the match index plus one.",
         ]),
-    step(PART_2B, 5, "step_backs_up_2b", THREE, |lab| drop(repair(lab, 2, 4)))
+    step(PART_2B, 5, "step_backs_up_2b", THREE, backs_up)
         .shows("backs up until a follower's log matches")
         .situation(
-            "S0 has two unreplicated entries and lacks four others. S2 is elected, and S0 rejects S2's AppendEntries.",
+            "A new leader finds that a follower lacks one entry. Later, S0 has two unreplicated entries and lacks four \
+             others. S2 is elected, and S0 rejects S2's AppendEntries.",
         )
         .hints(&[
             "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
              when that assumption is wrong.",
             "When a peer rejects a request in your current term, decrease its next index and wake the thread that \
              sends requests to that peer. Waiting for the next heartbeat instead does not fail this step, but it \
-             costs points in the graded tests.",
+             triggers a warning that costs points in the graded tests.",
             "The follower must check the term of `prev` as well as its index. Otherwise it accepts a request too \
              early and keeps its conflicting entries.",
         ]),
@@ -193,10 +194,15 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 /// Elects S0, and gives it `count` commands that reach no other server. Returns the last of them.
 fn lone_entries(lab: &Lab, count: usize) -> (Cluster<'_>, Offer) {
     let cluster = Cluster::start(lab, &[]);
+    let last = add_lone_entries(&cluster, count);
+    (cluster, last)
+}
+
+/// Like [`lone_entries`], for servers that are already running.
+fn add_lone_entries(cluster: &Cluster<'_>, count: usize) -> Offer {
     cluster.elect(S0);
     cluster.set(appends(S0, ANY), Fate::Lost);
-    let last = cluster.offer_many(S0, count);
-    (cluster, last)
+    cluster.offer_many(S0, count)
 }
 
 fn start(lab: &Lab) {
@@ -396,11 +402,41 @@ fn repairs_s0(cluster: &Cluster<'_>, last: &Offer) {
 
 /// Gives S0 `wrong` entries that no other server has, and the others `right` entries of a later term. Then S2 is
 /// elected, and has to repair the log of S0. Returns its requests to S0.
-pub(super) fn repair(lab: &Lab, wrong: usize, right: usize) -> Vec<Call> {
-    let (cluster, _) = lone_entries(lab, wrong);
-    let last = continues_without_s0(&cluster, right);
-    repairs_s0(&cluster, &last);
+pub(super) fn repair(cluster: &Cluster<'_>, wrong: usize, right: usize) -> Vec<Call> {
+    add_lone_entries(cluster, wrong);
+    let last = continues_without_s0(cluster, right);
+    repairs_s0(cluster, &last);
     cluster.calls(appends(S2, S0))
+}
+
+fn backs_up(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[]);
+    backs_up_by_one(&cluster);
+    repair(&cluster, 2, 4);
+}
+
+/// Replaces the first leader while one follower lacks an entry. No clock has been changed yet, so a late retry gets a
+/// warning. Afterward, all servers have the same log.
+fn backs_up_by_one(cluster: &Cluster<'_>) {
+    let old = cluster.any_leader();
+    let [ahead, behind] = cluster.peers(old)[..] else { unreachable!("the leader has two peers") };
+    let lost = [appends(old, behind), votes(behind, ANY), votes(old, ANY)];
+    lost.into_iter().for_each(|route| cluster.set(route, Fate::Lost));
+    let missed = cluster.offer(old);
+    cluster.stores(old, ahead, &missed);
+
+    cluster.set(appends(old, ANY), Fate::Lost);
+    cluster.set(votes(behind, ANY), Fate::Arrives);
+    cluster.wait(timeouts(4), || cluster.find(appends(ahead, behind), Call::is_accepted));
+
+    // Favouring the old leader first keeps it silent, in case that election is still undecided.
+    cluster.favour(old);
+    cluster.set(appends(old, ANY), Fate::Arrives);
+    cluster.set(votes(old, ANY), Fate::Arrives);
+    cluster.elect(ahead);
+    let last = cluster.offer(ahead);
+    cluster.stores(ahead, old, &last);
+    cluster.stores(ahead, behind, &last);
 }
 
 /// The step needs five servers, because an entry that two of three servers have stored is never replaced.

@@ -113,7 +113,7 @@ fn skips(lab: &Lab) {
     /// The number of wrong entries, and of the entries that are missing after them.
     const ENTRIES: usize = 40;
 
-    let calls = repair(lab, ENTRIES, 2 * ENTRIES);
+    let calls = repair(&Cluster::start(lab, &[]), ENTRIES, 2 * ENTRIES);
     let refused = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
     let indexes = std::collections::BTreeSet::from_iter(refused.map(|call| call.entry.index));
     let single = indexes.iter().filter(|index| indexes.contains(&(*index + 1))).count();

@@ -8,6 +8,7 @@ use super::cluster::{Cluster, Offer, S0, S1, S2, check, heartbeats, timeouts};
 use super::part_2b::repeat_request;
 use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX};
 use grading::harness::{Lab, TIME_LIMIT};
+use grading::student::student;
 use grading::suites::PART_2D;
 use grading::suites::{HandoutStep, Setup, step};
 
@@ -60,7 +61,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("restarts from its snapshot")
         .situation(
             "The services take snapshots. Then all servers crash, restart, and commit more commands. They do this \
-             twice.",
+             several times.",
         )
         .hints(&[
             "After a restart, the service has no state, and the start of the log has been discarded. What does the \
@@ -68,7 +69,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "When you save the log, also save the `EntryId` of the last entry that the snapshot covers.",
             "Whenever `last_applied` is below the snapshot's last index, the applier thread should send the snapshot \
              and advance `last_applied` to that index. Omitting the snapshot does not fail this step, but it triggers \
-             a warning in the graded tests.",
+             a warning that costs points in the graded tests.",
         ]),
     step(PART_2D, 3, "step_sends_snapshot_2d", THREE, sends_snapshot)
         .shows("sends its snapshot to a peer that is too far behind")
@@ -83,7 +84,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("installs the leader's snapshot and continues from it")
         .situation(
             "S2 receives several snapshots from S0: after it was cut off, while its service is busy, while its log \
-             continues past the snapshot with matching or conflicting entries, and just before it restarts.",
+             continues past the snapshot with matching or conflicting entries, and just before it restarts. Finally, S1 \
+             receives only a snapshot.",
         )
         .hints(&[
             "Follow rules 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
@@ -196,6 +198,13 @@ fn from_snapshot(lab: &Lab) {
     fill(&cluster, SHORT_LOG + 2);
     cluster.restart(&[S0, S1, S2]);
     fill(&cluster, SHORT_LOG + 4);
+
+    // A server that omits its snapshot gets a warning only if its service has not been stalled recently.
+    cluster.run_for(timeouts(1));
+    cluster.restart(&[S0, S1, S2]);
+    cluster.elect(S0);
+    let last = cluster.offer(S0).id;
+    cluster.wait(heartbeats(3), || (lab.applied(S1) >= last.index).then_some(()));
 }
 
 /// Cuts S2 off while the other servers drop entries that it lacks, and connects it again. Each InstallSnapshot has the fate
@@ -260,6 +269,7 @@ fn installs(lab: &Lab) {
     install_inside_log(&cluster, LONG_LOG + 2 * SNAPSHOT_EVERY);
     install_over_conflict(&cluster, LONG_LOG + 3 * SNAPSHOT_EVERY);
     restart_after_install(&cluster, LONG_LOG + 5 * SNAPSHOT_EVERY);
+    time_out_after_install(&cluster, LONG_LOG + 7 * SNAPSHOT_EVERY);
 }
 
 /// Waits until S2 has answered a snapshot that ends at `index`. A leader that delays its snapshots may not send one.
@@ -307,6 +317,23 @@ fn restart_after_install(cluster: &Cluster<'_>, index: Index) {
         cluster.restart(&[S2]);
         names_end_of_snapshot(cluster, S2, last);
     }
+}
+
+/// Sends S1 only a delayed snapshot that ends at `index`, and lets it time out. S1's clock has never been changed, so it
+/// gets a warning if the snapshot does not reset its election timer.
+fn time_out_after_install(cluster: &Cluster<'_>, index: Index) {
+    cluster.set(appends(S0, S2), Fate::Arrives);
+    fill(cluster, index - 2);
+    // The watchers ignore S1's timing for one election timeout after its service was stalled.
+    cluster.run_for(timeouts(1));
+
+    let route = snapshots(S0, S1);
+    cluster.set(appends(S0, S1), Fate::Lost);
+    cluster.set(route, Fate::Late(student().election_timeout().start / 2));
+    offer_up_to(cluster, index);
+    cluster.wait(heartbeats(2), || cluster.find(route, |call| call.entry.index == index));
+    cluster.set(route, Fate::Lost);
+    cluster.run_for(timeouts(1));
 }
 
 fn late_snapshot(lab: &Lab) {
