@@ -47,7 +47,7 @@ pub enum Detection {
     Warning {
         /// The code of the warning.
         code: CodeDefinition,
-        /// The tests that report it. One must be graded, because `lab watch` lists only the warnings of graded tests.
+        /// The tests that report it. One of them must be the step.
         tests: Vec<String>,
     },
     /// `nothing, since REASON`: the mistake has no effect in the step's situation, so the step cannot detect it.

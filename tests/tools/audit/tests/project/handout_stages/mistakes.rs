@@ -55,9 +55,7 @@ fn each_mistake_quotes_its_step_and_has_edits() {
         assert!(edited.contains(name) || mistake.detection == Detection::Nothing, "{name} has no edits");
 
         if let Detection::Warning { tests, .. } = &mistake.detection {
-            let mut graded = tests::suites::all().filter(|test| test.part == step.test.part);
-            let is_shown = graded.any(|test| tests.iter().any(|name| name == test.name));
-            assert!(is_shown, "{name}: `lab watch` shows the warning only if a graded test of the part reports it");
+            assert!(tests.contains(&mistake.step), "{name}: {} itself must report the warning", mistake.step);
         }
     }
 }
