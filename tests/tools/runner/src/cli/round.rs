@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use course_config::Course;
-use grading::check::Finding;
+use grading::check::{CodeDefinition, Finding};
 use grading::suites::{LabTest, Registry, Scoring, check_course};
 use grading::watch::Strictness;
 use guide::memory::{Grade, Memory, PassedOver};
@@ -26,7 +26,7 @@ use crate::debug::latest_failure;
 use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
-    FailFast, Job, Jobs, Pool, Report, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
+    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
 };
 
 /// How many seeds a sample has of each step. It has one seed of each graded test.
@@ -81,6 +81,7 @@ impl Round {
             passed_over: BTreeMap::new(),
             gone_past: Vec::new(),
             answer: None,
+            step_warning: None,
         };
         if let Some(test) = self.pass_over.and_then(|name| registry.find(&name)) {
             tests.pass_over(test, self.seed, &mut memory)?;
@@ -129,6 +130,28 @@ struct Tests<'a> {
     gone_past: Vec<PassedOver>,
     /// The answer to a student who has asked this round to pass over a failure.
     answer: Option<String>,
+    /// The first warning in a step that has passed.
+    step_warning: Option<StepWarning>,
+}
+
+/// A warning in a passing run of a step. The graded tests may report it too, but only after the part's last task.
+struct StepWarning {
+    code: CodeDefinition,
+    job: Job,
+}
+
+impl StepWarning {
+    fn of(run: &Run) -> Option<Self> {
+        run.job.case.test.handout_step()?;
+        Some(Self { code: run.warnings.first()?.definition(), job: run.job })
+    }
+
+    /// Returns a short note, or `None` if the other `notes` already show this warning.
+    fn note(&self, notes: &[String]) -> Option<String> {
+        let label = format!("warning[{}]", self.code);
+        let is_new = !notes.iter().any(|note| note.starts_with(&label));
+        is_new.then(|| format!("A step passes with {label}. See `cargo lab run {}`.", self.job))
+    }
 }
 
 impl Tests<'_> {
@@ -203,6 +226,7 @@ impl Tests<'_> {
                 return ControlFlow::Break(());
             }
             passed += 1;
+            self.step_warning = self.step_warning.take().or_else(|| StepWarning::of(&report.run));
             card.count(&(&report.run).into());
             report.run.warnings.iter().for_each(|warning| add_warning(&mut warnings, warning));
             if told.elapsed() >= ACTIVITY_INTERVAL {
@@ -310,6 +334,7 @@ impl Examiner for Tests<'_> {
 
     fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Box<Report>>) {
         notes.splice(..0, self.answer.clone());
+        notes.extend(self.step_warning.as_ref().and_then(|warning| warning.note(&notes)));
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {
             notes.push("Your code uses std where it should use labsim; see the warnings below.".to_owned());
@@ -362,6 +387,16 @@ mod tests {
             line.contains("S0 nothing: send at once. ") && line.ends_with(Code::CommandSentLate.reason()),
             "{line}"
         );
+    }
+
+    #[test]
+    fn the_warning_of_a_passing_step_is_shown_once() {
+        let warned = |test| Run { warnings: vec![Finding::new(Code::RetryLate)], ..Run::sample(test, 3, None) };
+        assert!(StepWarning::of(&warned("backup_2b")).is_none());
+        let warning = StepWarning::of(&warned("step_backs_up_2b")).expect("the run is of a step");
+        let note = "A step passes with warning[retry-late]. See `cargo lab run step_backs_up_2b --seed 3`.";
+        assert_eq!(warning.note(&[]).as_deref(), Some(note));
+        assert_eq!(warning.note(&[warning_line(&Finding::new(Code::RetryLate))]), None);
     }
 
     #[test]
