@@ -4,7 +4,7 @@
 //! program as a lab test. The tests at the end start this very executable again with the variable set: once for all
 //! programs that their process survives, since a student's tests share a process, and once for each other program.
 
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read};
 use std::process::{Output, Stdio};
 
 use course::cli_testing::{Cli, Finished};
@@ -230,8 +230,26 @@ fn a_failure_that_ends_the_process_is_recorded_for_the_debugger() {
     for name in ["thread_panics", "exit_endings", killed] {
         run(&cli, name);
         let latest = cli.read("target/lab/latest-failure-1");
-        assert!(latest.contains(name), "{name} is not recorded: {latest}");
+        assert!(latest.lines().last().is_some_and(|line| line.contains(name)), "{name} is not recorded: {latest}");
     }
+}
+
+#[test]
+fn a_killed_process_records_every_run_that_was_in_progress() {
+    let cli = cli().with("LAB_SEEDS", "100000000");
+    let cli = cli.with("CARGO_TARGET_DIR", cli.folder.join("target"));
+    let names = ["innocent_first", "innocent_last"];
+    let mut command = cli.command(&format!("{} --exact --nocapture --test-threads=2", names.join(" ")));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    for name in names {
+        assert!(lines.any(|line| line.contains(&format!("-- run {name} "))), "{name} has not started");
+    }
+    child.kill().unwrap();
+    // Standard error stays open until the runs have been recorded.
+    child.wait_with_output().unwrap();
+    let latest = cli.read("target/lab/latest-failure-1");
+    assert!(names.iter().all(|name| latest.contains(name)), "{latest}");
 }
 
 #[test]
@@ -286,8 +304,5 @@ fn a_mistake_that_fails_two_tests_has_one_full_report() {
     let output = run_plainly("drop_panics crash_panics thread_panics");
     let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
     assert_eq!(counts, [3, 2, 1], "{output}");
-    output.prints(&[
-        "-- any output above is from seed 0\nerror[panic]: see ",
-        "= report: LAB_SEED=0 cargo test -p course ",
-    ]);
+    output.prints(&[" --seed 0\nerror[panic]: see ", "= report: LAB_SEED=0 cargo test -p course "]);
 }

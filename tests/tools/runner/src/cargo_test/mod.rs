@@ -111,20 +111,13 @@ pub fn cargo_test_of(test: &'static LabTest) {
     }
 }
 
-/// The first failed run of a test.
-struct Failed {
-    report: Report,
-    /// The seeds that have run, the last of which has failed, or `None` if a saved run has failed.
-    seeds: Option<SeedRange>,
-}
-
 /// Runs `test` with its saved runs and seeds, as the `LAB_` environment variables select them, and returns the
 /// first run that fails. Returns `Err` for an invalid variable or `.run` file.
 fn first_failure(
     test: &'static LabTest,
     registry: &Registry,
     crash_reporter: &mut CrashReporter,
-) -> Result<Option<Failed>, String> {
+) -> Result<Option<Report>, String> {
     let (seeds, case, strictness) = (chosen_seeds()?, chosen_case(test)?, strictness::from_environment()?);
     let (files, seeds) = match variable("LAB_RUN") {
         Some(path) => {
@@ -143,14 +136,14 @@ fn first_failure(
         crash_reporter.begins(job, Some(&saved.path));
         let report = replay(job, saved);
         if report.run.failure().is_some() {
-            return Ok(Some(Failed { report, seeds: None }));
+            return Ok(Some(report));
         }
         report::to_stderr(&report::file_verdict_in(&report, Style::default().under_cargo_test(false)));
         print_new_warnings(&report);
     }
     for job in seeds.iter().map(|seed| Job { case, seed, strictness }) {
         crash_reporter.begins(job, None);
-        output_labels::announce(&job.to_string());
+        output_labels::announce(test, &job.to_string());
         let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
             // If the lock on the output is never free again, the test runner would wait for it too, and print nothing.
@@ -160,7 +153,7 @@ fn first_failure(
             print!("{}", report::remarks(&report.run));
         }
         if report.run.failure().is_some() {
-            return Ok(Some(Failed { report, seeds: Some(SeedRange { end: job.seed + 1, ..seeds }) }));
+            return Ok(Some(report));
         }
         print_new_warnings(&report);
         if report.run.process.is_thread_abandoned() {
@@ -176,7 +169,7 @@ fn replay(job: Job, saved: Saved) -> Report {
     let is_watched = output_labels::is_uncaptured() || ProcessStatus::own().is_traced;
     let in_worker = worker_pool(job).filter(|_| !is_watched).and_then(|mut pool| pool.replay(job, &saved));
     in_worker.filter(|report| report.run.has_ended_cleanly()).unwrap_or_else(|| {
-        output_labels::announce(&saved.path);
+        output_labels::announce(job.case.test, &saved.path);
         worker::execute(job, Mode::Simulated, &Task::Replay(saved))
     })
 }
@@ -254,7 +247,7 @@ fn reported_by(run: &Run) -> Option<String> {
     (first != own).then_some(first)
 }
 
-fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashReporter) -> ! {
+fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
     let style = Style::for_stdout(variable("LAB_VERBOSE").is_some_and(|value| value != "0"));
     latest_failure::record(&failed);
     let must_exit = failed.run.process.must_exit();
@@ -262,8 +255,10 @@ fn fail(Failed { report: failed, seeds }: Failed, mut crash_reporter: CrashRepor
     let notice = if may_be_brief { stub_notice::notice(&failed.run, &mut crash_reporter) } else { None };
     let report = notice.unwrap_or_else(|| {
         let first = reported_by(&failed.run).filter(|_| may_be_brief);
-        let reported = if first.is_some() || failed.saved.is_some() { failed } else { investigate(failed.run) };
-        let preface = output_labels::preface(&reported, seeds);
+        let is_replay = failed.saved.is_some();
+        let reported = if first.is_some() || is_replay { failed } else { investigate(failed.run) };
+        let is_shrunk = !is_replay && reported.saved.is_some();
+        let preface = output_labels::preface(&reported, is_shrunk);
         let style = style.under_cargo_test(preface.has_output && (!must_exit || output_labels::is_live()));
         let report = match first {
             Some(first) => report::repeated(&reported, &first, style),

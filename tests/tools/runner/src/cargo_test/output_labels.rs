@@ -1,15 +1,24 @@
 //! Says which run the output of a `#[test]` comes from.
 //!
 //! The test runner shows everything that a failed test has printed, which includes the seeds that passed and the run
-//! before shrinking. That text cannot be withdrawn, so it is labeled, and the output of the reported run follows it.
+//! before shrinking. That text cannot be withdrawn, so a label precedes each run, and the output of the reported run
+//! comes last.
+//!
+//! Stable Rust cannot inspect captured output, and a label has to be printed before its run. To spare a student who
+//! prints nothing, the labels are omitted unless the student's source code contains a macro that prints.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{LazyLock, Once};
 
+use grading::suites::{self, LabTest};
+
 use crate::report;
 use crate::run::logger;
 use crate::run::logger_detection::Logging;
-use crate::run::{Report, SeedRange, once, variable};
+use crate::run::{Report, once, sources, variable};
+
+/// The macros whose output the test runner captures.
+const PRINT_MACROS: [&str; 5] = ["print", "println", "eprint", "eprintln", "dbg"];
 
 /// True if the test runner shows output as it is printed.
 pub(super) fn is_live() -> bool {
@@ -28,11 +37,40 @@ fn has_flag(flag: &str) -> bool {
     std::env::args().any(|word| word == flag)
 }
 
-/// If output is not captured, names the `run` that begins now, and has its notes and log records printed too.
-pub(super) fn announce(run: &str) {
-    if !is_uncaptured() {
-        return;
+/// True if the runs of `test` get labels. The source code of a user's own test is unknown, so that test may print.
+fn is_labeled(test: &LabTest) -> bool {
+    static MAY_PRINT: LazyLock<bool> = LazyLock::new(|| {
+        let has_own_logger = matches!(logger::install(), Logging::OwnLogger(_));
+        has_own_logger || student_sources_print()
+    });
+    is_uncaptured() || suites::find(test.name).is_none() || *MAY_PRINT
+}
+
+/// True if a source file in the crates of the course's parts contains a macro that prints, or cannot be read.
+fn student_sources_print() -> bool {
+    let folders = Vec::from_iter(suites::course().parts.iter().map(|part| format!("{}/src/", part.package)));
+    let mut paths = sources::listed_files().filter(|path| folders.iter().any(|folder| path.starts_with(folder)));
+    paths.any(|path| sources::compiled_file(path).is_none_or(|bytes| has_print_macro(&String::from_utf8_lossy(&bytes))))
+}
+
+fn has_print_macro(source: &str) -> bool {
+    let code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let mut words = code.flat_map(|line| line.split(|char: char| !char.is_alphanumeric() && char != '_'));
+    words.any(|word| PRINT_MACROS.contains(&word))
+}
+
+/// Labels the output of the `run` of `test` that begins now.
+pub(super) fn announce(test: &LabTest, run: &str) {
+    if is_uncaptured() {
+        introduce_uncaptured_output();
     }
+    if is_labeled(test) {
+        println!("-- run {run}");
+    }
+}
+
+/// Has notes and log records printed too, and says once what the output will lack or mix.
+fn introduce_uncaptured_output() {
     static INTRODUCED: Once = Once::new();
     INTRODUCED.call_once(|| {
         once::print_notes();
@@ -44,7 +82,6 @@ pub(super) fn announce(run: &str) {
     if RUNNING_TESTS.load(Ordering::Relaxed) > 1 && is_live() {
         WARNED.call_once(|| println!("note: parallel tests mix their output; run one test, or add --test-threads=1"));
     }
-    println!("-- run {run}");
 }
 
 static RUNNING_TESTS: AtomicUsize = AtomicUsize::new(0);
@@ -72,32 +109,33 @@ pub(super) struct Preface {
     pub(super) has_output: bool,
 }
 
-/// Labels the output of the runs in this process, and adds the output of the reported run. `seeds` are the seeds that
-/// have run. They are `None` if a saved run has failed, since saved runs come first.
-pub(super) fn preface(reported: &Report, seeds: Option<SeedRange>) -> Preface {
-    let is_shrunk = seeds.is_some() && reported.saved.is_some();
+/// Returns the output of the reported run, under a label that separates it from the output of earlier runs.
+pub(super) fn preface(reported: &Report, is_shrunk: bool) -> Preface {
     if is_uncaptured() && !is_shrunk {
         return Preface { text: String::new(), has_output: true };
     }
     let transcript = report::transcript(reported);
     let lines = transcript.as_deref().unwrap_or_default();
-
-    let source = seeds.map(|seeds| match seeds.len() {
-        _ if is_uncaptured() => "the runs named there".to_owned(),
-        1 => format!("seed {}", seeds.first),
-        _ => format!("seeds {} to {}", seeds.first, seeds.end - 1),
-    });
-    let is_only_run = !is_shrunk && seeds.is_some_and(|seeds| seeds.len() == 1);
-    let mut text = match source {
-        Some(_) if is_only_run && transcript.is_some() => String::new(),
-        Some(source) if is_shrunk => format!("-- any output above is from {source}, before shrinking\n"),
-        Some(source) => format!("-- any output above is from {source}\n"),
-        None => String::new(),
+    let text = match (lines.is_empty(), is_shrunk) {
+        (false, true) => format!("-- output of the shrunk run:\n{lines}\n"),
+        (false, false) => format!("-- output of the reported run, with times and servers:\n{lines}\n"),
+        (true, true) if is_labeled(reported.run.job.case.test) => "-- report of the shrunk run:\n".to_owned(),
+        (true, _) => String::new(),
     };
-    if !lines.is_empty() {
-        let run = if is_shrunk { "shrunk" } else { "reported" };
-        let repeats = if is_only_run { ", which repeats any lines above with their times and servers" } else { "" };
-        text += &format!("-- output of the {run} run{repeats}:\n{lines}\n");
-    }
     Preface { text, has_output: transcript.is_some() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_code_that_can_print_needs_labels() {
+        for source in ["println!(\"won\");", "let term = std::dbg! (term);", "use std::eprintln as trace;"] {
+            assert!(has_print_macro(source), "{source}");
+        }
+        for source in ["  // println!(\"won\");", "fn print_log(fingerprint: u64) {}", "log::debug!(\"won\");"] {
+            assert!(!has_print_macro(source), "{source}");
+        }
+    }
 }

@@ -58,7 +58,7 @@ fn first_failing_step(part: &str, failed: Job, crash_reporter: &mut CrashReporte
         }
         let job = Job { case: TestCase::whole(&step.test), ..failed };
         crash_reporter.begins_step(job, failed);
-        output_labels::announce(&job.to_string());
+        output_labels::announce(&step.test, &format!("{job}, to find your next task"));
         let run = Run::once(job, Mode::Simulated);
         if run.process.must_exit() {
             end_process(&report::full_report(&run.into(), Style::for_stdout(false)));

@@ -220,7 +220,12 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
 /// Returns true if the file with this path is among the sources that this program knows.
 #[doc(hidden)]
 pub fn is_listed(path: &str) -> bool {
-    compiled_packages().iter().flat_map(|package| &package.files).any(|(_, name)| *name == path)
+    listed_files().any(|name| name == path)
+}
+
+/// Iterates over the paths of the sources that this program knows, relative to the workspace root.
+pub(crate) fn listed_files() -> impl Iterator<Item = &'static str> {
+    compiled_packages().iter().flat_map(|package| &package.files).map(|(_, name)| *name)
 }
 
 /// Returns the version of the tests, followed by a hash of the sources of the tests and the simulator. The student's

@@ -56,9 +56,13 @@ fn command<'a>(finished: &'a Finished, name: &str) -> &'a str {
 #[test]
 fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
     let failed = Shell::new().test("", "").exits(101);
-    let label = "-- any output above is from seeds 0 to 1, before shrinking\n-- output of the shrunk run:\n";
+    let label = "-- output of the shrunk run:\n";
     let (above, below) = failed.stdout.split_once(label).unwrap_or_else(|| panic!("{failed}"));
-    assert!(above.contains("seed 0 prints fault 0") && above.contains("a copy starts"), "{failed}");
+    let runs = Vec::from_iter(above.split("-- run shrinks_1a --seed "));
+    let [before, first, second] = runs[..] else { panic!("two seeds should have labels: {failed}") };
+    assert!(!before.contains(" prints ") && above.contains("a copy starts"), "{failed}");
+    assert!(first.starts_with("0\n") && first.contains("seed 0 prints") && !first.contains("seed 1"), "{failed}");
+    assert!(second.starts_with("1\n") && second.contains("seed 1 prints") && !second.contains("seed 0"), "{failed}");
     assert!(below.starts_with(SHRUNK_OUTPUT), "{failed}");
 }
 
@@ -75,7 +79,8 @@ fn the_commands_of_a_report_repeat_its_run() {
     let failed = shell.test("LAB_STRICT=heartbeat-late", "").exits(101);
     let again = command(&failed, "again");
     assert!(again.starts_with("LAB_RUN=") && again.contains(" LAB_STRICT=heartbeat-late cargo test "), "{again}");
-    let repeated = shell.run(again).exits(101).prints(&[&format!("-- output of the reported run:\n{SHRUNK_OUTPUT}")]);
+    let repeated =
+        shell.run(again).exits(101).prints(&[&format!("reported run, with times and servers:\n{SHRUNK_OUTPUT}")]);
     assert!(!repeated.stdout.contains("fault 0") && !repeated.stdout.contains("a copy starts"), "{repeated}");
     assert_eq!(command(&repeated, "again"), again);
 
@@ -83,7 +88,7 @@ fn the_commands_of_a_report_repeat_its_run() {
     let whole = shell.run(&format!("export LAB_SEEDS=50; {}", command(&failed, "whole run"))).exits(101);
     assert!(!whole.stdout.contains("seed 0") && !whole.stdout.contains("shrunk"), "{whole}");
     whole
-        .prints(&["which repeats any lines above", "0.001 S0 seed 1 prints fault 0\n"])
+        .prints(&["-- output of the reported run", "0.001 S0 seed 1 prints fault 0\n"])
         .warns(&["LAB_SEEDS is ignored"]);
     shell.run(command(&failed, "after a fix")).exits(101).prints(&["seed 0 prints"]);
 }
