@@ -47,16 +47,19 @@ impl CrashReporter {
     pub(super) fn start() -> Self {
         use std::process::{Command, Stdio};
 
+        use crate::debug::latest_failure;
+
         // Each run sends two lines: its `cargo test` command, and then its arguments for `cargo lab`.
         // The shell survives Ctrl-C. It records the run as the most recent failure only if no such signal came.
-        const SCRIPT: &str = r#"file=$1 run=
+        // Parallel tests each have a shell, and none knows which run was at fault, so each appends its own line.
+        const SCRIPT: &str = r#"process=$1 file=$2 run=
             trap 'file= signaled=yes' HUP INT QUIT TERM
             while signaled=; { read -r line && again=$run && run=$line; } || [ -n "$signaled" ]; do :; done
             [ -n "$run" ] || exit
-            [ -z "$file" ] || printf %s "$run" >"$file"
+            [ -z "$file" ] || printf '\n%s\t%s' "$process" "$run" >>"$file"
             printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' "$again" "$run" >&2"#;
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", SCRIPT, "sh"]).args(crate::debug::latest_failure::prepared_file());
+        shell.args(["-c", SCRIPT, "sh", latest_failure::process_tag()]).args(latest_failure::prepared_file());
         shell.stdin(Stdio::piped()).stdout(Stdio::null());
         let shell = Arc::new(Mutex::new(shell.spawn().ok()));
         SHELLS.lock().push(Arc::downgrade(&shell));

@@ -50,8 +50,8 @@ impl Debug {
         let root = workspace()?;
         let debugger = (!self.prepare).then(|| Debugger::find(self.debugger)).transpose()?;
         if self.run.what.is_empty() {
-            let arguments = latest_failure::arguments().unwrap_or_default();
-            self.run = parse_selector(&arguments).ok_or("no run has failed yet; name a test and its --seed")?;
+            let arguments = latest_failure::arguments()?;
+            self.run = parse_selector(&arguments).ok_or(latest_failure::NO_FAILURE)?;
             eprintln!("note: the most recent failure is {arguments}");
         }
 

@@ -1,6 +1,9 @@
 //! Remembers the most recent failure, which `lab debug` opens if it gets no arguments.
 //!
 //! The process that reports a failure records it, because a worker that hangs or crashes cannot.
+//!
+//! The file normally contains the command-line arguments of one run. If a `cargo test` process dies, each run that was
+//! in progress is appended as a line of the form `TAG<tab>ARGUMENTS`, where the tag identifies the process.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io, process};
@@ -10,6 +13,9 @@ use parking_lot::Mutex;
 use crate::run::paths::latest_failure_file;
 use crate::run::sources::root;
 use crate::run::{Report, hand_in};
+
+/// The error for a missing or unreadable record.
+pub(crate) const NO_FAILURE: &str = "no run has failed yet; name a test and its --seed";
 
 /// Records the run of `report` as the most recent failure. Does nothing if the run passed.
 pub(crate) fn record(report: &Report) {
@@ -38,7 +44,47 @@ pub(crate) fn prepared_file() -> Option<PathBuf> {
     Some(file)
 }
 
+/// Returns the tag that marks the runs of this process in the file.
+#[cfg(unix)]
+pub(crate) fn process_tag() -> &'static str {
+    static TAG: std::sync::LazyLock<String> = std::sync::LazyLock::new(crate::run::pool::protocol::draw_token);
+    &TAG
+}
+
 /// Returns the command-line arguments that select the most recent failure, quoted as in a shell.
-pub(crate) fn arguments() -> Option<String> {
-    fs::read_to_string(root()?.join(latest_failure_file())).ok()
+///
+/// # Errors
+///
+/// If no run has failed, or if any of several runs may have ended their process.
+pub(crate) fn arguments() -> Result<String, String> {
+    let text = root().and_then(|root| fs::read_to_string(root.join(latest_failure_file())).ok());
+    arguments_in(&text.unwrap_or_default())
+}
+
+fn arguments_in(text: &str) -> Result<String, String> {
+    let last = text.lines().last().ok_or(NO_FAILURE)?;
+    let Some((tag, arguments)) = last.split_once('\t') else { return Ok(last.to_owned()) };
+    let runs = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix(tag)?.strip_prefix('\t')));
+    if runs.len() == 1 {
+        return Ok(arguments.to_owned());
+    }
+    let commands = String::from_iter(runs.iter().map(|run| format!("\n  cargo lab debug {run}")));
+    Err(format!("the test process ended while several tests were running; choose one of their runs:{commands}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_is_chosen_only_if_no_other_run_ended_with_it() {
+        let reported = "a_2a --seed 0";
+        let alone = format!("{reported}\n11\tb_2a --seed 1");
+        let parallel = format!("{alone}\n22\tc_2a --seed 2\n22\td_2a --seed 3");
+        assert_eq!(arguments_in(""), Err(NO_FAILURE.to_owned()));
+        assert_eq!(arguments_in(reported).as_deref(), Ok(reported));
+        assert_eq!(arguments_in(&alone).as_deref(), Ok("b_2a --seed 1"));
+        let error = arguments_in(&parallel).unwrap_err();
+        assert!(error.ends_with(":\n  cargo lab debug c_2a --seed 2\n  cargo lab debug d_2a --seed 3"), "{error}");
+    }
 }
