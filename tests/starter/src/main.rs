@@ -14,9 +14,10 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
+use std::time::Instant;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use plumbing::build_progress::output_with_progress;
+use plumbing::build_progress::{continue_in, output_with_progress};
 use plumbing::cargo::{Program, hand_over, unstarted};
 use plumbing::commands;
 use starter::{Sources, StarterArguments, workspace_around};
@@ -140,14 +141,19 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
         }
         _ => Program::LAB,
     };
+    let mut cargo_run = Command::new("cargo");
+    cargo_run.arg("run");
     if last_lab.is_none()
         && let Some(welcome) = first_build::welcome(workspace, words)
     {
         let _ = std::io::stdout().write_all(welcome.as_bytes());
         // Cargo's own output would scroll the task off the screen. If this build fails, `cargo run` reports why.
-        let _ = output_with_progress(&mut program.build(workspace));
+        let began = Instant::now();
+        if let Ok(build) = output_with_progress(&mut program.build(workspace)) {
+            continue_in(&mut cargo_run, &build, began.elapsed());
+        }
     }
-    program.run(Command::new("cargo").arg("run"), workspace, words).map_err(|error| match error.kind() {
+    program.run(&mut cargo_run, workspace, words).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
         _ => unstarted(error),
     })

@@ -1,7 +1,10 @@
 //! Summarizes a running build in one line, so that a long build neither looks stuck nor scrolls the terminal.
+//!
+//! The line has no total, because stable cargo does not report how many crates a build will compile.
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::process::{Command, Output, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -10,6 +13,8 @@ use std::time::{Duration, Instant};
 const TICK: Duration = Duration::from_millis(200);
 /// The width of the status line. A line that wraps cannot be overwritten.
 const COLUMNS: usize = 60;
+/// The variable that passes the number of crates and the seconds of a finished build to the program that builds next.
+const EARLIER_BUILD: &str = "RAFTLAB_EARLIER_BUILD";
 
 /// How far a build has come, according to cargo's status lines.
 #[derive(Default, Debug)]
@@ -18,9 +23,24 @@ pub struct Progress {
     status: Option<String>,
     /// How many crates cargo has started to compile.
     crates: usize,
+    /// The duration of the earlier build that this one continues.
+    earlier: Duration,
 }
 
 impl Progress {
+    /// Returns the progress of a new build. The first build of a process continues the one that was passed to the
+    /// process by [`continue_in`].
+    pub fn begin() -> Self {
+        static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
+        let earlier = std::env::var(EARLIER_BUILD).ok().filter(|_| !HAS_BEGUN.swap(true, Ordering::Relaxed));
+        earlier.and_then(|earlier| Self::after(&earlier)).unwrap_or_default()
+    }
+
+    fn after(earlier: &str) -> Option<Self> {
+        let (crates, seconds) = earlier.split_once(' ')?;
+        Some(Self { status: None, crates: crates.parse().ok()?, earlier: Duration::from_secs(seconds.parse().ok()?) })
+    }
+
     /// Reads a line of cargo's standard error. Returns true if it is a status line, such as `Compiling log v0.4.1`.
     pub fn read(&mut self, line: &str) -> bool {
         let verbs = [" Compiling", " Blocking", " Download", " Updating"];
@@ -38,9 +58,19 @@ impl Progress {
     pub fn summary(&self, elapsed: Duration) -> String {
         let status = self.status.as_deref().unwrap_or("Building");
         let count = if self.crates == 0 { String::new() } else { format!("crate {}, ", self.crates) };
-        let seconds = elapsed.as_secs();
+        let seconds = self.earlier.saturating_add(elapsed).as_secs();
         format!("{status} ({count}{}:{:02})", seconds / 60, seconds % 60)
     }
+}
+
+/// Makes the program that `next` starts continue the crate count and the clock of a `finished` build, which took
+/// `elapsed`. The user waits for both builds as if they were one.
+pub fn continue_in(next: &mut Command, finished: &Output, elapsed: Duration) {
+    let mut progress = Progress::default();
+    for line in String::from_utf8_lossy(&finished.stderr).lines() {
+        progress.read(line);
+    }
+    next.env(EARLIER_BUILD, format!("{} {}", progress.crates, elapsed.as_secs()));
 }
 
 /// Runs `cargo` and captures its output, like [`Command::output`]. If standard error is a terminal, it shows the
@@ -89,6 +119,19 @@ fn show_progress(cargo: &mut Command, terminal: &mut impl Write) -> io::Result<O
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_second_build_continues_the_count_and_the_clock() {
+        let stderr = b"   Compiling log v0.4.1\n   Compiling guide v0.2.0\n    Finished `dev` profile\n".to_vec();
+        let finished = Output { status: Default::default(), stdout: Vec::new(), stderr };
+        let mut next = Command::new("cargo");
+        continue_in(&mut next, &finished, Duration::from_secs(50));
+
+        let (_, earlier) = next.get_envs().find(|(name, _)| *name == EARLIER_BUILD).unwrap();
+        let mut progress = Progress::after(&earlier.unwrap().to_string_lossy()).unwrap();
+        progress.read("   Compiling labsim v0.2.0");
+        assert_eq!(progress.summary(Duration::from_secs(15)), "Compiling labsim (crate 3, 1:05)");
+    }
 
     #[test]
     fn a_build_is_shown_on_one_line_and_its_output_is_kept() {
