@@ -115,7 +115,7 @@ impl Round {
         Ok(Self {
             request: request.clone(),
             child,
-            build: Some(Build::default()),
+            build: Some(Build { progress: Progress::begin(), ..Build::default() }),
             printed: Vec::new(),
             rebuilds: 0,
             began: Instant::now(),
