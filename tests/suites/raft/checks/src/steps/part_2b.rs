@@ -117,7 +117,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 5, "step_backs_up_2b", THREE, backs_up)
         .shows("backs up until a follower's log matches")
         .situation(
-            "A new leader finds that a follower lacks one entry. Later, S0 has two unreplicated entries and lacks four \
+            "A new leader finds that a follower lacks two entries. Later, S0 has two unreplicated entries and lacks four \
              others. S2 is elected, and S0 rejects S2's AppendEntries.",
         )
         .hints(&[
@@ -411,23 +411,29 @@ pub(super) fn repair(cluster: &Cluster<'_>, wrong: usize, right: usize) -> Vec<C
 
 fn backs_up(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
-    backs_up_by_one(&cluster);
+    replace_first_leader(&cluster);
     repair(&cluster, 2, 4);
 }
 
-/// Replaces the first leader while one follower lacks an entry. No clock has been changed yet, so a late retry gets a
+/// Replaces the first leader while one follower lacks two entries. No clock has been changed yet, so a late retry gets a
 /// warning. Afterward, all servers have the same log.
-fn backs_up_by_one(cluster: &Cluster<'_>) {
+fn replace_first_leader(cluster: &Cluster<'_>) {
     let old = cluster.any_leader();
     let [ahead, behind] = cluster.peers(old)[..] else { unreachable!("the leader has two peers") };
     let lost = [appends(old, behind), votes(behind, ANY), votes(old, ANY)];
     lost.into_iter().for_each(|route| cluster.set(route, Fate::Lost));
-    let missed = cluster.offer(old);
+    let missed = cluster.offer_many(old, 2);
     cluster.stores(old, ahead, &missed);
 
     cluster.set(appends(old, ANY), Fate::Lost);
     cluster.set(votes(behind, ANY), Fate::Arrives);
-    cluster.wait(timeouts(4), || cluster.find(appends(ahead, behind), Call::is_accepted));
+    let route = appends(ahead, behind);
+    let replies = || cluster.calls(route).iter().filter(|call| call.has_returned).count();
+    if cluster.wait(timeouts(4), || (replies() >= 2).then_some(())).is_some() {
+        // The watchers notice a late retry only if it delays a new command, and not during the first heartbeats.
+        cluster.lab.start(ahead, cluster.lab.any_command());
+        cluster.wait(heartbeats(2), || cluster.find(route, Call::is_accepted));
+    }
 
     // Favouring the old leader first keeps it silent, in case that election is still undecided.
     cluster.favour(old);
