@@ -4,7 +4,7 @@
 //! go on if a search finds no harm. Such a finding usually recurs in most runs, so the choice covers its code in all steps
 //! or in all tests of the part. These runs then go on past the finding, and any other failure of theirs is reported.
 //!
-//! A step's expectation that depends only on a view is treated in the same way. Its other expectations cannot be skipped.
+//! A step's expectation that depends only on a view can be skipped too. Its other expectations cannot.
 
 use grading::suites::Registry;
 use guide::memory::{PassedOver, Scope};

@@ -32,8 +32,8 @@ pub struct Continuation {
 }
 
 impl Continuation {
-    /// Returns true if a run can continue after `finding`, which may turn out to be harmless. It is either a violation of
-    /// a safety rule of Raft that is not itself harm, or a step's expectation that depends only on a view.
+    /// Returns true if a run can continue after `finding`, which may turn out to be harmless. It is either a violation
+    /// of a safety rule of Raft that is not itself harm, or a step's expectation that depends only on a view.
     pub(crate) fn can_follow(finding: &Finding) -> bool {
         Harm::is_needed_for(finding) || finding.code == Code::ExpectationMissed && finding.rests_on_view
     }

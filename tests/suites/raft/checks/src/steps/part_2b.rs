@@ -117,8 +117,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 5, "step_backs_up_2b", THREE, backs_up)
         .shows("backs up until a follower's log matches")
         .situation(
-            "A new leader finds that a follower lacks two entries. Later, S0 has two unreplicated entries and lacks four \
-             others. S2 is elected, and S0 rejects S2's AppendEntries.",
+            "A new leader finds that a follower lacks two entries. Later, S0 has two unreplicated entries and lacks \
+             four others. S2 is elected, and S0 rejects S2's AppendEntries.",
         )
         .hints(&[
             "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
@@ -415,8 +415,8 @@ fn backs_up(lab: &Lab) {
     repair(&cluster, 2, 4);
 }
 
-/// Replaces the first leader while one follower lacks two entries. No clock has been changed yet, so a late retry gets a
-/// warning. Afterward, all servers have the same log.
+/// Replaces the first leader while one follower lacks two entries. No clock has been changed yet, so a late retry gets
+/// a warning. Afterward, all servers have the same log.
 fn replace_first_leader(cluster: &Cluster<'_>) {
     let old = cluster.any_leader();
     let [ahead, behind] = cluster.peers(old)[..] else { unreachable!("the leader has two peers") };

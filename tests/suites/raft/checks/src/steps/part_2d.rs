@@ -84,8 +84,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("installs the leader's snapshot and continues from it")
         .situation(
             "S2 receives several snapshots from S0: after it was cut off, while its service is busy, while its log \
-             continues past the snapshot with matching or conflicting entries, and just before it restarts. Finally, S1 \
-             receives only a snapshot.",
+             continues past the snapshot with matching or conflicting entries, and just before it restarts. Finally, \
+             S1 receives only a snapshot.",
         )
         .hints(&[
             "Follow rules 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
@@ -319,8 +319,8 @@ fn restart_after_install(cluster: &Cluster<'_>, index: Index) {
     }
 }
 
-/// Sends S1 only a delayed snapshot that ends at `index`, and lets it time out. S1's clock has never been changed, so it
-/// gets a warning if the snapshot does not reset its election timer.
+/// Sends S1 only a delayed snapshot that ends at `index`, and lets it time out. S1's clock has never been changed, so
+/// it gets a warning if the snapshot does not reset its election timer.
 fn time_out_after_install(cluster: &Cluster<'_>, index: Index) {
     cluster.set(appends(S0, S2), Fate::Arrives);
     fill(cluster, index - 2);
