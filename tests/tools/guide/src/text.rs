@@ -11,7 +11,7 @@ use crate::message::{Obstacle, PartState, Standing};
 use crate::stub::Stub;
 
 /// The answer to a student who wants to pass over any other failure.
-pub(crate) const NOT_PASSABLE: &str = "You can only skip a safety violation that caused no harm.";
+pub(crate) const NOT_PASSABLE: &str = "You can only skip a bug in your view, or a safety violation without harm.";
 const GRADING: &str = "Grading this part. No failures so far.";
 const ONLY_PASSED_OVER: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
 const DONE: &str = "Done. Run `cargo lab run` to see your score.";
