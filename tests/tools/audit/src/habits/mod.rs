@@ -5,7 +5,8 @@
 //!
 //! A habit is a file in its lab's folder `habits`, an edit of a program that was written from the handouts. A build for each
 //! habit would take too long. So all edits of one program are made at once, each behind a switch, and an environment
-//! variable names the switches that are on. The mistakes that the handouts' steps name are switched in the same way.
+//! variable names the switches that are on. The tasks of a [`StagedSkeleton`], and the mistakes that its steps name, are
+//! switched in the same way.
 //!
 //! Boundary: knows files, and the JSON that `lab run` prints. Knows no habit.
 
@@ -13,10 +14,12 @@ mod expected_grades;
 mod grade;
 mod habit;
 mod sample_programs;
+mod staged_skeleton;
 mod step_mistake;
 
 pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Effect, Expectation, Habit, load};
 pub use self::sample_programs::{Program, programs};
+pub use self::staged_skeleton::StagedSkeleton;
 pub use self::step_mistake::{Detection, StepMistake};

@@ -1,0 +1,142 @@
+//! Parses a lab's `.stages` file, which fills in the lab's skeleton one task of the handouts at a time.
+//!
+//! The file is in the lab's folder `habits`. Its edits add the code of all tasks, each behind a run-time switch:
+//!
+//! ```text
+//! # kvraft: the key-value service, built up one task after the other
+//! #
+//! # Parts:          3a 3b
+//! # Mistakes:       tests/suites/kv/habits/steps
+//! # Variants:       read-index
+//! # Final variants: none
+//! # Graded:         one_partition_3a
+//! in kvraft/skeleton/src/server.rs
+//! replace  if settings.max_raft_state.is_some() {
+//! with     if settings.max_raft_state.is_some() && !crate::has_habit("3b.1") {
+//! ```
+//!
+//! `crate::has_habit("3b.1")` is true once task 1 of part 3B is done. A *stage* is the program in which all tasks up to
+//! a certain one are done. It must pass the steps of those tasks and fail all later steps.
+//!
+//! | Key | Value |
+//! |---|---|
+//! | `Parts` | The parts, which share one crate. The skeleton is in that crate's folder `skeleton` |
+//! | `Mistakes` | A folder with a file `PART.edit` for each part, in the format of [`StepMistake`] |
+//! | `Variants` | Switches for other legal designs. With each, every stage passes its own steps without a warning |
+//! | `Final variants` | Switches for legal designs that only the finished program has to pass the steps with |
+//! | `Graded` | Graded tests, selected as for `lab run`, which the finished program passes |
+//!
+//! The test `handout_stages` checks these claims for each lab that has such a file.
+
+use std::fs;
+use std::path::Path;
+
+use ::tests::suites::{HandoutStep, handout_steps};
+use course_config::layout::HABITS;
+use grading::suites::course;
+use starter::Files;
+
+use super::{Program, StepMistake};
+use crate::bank::{Edit, header_parser, make_edits};
+
+/// A lab's skeleton, with the edits that add the code of its tasks and the mistakes that its steps name.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StagedSkeleton {
+    /// The skeleton, the crate that it replaces, and its parts.
+    pub program: Program,
+    /// The switches of legal designs that are tried at every stage.
+    pub variants: Vec<String>,
+    /// The switches of legal designs that are tried only when all tasks are done.
+    pub final_variants: Vec<String>,
+    /// The graded tests that the finished program must pass.
+    pub graded: Vec<String>,
+    /// The mistakes that the steps name, in the order in which their edits are applied.
+    pub mistakes: Vec<StepMistake>,
+    edits: Vec<Edit>,
+}
+
+impl StagedSkeleton {
+    /// Reads the staged skeletons of all labs.
+    ///
+    /// # Errors
+    ///
+    /// If a file is missing or malformed. The error names the file.
+    pub fn load_all(workspace: &Path) -> Result<Vec<Self>, String> {
+        header_parser::read_all(workspace, HABITS, "stages", |name, text| Self::parse(workspace, name, text))
+    }
+
+    fn parse(workspace: &Path, name: &str, text: &str) -> Result<Self, String> {
+        let keys = ["Parts:", "Mistakes:", "Variants:", "Final variants:", "Graded:"];
+        let (_, [parts, folder, variants, final_variants, graded]) = header_parser::parse(text, name, keys)?;
+        let program = skeleton_of(name, &words(&parts))?;
+
+        let mut mistakes = Vec::new();
+        for part in program.parts {
+            let path = format!("{folder}/{part}.edit");
+            let text = fs::read_to_string(workspace.join(&path)).map_err(|error| format!("{path}: {error}"))?;
+            mistakes.extend(StepMistake::parse_all(&text).map_err(|error| format!("{path}: {error}"))?);
+        }
+        Ok(Self {
+            program,
+            variants: words(&variants),
+            final_variants: words(&final_variants),
+            graded: words(&graded),
+            mistakes,
+            edits: Edit::parse(text, 1)?,
+        })
+    }
+
+    /// Returns the steps of the skeleton's parts, in the order of the handouts.
+    pub fn steps(&self) -> impl Iterator<Item = &'static HandoutStep> {
+        handout_steps().filter(|step| self.program.parts.contains(&step.test.part.name))
+    }
+
+    /// Returns the name of the switch that enables the task of `step`, such as `2a.3`.
+    pub fn task_of(step: &HandoutStep) -> String {
+        format!("{}.{}", step.test.part.name, step.task)
+    }
+
+    /// Returns the switches of all tasks that have steps, in the order of the handouts.
+    pub fn tasks(&self) -> Vec<String> {
+        let mut tasks = Vec::from_iter(self.steps().map(Self::task_of));
+        tasks.dedup();
+        tasks
+    }
+
+    /// Adds the code of all tasks and mistakes to the skeleton in `files`, and puts it in place of the solution.
+    ///
+    /// # Errors
+    ///
+    /// If an edit does not apply.
+    pub fn stand_in(&self, files: &mut Files) -> Result<(), String> {
+        make_edits(files, &self.edits)?;
+        for mistake in &self.mistakes {
+            make_edits(files, &mistake.edits).map_err(|error| format!("cannot apply {}: {error}", mistake.name))?;
+        }
+        self.program.stand_in(files, &[])
+    }
+}
+
+/// Returns the skeleton of the crate in which students implement `parts`.
+fn skeleton_of(name: &str, parts: &[String]) -> Result<Program, String> {
+    let mut known = Vec::new();
+    for part in parts {
+        known.push(course().part(part).ok_or_else(|| format!("`{part}` is not a part of the course"))?);
+    }
+    let package = &known.first().ok_or("`Parts:` must list at least one part")?.package;
+    if known.iter().any(|part| part.package != *package) {
+        return Err("the parts must be implemented in the same crate".to_owned());
+    }
+    Ok(Program {
+        name: name.to_owned().leak(),
+        folder: format!("{package}/skeleton/src").leak(),
+        replaces: format!("{package}/src").leak(),
+        parts: Vec::from_iter(known.iter().map(|part| part.name.as_str())).leak(),
+    })
+}
+
+/// Splits a list in the header into its words. An empty list is written as `none`.
+fn words(list: &str) -> Vec<String> {
+    list.split_whitespace().filter(|word| *word != "none").map(str::to_owned).collect()
+}
