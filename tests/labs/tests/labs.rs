@@ -939,6 +939,97 @@ fn unreliable_one_key_3a() {
 }
 
 #[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_submits_3a() {
+    cargo_test("step_submits_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_waits_3a() {
+    cargo_test("step_waits_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_reads_3a() {
+    cargo_test("step_reads_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_own_result_3a() {
+    cargo_test("step_own_result_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_stale_read_3a() {
+    cargo_test("step_stale_read_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_finds_leader_3a() {
+    cargo_test("step_finds_leader_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_failover_3a() {
+    cargo_test("step_failover_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_lost_reply_3a() {
+    cargo_test("step_lost_reply_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_logged_twice_3a() {
+    cargo_test("step_logged_twice_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_late_duplicate_3a() {
+    cargo_test("step_late_duplicate_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_retry_elsewhere_3a() {
+    cargo_test("step_retry_elsewhere_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_lost_command_3a() {
+    cargo_test("step_lost_command_3a");
+}
+
+#[test]
+#[cfg(has_part = "3a")]
+#[cfg_attr(unwritten = "3a", ignore = "not implemented yet; `cargo test 3a` runs it")]
+fn step_times_out_3a() {
+    cargo_test("step_times_out_3a");
+}
+
+#[test]
 #[cfg(has_part = "3b")]
 #[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
 fn adversary_3b() {
@@ -1013,6 +1104,41 @@ fn speed_3b() {
 #[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
 fn swarm_3b() {
     cargo_test("swarm_3b");
+}
+
+#[test]
+#[cfg(has_part = "3b")]
+#[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
+fn step_compacts_3b() {
+    cargo_test("step_compacts_3b");
+}
+
+#[test]
+#[cfg(has_part = "3b")]
+#[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
+fn step_restores_3b() {
+    cargo_test("step_restores_3b");
+}
+
+#[test]
+#[cfg(has_part = "3b")]
+#[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
+fn step_installs_3b() {
+    cargo_test("step_installs_3b");
+}
+
+#[test]
+#[cfg(has_part = "3b")]
+#[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
+fn step_keeps_numbers_3b() {
+    cargo_test("step_keeps_numbers_3b");
+}
+
+#[test]
+#[cfg(has_part = "3b")]
+#[cfg_attr(unwritten = "3b", ignore = "not implemented yet; `cargo test 3b` runs it")]
+fn step_covered_call_3b() {
+    cargo_test("step_covered_call_3b");
 }
 
 #[test]

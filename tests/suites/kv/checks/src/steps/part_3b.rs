@@ -1,0 +1,167 @@
+//! The steps of part 3B.
+//!
+//! A service estimates the size of its log as it likes, so a step keeps writing until the logs on disk have shrunk. One
+//! of the three servers is disconnected meanwhile. The other two must then both store each entry before it is
+//! committed, so each of them has to take its own snapshot.
+
+use super::cluster::{UnansweredAppend, isolate_leader, leader, put_at_deposed_leader, with_connected_client};
+use grading::harness::{ELECTION_TIME, Lab};
+use grading::suites::{HandoutStep, MAX_RAFT_STATE, PART_3B, Setup, step};
+
+const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
+
+/// The server that a step disconnects from the start.
+const S2: usize = 2;
+
+pub(crate) const STEPS: &[HandoutStep] = &[
+    step(PART_3B, 1, "step_compacts_3b", THREE, compacts)
+        .shows("each server takes a snapshot when its log grows")
+        .situation("S2 is disconnected. A client keeps writing until the logs of S0 and S1 have shrunk.")
+        .hints(&[
+            "Raft never takes a snapshot by itself. Check the size of the log after each command, and call \
+             `raft.snapshot` when it reaches `max_raft_state`.",
+            "Followers need snapshots too, so take them in the apply thread rather than in the RPC handler.",
+        ]),
+    step(PART_3B, 2, "step_restores_3b", THREE, restores)
+        .shows("a restarted server restores its store from the snapshot")
+        .situation(
+            "S2 is disconnected. A client writes a key, and S0 and S1 take snapshots. All servers crash and restart, \
+             and a client reads the key.",
+        )
+        .hints(&[
+            "After a restart, Raft delivers an `ApplyMsg::Snapshot` instead of the commands that the snapshot covers. \
+             Do not ignore it.",
+            "Decode the snapshot as the same type that you encoded.",
+        ]),
+    step(PART_3B, 2, "step_installs_3b", THREE, installs)
+        .shows("a lagging server replaces its store with the leader's snapshot")
+        .situation(
+            "A follower is disconnected while a key is overwritten and the other servers take snapshots. The follower \
+             catches up and becomes the leader, and a client reads the key.",
+        )
+        .hints(&[
+            "A snapshot can arrive at any time, not only after a restart.",
+            "The server's own values are out of date. Replace the whole store instead of adding the missing keys.",
+        ]),
+    step(PART_3B, 2, "step_keeps_numbers_3b", THREE, keeps_numbers)
+        .shows("a server that installs a snapshot still recognizes a retry")
+        .situation(
+            "S2 is disconnected. An append is executed, but its replies are lost. S2 catches up from a snapshot and \
+             becomes the leader, and the clerk retries the append.",
+        )
+        .hints(&[
+            "S2 never receives the append's log entry, so the snapshot must contain each clerk's last sequence number.",
+            "When you install a snapshot, restore the sequence numbers along with the values.",
+        ]),
+    step(PART_3B, 2, "step_covered_call_3b", THREE, covered_call)
+        .shows("a call whose index is covered by a snapshot is retried")
+        .situation(
+            "The leader is disconnected, and the other servers take snapshots. The old leader accepts a put, is \
+             reconnected, and installs a snapshot. Later it becomes the leader again.",
+        )
+        .hints(&[
+            "The snapshot covers the index that the handler is waiting for. Does that tell you which command was \
+             committed at that index?",
+            "Do not report a success just because the last applied index has passed the handler's index. Reply that \
+             the outcome is unknown, so that the clerk retries.",
+        ]),
+];
+
+/// Writes until each connected server has discarded every entry that was committed before this call.
+fn write_until_compacted(lab: &Lab) {
+    /// The number of puts after which the logs are compared with their limit.
+    const PUTS_PER_CHECK: usize = 50;
+
+    with_connected_client(lab, |client| {
+        let lab = client.lab().clone();
+        let mut uncompacted = lab.connected();
+        let mut written_bytes = 0;
+        let mut puts = 0;
+        // The loop ends, because a log either stays below its limit, which `written_bytes` passes, or fails the check.
+        while !uncompacted.is_empty() {
+            let value = format!("value {puts:04}");
+            client.put("filler", &value);
+            written_bytes += value.len();
+            puts += 1;
+            if puts % PUTS_PER_CHECK == 0 {
+                lab.run_for(ELECTION_TIME); // A service may take its snapshots periodically.
+                lab.check_sizes();
+            }
+            uncompacted.retain(|server| lab.snapshot_bytes(*server) == 0 || !lab.has_dropped(*server, written_bytes));
+        }
+    });
+}
+
+/// Lets `server` catch up, and leaves it as the only connected server that can win an election.
+fn make_leader(lab: &Lab, server: usize) {
+    let helper = (server + 1) % lab.count();
+    let voter = (server + 2) % lab.count();
+
+    // The put cannot commit until `server` has caught up.
+    lab.disconnect(voter);
+    lab.connect(server);
+    with_connected_client(lab, |client| client.put("caught up", "yes"));
+
+    // `voter` lacks that put.
+    lab.disconnect(helper);
+    lab.connect(voter);
+    leader(lab);
+}
+
+fn start_without_s2(lab: &Lab) {
+    lab.disconnect(S2);
+    lab.start_all();
+    leader(lab);
+}
+
+fn compacts(lab: &Lab) {
+    start_without_s2(lab);
+    write_until_compacted(lab);
+}
+
+fn restores(lab: &Lab) {
+    start_without_s2(lab);
+    with_connected_client(lab, |client| client.put("k", "v"));
+    write_until_compacted(lab);
+
+    lab.restart_all();
+    leader(lab);
+    with_connected_client(lab, |client| client.expect("k", "v"));
+}
+
+fn installs(lab: &Lab) {
+    lab.start_all();
+    leader(lab);
+    lab.with_client(|client| client.put("k", "old"));
+
+    let follower = (leader(lab) + 1) % lab.count();
+    lab.disconnect(follower);
+    with_connected_client(lab, |client| client.put("k", "new"));
+    write_until_compacted(lab);
+
+    make_leader(lab, follower);
+    with_connected_client(lab, |client| client.expect("k", "new"));
+}
+
+fn keeps_numbers(lab: &Lab) {
+    start_without_s2(lab);
+    let append = UnansweredAppend::start(lab);
+    write_until_compacted(lab);
+
+    make_leader(lab, S2);
+    append.retry(lab);
+}
+
+fn covered_call(lab: &Lab) {
+    lab.start_all();
+    let deposed = isolate_leader(lab);
+    leader(lab);
+    with_connected_client(lab, |client| client.put("k", "v"));
+    write_until_compacted(lab);
+
+    put_at_deposed_leader(lab, deposed);
+
+    // Answering the waiting call must not keep the server from installing the snapshot.
+    make_leader(lab, deposed);
+    with_connected_client(lab, |client| client.expect("k", "v"));
+}
