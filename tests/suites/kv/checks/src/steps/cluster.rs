@@ -100,7 +100,7 @@ pub(super) fn put_at_deposed_leader(lab: &Lab, deposed: usize) {
 pub(super) struct UnansweredAppend(ClientHandle<()>);
 
 impl UnansweredAppend {
-    /// Starts the client, drops the replies to its append, and then disconnects it.
+    /// Starts the client, drops the replies to its append, and disconnects it once another client can read the result.
     pub(super) fn start(lab: &Lab) -> Self {
         let calls_before = lab.calls_returned();
         lab.disturb();
@@ -114,7 +114,12 @@ impl UnansweredAppend {
             client.expect("retried", "ab");
         });
         wait_until(lab, || lab.calls_returned() > calls_before);
-        lab.run_for(ELECTION_TIME);
+        with_connected_client(lab, |reader| {
+            let deadline = labsim::elapsed() + ELECTION_TIME;
+            while reader.get("retried") == "a" && labsim::elapsed() < deadline {
+                reader.lab().run_for(POLL);
+            }
+        });
         lab.restrict_client(task.node(), &[]);
         Self(task)
     }

@@ -15,7 +15,7 @@ use super::cluster::{
 use grading::harness::{Client, ELECTION_TIME, Lab};
 use grading::student::{Contents, student};
 use grading::suites::{HandoutStep, PART_3A, Setup, step};
-use testbed::check::Code;
+use testbed::check::{Code, Finding};
 use testbed::{Fault, FaultRule, Messages};
 
 const THREE: Setup = Setup::reliable(3).key_value(None);
@@ -97,7 +97,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_3A, 5, "step_logged_twice_3a", THREE, logged_twice)
         .shows("a call that is in the log twice takes effect once")
-        .situation("The network duplicates an append. Both copies reach the leader before either is committed.")
+        .situation("Two copies of an append arrive before either is committed.")
         .hints(&[
             "A check in the RPC handler is not enough, because neither copy has been executed when the second arrives.",
             "Check for duplicates in the apply thread, just before you execute each command.",
@@ -131,7 +131,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_3A, 7, "step_times_out_3a", THREE, times_out)
         .shows("a call does not wait forever at a disconnected leader")
         .situation(
-            "The leader is disconnected from the other servers for good, but the client can still reach it. The \
+            "The leader is disconnected from the other servers permanently, but the client can still reach it. The \
              client appends to a key and reads it.",
         )
         .hints(&[
@@ -168,12 +168,13 @@ fn waits(lab: &Lab) {
     lab.finish(client_at_leader(lab, start(lab), |client| client.put("k", "committed")));
 
     let isolated = isolate_leader(lab);
-    let calls_before = lab.calls_returned();
-    client_at(lab, isolated, |client| client.put("k", "uncommitted"));
-    lab.run_for(ELECTION_TIME);
-    lab.require(lab.calls_returned() == calls_before, Code::MinorityAnswers, || {
-        format!("a put returned, although it reached only S{isolated}, which is disconnected and cannot commit it")
+    client_at(lab, isolated, move |client| {
+        let called_at = labsim::elapsed();
+        client.put("k", "uncommitted");
+        let message = format!("a put returned, but it reached only S{isolated}, which cannot commit it");
+        client.lab().end(Finding::quoting(Code::MinorityAnswers, message).evidence([called_at]))
     });
+    lab.run_for(ELECTION_TIME);
 }
 
 fn reads(lab: &Lab) {
@@ -213,8 +214,11 @@ fn stale_read(lab: &Lab) {
     let deposed = isolate_leader(lab);
     lab.finish(client_at_leader(lab, leader(lab), |client| client.put("k", "new")));
 
-    client_at(lab, deposed, |client| client.expect("k", "new"));
-    lab.run_for(ELECTION_TIME);
+    // A Raft may step down when it loses its quorum, and a clerk does not handle a rejection until task 4.
+    if lab.status(deposed).is_some_and(|(_, leads)| leads) {
+        client_at(lab, deposed, |client| client.expect("k", "new"));
+        lab.run_for(ELECTION_TIME);
+    }
 }
 
 fn finds_leader(lab: &Lab) {

@@ -45,10 +45,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_3B, 2, "step_keeps_numbers_3b", THREE, keeps_numbers)
         .shows("a server that installs a snapshot still recognizes a retry")
-        .situation(
-            "S2 is disconnected. An append is executed, but its replies are lost. S2 catches up from a snapshot and \
-             becomes the leader, and the clerk retries the append.",
-        )
+        .situation("An append's replies are lost. S2 catches up from a snapshot, and receives the retry as the leader.")
         .hints(&[
             "S2 never receives the append's log entry, so the snapshot must contain each clerk's last sequence number.",
             "When you install a snapshot, restore the sequence numbers along with the values.",
