@@ -3,25 +3,26 @@
 //! The file is in the lab's folder `habits`. Its edits add the code of all tasks, each behind a run-time switch:
 //!
 //! ```text
-//! # kvraft: the key-value service, built up one task after the other
+//! # raft: Raft, built up one task after the other
 //! #
-//! # Parts:          3a 3b
-//! # Mistakes:       tests/suites/kv/habits/steps
-//! # Variants:       read-index
+//! # Parts:          2a 2b
+//! # Mistakes:       tests/suites/raft/habits/steps
+//! # Variants:       short long
 //! # Final variants: none
-//! # Graded:         one_partition_3a
-//! in kvraft/skeleton/src/server.rs
-//! replace  if settings.max_raft_state.is_some() {
-//! with     if settings.max_raft_state.is_some() && !crate::has_habit("3b.1") {
+//! # Graded:         reelection_2a 2b
+//! in raft/skeleton/src/peer.rs
+//! replace  // 2A: start the election timer.
+//! with     if crate::has_habit("2a.2") { state.restart_timer(); }
 //! ```
 //!
-//! `crate::has_habit("3b.1")` is true once task 1 of part 3B is done. A *stage* is the program in which all tasks up to
-//! a certain one are done. It must pass the steps of those tasks and fail all later steps.
+//! `crate::has_habit("2a.2")` is true once task 2 of part 2A is done. Until then, the skeleton's panics stay in place. A
+//! *stage* is the program in which all tasks up to a certain one are done. It must pass the steps of those tasks and
+//! fail all later steps. The mistakes edit the resulting code, so a comment can mark a place for them to select.
 //!
 //! | Key | Value |
 //! |---|---|
 //! | `Parts` | The parts, which share one crate. The skeleton is in that crate's folder `skeleton` |
-//! | `Mistakes` | A folder with a file `PART.edit` for each part, in the format of [`StepMistake`] |
+//! | `Mistakes` | A folder with one file for each part, such as `2a.edit`, in the format of [`StepMistake`] |
 //! | `Variants` | Switches for other legal designs. With each, every stage passes its own steps without a warning |
 //! | `Final variants` | Switches for legal designs that only the finished program has to pass the steps with |
 //! | `Graded` | Graded tests, selected as for `lab run`, which the finished program passes |
