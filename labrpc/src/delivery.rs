@@ -131,6 +131,11 @@ fn carry(request: Request, travel: Duration) {
 fn hand_over(server: &Arc<Server>, delay: Duration, mut request: Request) {
     let server = Arc::clone(server);
     request.call.server.spawn_after(delay, request.call.method, move || {
+        // The node may have crashed and restarted since the service was looked up. This thread then belongs to the new
+        // incarnation, which must not run the old one's handlers.
+        if !server.is_alive() {
+            return request.trace.lost(LossCause::Crashed);
+        }
         let network = request.network.upgrade().unwrap_or_default();
         let arrived = network.apply_arrival_faults(request.call, request.leg, std::mem::take(&mut request.args));
         drop(network); // A handler that waits must not keep it.

@@ -2,8 +2,8 @@
 //!
 //! Handlers take 1050 ms here, so that they do not end at one of the periodic checks.
 
-use labrpc::CallError;
-use labsim::thread;
+use labrpc::{CallError, CallPhase, Diversion, Service};
+use labsim::{Config, simulate, thread};
 
 use super::{Action, Pair, SLOW_MS, assert_took, ms, scenario};
 
@@ -202,5 +202,33 @@ fn a_travelling_request_is_lost_if_its_receiver_or_its_method_is_gone() {
             thread::sleep(ms(1000));
             assert_eq!(runs.get(), 0);
         });
+    }
+}
+
+#[test]
+fn a_request_never_reaches_the_service_of_an_earlier_incarnation() {
+    // Sending a duplicate lets other threads run between looking up the service and starting its handler.
+    for seed in 0..300 {
+        let outcome = simulate(Config::seed(seed), || {
+            let pair = Pair::new();
+            let node = pair.server;
+            let echo = move |n: u64| {
+                assert!(node.is_in_life(0), "the handler runs after a restart, with the state from before the crash");
+                n
+            };
+            pair.network.serve(node, Service::new().method("echo", echo));
+            let network = pair.network.clone();
+            pair.network.observe(move |message| {
+                if message.moment == CallPhase::RequestLeaves {
+                    network.divert(message.call, message.moment, Diversion::Duplicate(ms(50)));
+                }
+            });
+            let calls = [(); 4].map(|()| pair.echo_aside());
+            pair.restart_server();
+            for call in calls {
+                let _ = call.join().expect("the caller does not panic");
+            }
+        });
+        assert!(outcome.result.is_ok(), "seed {seed}: {:?}", outcome.result);
     }
 }
