@@ -28,7 +28,8 @@ pub(super) fn mention(story: &mut Story, failed: &FailedRun<'_>) {
 fn first(failed: &FailedRun<'_>) -> Option<String> {
     // The record has no calls of `start` by a service, and a change of members has entries of the leader's own.
     let is_plain = failed.group.is_of_setup() && !failed.trace.events.iter().any(is!(Invoke { .. } | Members { .. }));
-    if !is_plain {
+    // A lab that calls its service directly records those calls as narrated events.
+    if !is_plain || failed.trace.events.iter().any(|event| event.raw.text_of("narration").is_some()) {
         return None;
     }
     // The calls of `start` that have not returned, and the terms of the leaders that have had no call since they won.

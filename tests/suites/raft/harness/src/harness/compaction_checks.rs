@@ -74,6 +74,7 @@ impl RaftGroup {
         if bytes > allowed && self.snapshot_bytes(server) == 0 {
             let mut finding = Finding::of(Code::NoSnapshotMade, server_id(server), labsim::elapsed());
             finding.notes.push(format!("its disk has no `snapshot` file, although `max_raft_state` is {max}"));
+            finding.notes.push(format!("the tests allow a log of {SLACK} times that size"));
             self.end(finding.actual(bytes).expected(allowed).by_omission());
         }
         self.economy(bytes, allowed, "bytes on a disk in other files than `snapshot`");

@@ -133,7 +133,8 @@ impl Card {
         lines.extend(waste);
         let (runs, cpu) = (self.total.runs, seconds(self.total.cpu));
         let (wall, version) = (seconds(wall), sources::version());
-        lines.push(format!("{runs} runs in {wall} of wall time, {cpu} of CPU time; tests {version}"));
+        let noun = if runs == 1 { "run" } else { "runs" };
+        lines.push(format!("{runs} {noun} in {wall} of wall time, {cpu} of CPU time; tests {version}"));
         lines.join("\n") + "\n"
     }
 }
