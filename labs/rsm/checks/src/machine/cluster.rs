@@ -43,6 +43,8 @@ struct State {
     last_label: Label,
     /// The time until which a leader may return `NoResult` without a reason that the test can see.
     may_give_up_until: Duration,
+    /// The time at which the test last killed each server.
+    killed_at: BTreeMap<usize, Duration>,
 }
 
 struct Submission {
@@ -216,6 +218,7 @@ impl Cluster {
         let state = self.state.lock();
         let mut open = numbers.map(|number| &state.submissions[number]).filter(|submission| !self.is_over(submission));
         let Some(call) = open.find_map(|submission| submission.call) else { return };
+        let killed_at = state.killed_at.get(&call.server).copied();
         drop(state);
 
         let Call { server, label, at, .. } = call;
@@ -223,7 +226,8 @@ impl Cluster {
         let reason = if applied_at.is_some() { "its server had applied the command" } else { reason };
         let message =
             format!("submit({label}) on S{server} did not return within {} s, although {reason}", patience().as_secs());
-        let finding = SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at));
+        let finding =
+            SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at).chain(killed_at));
         let finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
         self.end(at_blocked_thread(finding, self, labsim::elapsed(), |own, name| {
             own == server && name == SUBMIT_THREAD
@@ -263,7 +267,8 @@ impl Cluster {
         for server in 0..self.count() {
             let cluster = self.clone();
             self.node(server).spawn("kill", move || {
-                narrate(|| format!("the test kills S{server}"));
+                let now = narrate(|| format!("the test calls `kill` on S{server}"));
+                cluster.state.lock().killed_at.insert(server, now);
                 cluster.rsm_of(server).kill();
             });
         }

@@ -48,6 +48,8 @@ pub(super) struct Ledger {
     order: Vec<Applied>,
     /// For each label, the number of submitted commands that are not in `order` yet.
     unapplied: BTreeMap<Label, u64>,
+    /// For each label, the time at which it was last submitted.
+    submitted_at: BTreeMap<Label, Duration>,
     /// The machine of each server's current incarnation.
     machines: BTreeMap<usize, MachineState>,
     snapshots: BTreeMap<Vec<u8>, Snapshot>,
@@ -113,6 +115,7 @@ impl Ledger {
     pub(super) fn begin_call(&mut self, server: usize, label: Label) -> Call {
         *self.unapplied.entry(label).or_default() += 1;
         let at = narrate(|| format!("the test calls submit({label}) on S{server}"));
+        self.submitted_at.insert(label, at);
         Call { server, label, at, highest_before: self.highest() }
     }
 
@@ -126,6 +129,7 @@ impl Ledger {
         evidence.extend(self.machines[&server].applied_at.get(&value));
 
         let problem = if returned != label {
+            evidence.push(self.submitted_at[&returned]);
             format!("the result of {returned}")
         } else if value <= call.highest_before {
             "the result of an equal command that was applied before this call began".to_owned()

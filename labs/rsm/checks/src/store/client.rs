@@ -1,13 +1,17 @@
 //! Runs a student's clerk on a client's node, and records its calls.
 
 use labsim::links;
+use labsim::time::Duration;
 use linear::versioned::{Answer, Call};
 use rsm::Clerk;
 use rsm_interface::{KeyValue, PutError};
-use testbed::ClientHandle;
+use testbed::{ClientHandle, narrate};
 
 use super::cluster::Cluster;
 use crate::codes::{MAYBE_WITHOUT_RETRY, STORE_NOT_LINEARIZABLE};
+
+/// The pause before each call. A report cites a call by its time, so the call must not begin when the last one returns.
+const CALL_GAP: Duration = Duration::from_micros(10);
 
 /// The node of one client, which runs one task at a time.
 #[derive(Clone)]
@@ -51,6 +55,7 @@ impl Client {
     ) -> ClientHandle<T> {
         let cluster = self.cluster.clone();
         self.calls.spawn(move |calls| {
+            narrate(|| format!("C{} creates a clerk whose first server is S{first}", calls.number()));
             let mut servers = calls.host().ends("");
             servers.rotate_left(first);
             task(&mut RecordedClerk { cluster, calls: calls.clone(), clerk: Clerk::new(servers) })
@@ -105,12 +110,13 @@ impl RecordedClerk {
 
     fn call(&mut self, call: &Call) -> Answer {
         let Self { cluster, calls, clerk } = self;
-        let requests_before = cluster.traffic.lock().requests_of(calls.number());
+        labsim::thread::sleep(CALL_GAP);
+        cluster.traffic.lock().begin_call(calls.number());
         let (index, answer) = calls.indexed_call(call.clone(), || send(clerk, call));
-        let requests = cluster.traffic.lock().requests_of(calls.number()) - requests_before;
+        let last_retry = cluster.traffic.lock().last_retry_of(calls.number());
 
-        if requests > 1 {
-            cluster.retried_calls.lock().insert(index);
+        if let Some(retried_at) = last_retry {
+            cluster.retried_calls.lock().insert(index, retried_at);
         } else if answer == Answer::Maybe {
             let put = cluster.clients.history()[index].clone();
             let message = format!("{put}, although the clerk did not retry");

@@ -1,11 +1,12 @@
 //! Runs a student's `KvServer` on each server, waits for clients, and checks their history (OneStore, FirstAttempt).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use grading::harness::{RaftGroup, Setup};
 use labrpc::{CallPhase, ObservedMessage};
+use labsim::time::Duration;
 use linear::versioned::{self, Answer, Call};
 use parking_lot::Mutex;
 use rsm::KvServer;
@@ -21,8 +22,8 @@ pub(super) struct Cluster {
     group: RaftGroup,
     pub(super) clients: Clients<Call, Answer>,
     pub(super) traffic: Arc<Mutex<Traffic>>,
-    /// The history's indexes of the calls for which a clerk sent more than one request.
-    pub(super) retried_calls: Arc<Mutex<BTreeSet<usize>>>,
+    /// The history's indexes of the calls that a clerk retried, each with the time of its last retry.
+    pub(super) retried_calls: Arc<Mutex<BTreeMap<usize, Duration>>>,
     /// The highest version of each key that a call has returned.
     pub(super) versions: Arc<Mutex<BTreeMap<String, u64>>>,
 }
@@ -99,14 +100,15 @@ impl Cluster {
         let Some(breach) = versioned::check(&history) else {
             return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
         };
-        let denied = breach.refused_writers.iter().copied().find(|put| self.retried_calls.lock().contains(put));
+        let denied = breach.refused_writers.iter().copied().find(|put| self.retried_calls.lock().contains_key(put));
         let finding = match denied {
             Some(put) => APPLIED_PUT_DENIED
                 .finding(format!("{}, although an earlier attempt of that put took effect", history[put])),
             None => STORE_NOT_LINEARIZABLE.finding(breach.message),
         };
         let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
-        let moments = Vec::from_iter(cited.map(|call| self.clients.history()[call].moment()));
+        let mut moments = Vec::from_iter(cited.map(|call| self.clients.history()[call].moment()));
+        moments.extend(denied.map(|put| self.retried_calls.lock()[&put]));
         self.end_in_any_case(finding.evidence(moments));
     }
 }

@@ -168,7 +168,7 @@ pub(super) fn snapshot_rpc_vkv(testbed: &Testbed) {
         let mut written = 0;
         while ![0, 1].into_iter().all(|server| clerk.cluster.has_dropped(server, written)) {
             for key in 0..KEYS {
-                let value = format!("a value that S2 misses, after {written} bytes");
+                let value = format!("value {written:06}, which S2 does not receive");
                 clerk.write(&format!("k{key}"), &value);
                 written += value.len();
             }

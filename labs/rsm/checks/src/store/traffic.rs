@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labrpc::{CallPhase, Diversion, ObservedMessage};
-use testbed::{FaultRule, Leg, MessageId};
+use labsim::time::Duration;
+use testbed::{FaultRule, Leg, MessageId, narrate};
 
 #[derive(Default)]
 pub(super) struct Traffic {
@@ -20,6 +21,10 @@ pub(super) struct Traffic {
 struct Counts {
     requests: u64,
     replies: u64,
+    /// The number of requests since the client's latest call began.
+    attempts: u64,
+    /// The time of the last of those requests, if there were several.
+    last_retry: Option<Duration>,
 }
 
 impl Traffic {
@@ -28,12 +33,30 @@ impl Traffic {
         self.clients.get(&client).map_or(0, |counts| counts.requests)
     }
 
+    pub(super) fn begin_call(&mut self, client: u64) {
+        let counts = self.clients.entry(client).or_default();
+        counts.attempts = 0;
+        counts.last_retry = None;
+    }
+
+    /// Returns when `client` last retried its latest call, or `None` if it sent at most one request for that call.
+    pub(super) fn last_retry_of(&self, client: u64) -> Option<Duration> {
+        self.clients.get(&client)?.last_retry
+    }
+
     /// Records a message of an RPC that `client` makes, and returns the fault that hits the message, if any.
     pub(super) fn observe(&mut self, client: u64, message: &ObservedMessage<'_>) -> Option<Diversion> {
         let counts = self.clients.entry(client).or_default();
         match message.moment {
             CallPhase::RequestLeaves => {
                 counts.requests += 1;
+                counts.attempts += 1;
+                if counts.attempts > 1 {
+                    let server = message.server;
+                    let text =
+                        || format!("C{client} sends attempt {} of its call to {}", counts.attempts, server.name());
+                    counts.last_retry = Some(narrate(text));
+                }
                 self.methods.insert(message.method);
                 self.arrivals.insert(message.call, 0);
             }

@@ -98,18 +98,22 @@ mod tests {
     }
 
     /// The provided handouts whose tasks `lab watch` shows one at a time.
-    const HANDOUTS_WITH_STEPS: [&str; 12] = [
+    const HANDOUTS_WITH_STEPS: [&str; 16] = [
         "kvraft/single/docs/1a.md",
         "kvraft/single/docs/1b.md",
         "raft/docs/2a.md",
         "raft/docs/2b.md",
         "raft/docs/2c.md",
         "raft/docs/2d.md",
+        "kvraft/docs/3a.md",
+        "kvraft/docs/3b.md",
         "kvraft/shards/docs/4a.md",
         "kvraft/shards/docs/4b.md",
         "kvraft/shards/docs/4c.md",
         "labs/mapreduce/docs/mr.md",
         "labs/paxos/docs/px.md",
+        "labs/rsm/docs/rsm.md",
+        "labs/rsm/docs/vkv.md",
         "labs/tickets/docs/tk.md",
     ];
 
