@@ -258,6 +258,17 @@ impl Disk {
         }
     }
 
+    /// Returns how many of the [written bytes](Self::written_bytes) have replaced `file` with the contents that it
+    /// already had. Only the disk of a node counts them.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn rewritten_bytes(&self, file: &str) -> u64 {
+        match &self.backing {
+            Backing::Node(_) => self.with(|disk| disk.rewritten.get(file).copied()).flatten().unwrap_or_default(),
+            Backing::Directory(_) => 0,
+        }
+    }
+
     /// Adds `bytes` at the end of a file, which is made if there is none.
     #[track_caller]
     pub fn append(&self, file: &str, bytes: &[u8]) {

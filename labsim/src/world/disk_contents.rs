@@ -21,6 +21,8 @@ pub(crate) struct DiskEntry {
     /// written since then. A sync has to copy only the bytes after these.
     kept: BTreeMap<String, Option<usize>>,
     pub(crate) written: u64,
+    /// For each file, the part of `written` that has replaced the file with identical contents.
+    pub(crate) rewritten: BTreeMap<String, u64>,
     /// A counter that changes whenever the durable files may have changed: at each sync that has something to write,
     /// and each time the disk is restored from an image.
     pub(crate) version: u64,
@@ -40,13 +42,19 @@ fn update<V: Default, R>(files: &mut BTreeMap<String, V>, name: &str, change: im
 
 impl DiskEntry {
     /// Edits the content of `file` with the closure `change`, and returns the file's old and new length. The caller
-    /// promises that the first `kept` bytes stay the same, so the next sync need not copy them.
+    /// promises that the first `kept` bytes stay the same, so the next sync need not copy them. If `kept` is 0,
+    /// `change` receives an empty vector.
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
-        let (before, after) = update(&mut self.files, file, |content| {
+        let (before, after, is_rewrite) = update(&mut self.files, file, |content| {
             let before = content.len();
+            // A change that keeps nothing does not need the former contents.
+            let replaced = (kept == 0).then(|| std::mem::take(content));
             change(content);
-            (before, content.len())
+            (before, content.len(), replaced.as_ref() == Some(content))
         });
+        if is_rewrite {
+            update(&mut self.rewritten, file, |bytes| *bytes += after as u64);
+        }
         let kept = kept.min(before);
         update(&mut self.kept, file, |known| *known = Some(kept.min(known.unwrap_or(kept))));
         self.written += after.saturating_sub(kept) as u64;

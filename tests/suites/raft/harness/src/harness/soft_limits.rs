@@ -10,7 +10,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{RaftGroup, Service};
+use super::{RaftGroup, SNAPSHOT_FILE, Service};
 use crate::check::{Code, Finding, ResourceUsage};
 use crate::measurement_labels;
 use crate::student::student;
@@ -58,8 +58,7 @@ pub fn advice(what: &str) -> Option<String> {
         }
         measurement_labels::DISK_BYTES => {
             "each snapshot writes the whole state, so keep the state small and take a snapshot only when the log \
-             reaches its limit; if you use your own Raft, append new entries to a file and write each snapshot only \
-             once"
+             reaches its limit; if you use your own Raft, save only after a change, or append new entries to a file"
         }
         _ => return None,
     };
@@ -112,7 +111,7 @@ impl RaftGroup {
         // The usual figures are those of the key-value service. Another service has commands of other sizes.
         let is_usual = self.shared.limits_log_size && self.shared.constructor.is_none();
         if max_raft_state.is_some() && commands > 0 && is_usual {
-            let written = (0..self.count()).map(|server| self.node(server).disk().written_bytes()).max().unwrap_or(0);
+            let written = (0..self.count()).map(|server| self.counted_disk_bytes(server)).max().unwrap_or(0);
             let per_hundred = snapshots * 100 / commands;
             self.thrift(per_hundred, SNAPSHOTS, measurement_labels::SNAPSHOTS);
             self.thrift_with(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES, || {
@@ -120,6 +119,15 @@ impl RaftGroup {
                 disk_advice(per_hundred, largest, self.shared.clients.stored_bytes())
             });
         }
+    }
+
+    /// Returns the bytes written to a server's disk that count toward [`DISK_BYTES`]. An unchanged snapshot does not
+    /// count, because `Disk::save` requires the snapshot every time that Raft saves its log.
+    fn counted_disk_bytes(&self, server: usize) -> u64 {
+        let disk = self.node(server).disk();
+        // On OS threads, the server may write between these two reads.
+        let unchanged = disk.rewritten_bytes(SNAPSHOT_FILE);
+        disk.written_bytes().saturating_sub(unchanged)
     }
 }
 
@@ -159,7 +167,35 @@ fn disk_advice(per_hundred: u64, snapshot_bytes: usize, stored_bytes: usize) -> 
 
 #[cfg(test)]
 mod tests {
+    use labsim::{Config, simulate};
+
     use super::*;
+    use crate::harness::{Lab, RunArtifacts, Setup};
+    use crate::watch::FindingLog;
+
+    /// Saves 10 bytes of state with each of these snapshots, and returns the bytes that count toward the limit.
+    fn counted_after_saving(snapshots: &'static [&[u8]]) -> u64 {
+        let outcome = simulate(Config::seed(1), move || {
+            FindingLog::default().install();
+            let lab = Lab::new(&Setup::reliable(3).key_value(Some(100)), RunArtifacts::default());
+            for snapshot in snapshots {
+                lab.node(1).disk().save(vec![0; 10], snapshot.to_vec());
+            }
+            lab.counted_disk_bytes(1)
+        });
+        outcome.result.unwrap()
+    }
+
+    #[test]
+    fn an_unchanged_snapshot_counts_only_once() {
+        assert_eq!(counted_after_saving(&[&[1; 1000], &[1; 1000], &[1; 1000]]), 30 + 1000);
+    }
+
+    #[test]
+    fn a_changed_snapshot_counts_even_if_its_length_is_the_same() {
+        assert_eq!(counted_after_saving(&[&[1; 1000], &[2; 1000], &[1; 1000]]), 30 + 3000);
+        assert_eq!(counted_after_saving(&[&[1; 1000], &[1; 1001]]), 20 + 2001);
+    }
 
     #[test]
     fn the_advice_on_disk_bytes_names_what_is_too_much() {
