@@ -364,6 +364,9 @@ impl Disk {
             return directory.write(file, kept, change);
         }
         let place = Location::caller();
+        if mode() == Mode::Simulated {
+            sim::with(sim::Core::announce_disk_write);
+        }
         dispatch::step(place);
         if dispatch::is_dying() {
             return;

@@ -6,12 +6,21 @@
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 /// The most frames that are read from a stack. A recursion that overflows a stack has thousands.
 pub(crate) const DEPTH_MAX: usize = 128;
 
 const FRAMES_SHOWN: usize = 12;
+
+/// The function that [`set_provided_code`] has registered.
+static IS_PROVIDED: OnceLock<fn(&str) -> bool> = OnceLock::new();
+
+/// Registers a function that recognizes the source locations of a test framework and its libraries. A report of the CPU
+/// limit skips such a location in favor of its caller. Only the first call in a process has an effect.
+pub fn set_provided_code(is_provided: fn(&str) -> bool) {
+    IS_PROVIDED.get_or_init(|| is_provided);
+}
 
 /// The stack of one thread, innermost frame first.
 pub(crate) struct Stack {
@@ -66,6 +75,19 @@ impl Stack {
         Self { frames, cut: addresses.len() >= DEPTH_MAX }
     }
 
+    /// Stops counting two kinds of frames as the student's: provided code, and trait methods that are usually derived,
+    /// along with their callees. A student can only change the line that calls them.
+    pub(crate) fn without_provided_code(mut self) -> Self {
+        const DERIVED: [&str; 3] = ["serialize", "deserialize", "clone"];
+        let is_derived = |frame: &Frame| frame.is_students && DERIVED.contains(&own_name(&frame.function));
+        let outermost_derived = self.frames.iter().rposition(is_derived);
+        for (depth, frame) in self.frames.iter_mut().enumerate() {
+            let is_provided = IS_PROVIDED.get().zip(frame.place.as_deref()).is_some_and(|(test, place)| test(place));
+            frame.is_students &= !is_provided && Some(depth) > outermost_derived;
+        }
+        self
+    }
+
     /// Returns the innermost source line of the student's code. A frame without a line number, as at the entry of a
     /// function, is skipped in favour of its caller.
     pub(crate) fn place(&self) -> Option<&str> {
@@ -82,6 +104,21 @@ impl Stack {
 
     pub(crate) fn is_in_printing(&self) -> bool {
         self.mentions("std::io::") && ["print", "Stdout", "Stderr"].iter().any(|part| self.mentions(part))
+    }
+
+    /// True if the stack is inside a write or a sync of a [`Disk`](crate::disk::Disk).
+    pub(crate) fn is_writing_to_disk(&self) -> bool {
+        self.frames.iter().filter(|frame| !frame.is_students).any(|frame| {
+            let is_of_disk = frame.place.as_ref().is_some_and(|place| place.contains("src/disk.rs:"));
+            is_of_disk && ["write", "sync"].contains(&own_name(&frame.function))
+        })
+    }
+
+    /// True if the student's innermost function or one of its callees encodes or copies data, judging by their names.
+    pub(crate) fn is_encoding_or_copying(&self) -> bool {
+        const VERBS: [&str; 4] = ["encode", "serialize", "clone", "to_vec"];
+        let Some(innermost) = self.frames.iter().position(|frame| frame.is_students) else { return false };
+        self.frames[..=innermost].iter().any(|frame| VERBS.iter().any(|verb| frame.function.contains(verb)))
     }
 
     /// True if the stack is inside the memory allocator, judging by the names of its Rust and C functions.

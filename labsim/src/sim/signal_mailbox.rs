@@ -6,7 +6,7 @@
 //!
 //! Raising and handling signals is in `signals.rs`, turning addresses into text in `stack_traces.rs`.
 
-use std::sync::atomic::{AtomicU8, AtomicU32, AtomicUsize, Ordering, fence};
+use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence};
 
 use crate::base::stack_traces::DEPTH_MAX;
 
@@ -78,14 +78,19 @@ pub(super) struct Trap {
     name: [AtomicU8; NAME_BYTES],
     /// The id of the interrupted thread's node plus one, or 0 if it has no node.
     node: AtomicU32,
+    /// The run's step count at the latest signal. It remains after the watchdog has emptied the mailbox.
+    step: AtomicU64,
 }
 
+#[derive(Clone)]
 pub(super) struct Catch {
     pub(super) caught: Caught,
     pub(super) addresses: Vec<usize>,
     /// The name of the interrupted thread, or an empty string if it could not be read.
     pub(super) thread: String,
     pub(super) node: Option<u32>,
+    /// The run's step count when the signal arrived.
+    pub(super) step: u64,
 }
 
 // Only signal handlers fill it, and not every system has them.
@@ -98,6 +103,7 @@ impl Trap {
             name_bytes: AtomicUsize::new(0),
             name: [const { AtomicU8::new(0) }; NAME_BYTES],
             node: AtomicU32::new(0),
+            step: AtomicU64::new(u64::MAX),
         }
     }
 
@@ -141,6 +147,16 @@ impl Trap {
         self.node.store(node.map_or(0, |node| node.saturating_add(1)), Ordering::Relaxed);
     }
 
+    /// Stores the run's step count. Called by a signal handler.
+    pub(super) fn set_step(&self, step: u64) {
+        self.step.store(step, Ordering::Relaxed);
+    }
+
+    /// Returns the run's step count at the latest signal, or `u64::MAX` if there was none.
+    pub(super) fn step(&self) -> u64 {
+        self.step.load(Ordering::Relaxed)
+    }
+
     /// Marks the mailbox as completely filled, so that the watchdog may read it. Called by a signal handler.
     pub(super) fn finish(&self) {
         self.state.fetch_and(!BEING_FILLED, Ordering::Release);
@@ -167,7 +183,8 @@ impl Trap {
         let bytes = self.name_bytes.load(Ordering::Relaxed).min(NAME_BYTES);
         let name: Vec<u8> = self.name[..bytes].iter().map(|slot| slot.load(Ordering::Relaxed)).collect();
         let thread = String::from_utf8_lossy(&name).into_owned();
-        Catch { caught, addresses, thread, node: self.node.load(Ordering::Relaxed).checked_sub(1) }
+        let node = self.node.load(Ordering::Relaxed).checked_sub(1);
+        Catch { caught, addresses, thread, node, step: self.step() }
     }
 }
 

@@ -163,6 +163,7 @@ fn note(caught: Caught, interrupted_at: Option<usize>) {
             return;
         }
         core.publish_position();
+        trap.set_step(core.steps.get());
         // Unless it was interrupted while it changed the table of threads.
         if let Ok(schedule) = core.schedule.try_borrow()
             && let Some(thread) = schedule.slots.get(core.current.get() as usize)

@@ -2,14 +2,16 @@
 //!
 //! A run that computes for a while before each step, or waits for the machine, is no loop and no stall,
 //! and yet makes too little progress. So the total time that a run may compute or sleep is limited. When
-//! that is nearly used up, the watchdog samples where its OS thread is, and the most frequent place is
-//! reported. The run goes on meanwhile: it notices nothing, and its hash does not change.
+//! that is nearly used up, the watchdog samples where its OS thread is, and `cpu_profile.rs`
+//! summarizes the samples. The run goes on meanwhile: it notices nothing, and its hash does not change.
 //!
 //! The run fails itself at its next step. If it takes none, `failure_diagnosis.rs` abandons it.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::cpu_profile::Profile;
 use super::process_status::is_traced;
 use super::shared_run_state::{Order, Pulse};
 use crate::base::failure::{Failure, FailureKind};
@@ -29,6 +31,11 @@ const SAMPLES_MIN: u32 = 3;
 
 /// How long a run may take to fail after the watchdog has ordered it to, before it is abandoned.
 const OBEY_WITHIN: Duration = Duration::from_secs(1);
+
+/// The end of the message for a run that spends most of its time saving. Its second line is the advice.
+const SLOW_SAVES: &str = "its steps are too slow\n\
+                          most of the time goes into saving: save only after a change, encode your state without \
+                          cloning it, or write only the new data with `disk.append`";
 
 /// How much of its CPU time limit a run has used, and the stack samples taken near the limit.
 #[derive(Default)]
@@ -112,29 +119,26 @@ impl Pulse {
     }
 
     fn too_slow(&self, spending: &Spending, is_cpu_time: bool) -> TooSlow {
-        let stacks: Vec<_> = spending.samples.iter().map(|catch| Stack::from_addresses(&catch.addresses)).collect();
-        let pairs = || spending.samples.iter().zip(&stacks);
-        let count = |of: (&Catch, &Stack)| {
-            let place = (&of.0.thread, of.0.node, of.1.place());
-            pairs().filter(|(catch, stack)| (&catch.thread, catch.node, stack.place()) == place).count()
-        };
-        // Of several that are equally frequent, the first one.
-        let most = pairs().map(|pair| (count(pair), pair)).rev().max_by_key(|(count, _)| *count);
-        let most_sampled = most.map_or(String::new(), |(count, (catch, stack))| {
-            let at = stack.place().map_or(String::new(), |place| format!(" at {place}"));
-            format!("{count} of {} samples show thread `{}`{at}: ", stacks.len(), catch.thread)
-        });
+        let profile = Profile::of(&spending.samples);
+        let most = profile.most_frequent();
+        let most_sampled = most.map_or(String::new(), |sample| format!("{}: ", profile.describe(sample)));
+        let catch = most.map(|sample| &sample.catch);
+        let failure = self.failure(FailureKind::CpuLimit, String::new(), catch, most.map(|sample| &sample.stack));
+
         let of = if is_cpu_time && !spending.sleeps() { "CPU time" } else { "wall-clock time" };
         let asleep = if spending.sleeps() { ", most of it asleep," } else { "" };
         let used = format!("{:.1} s of {of}{asleep}", spending.used.as_secs_f32());
-        let why = if spending.sleeps() {
-            "it keeps blocking in system calls; simulated code must not use blocking I/O"
-        } else {
-            "its steps are too slow"
-        };
-        let (catch, stack) = most.map_or((None, None), |(_, (catch, stack))| (Some(catch), Some(stack)));
-        let failure = self.failure(FailureKind::CpuLimit, String::new(), catch, stack);
+        let sleeps = spending.sleeps();
+        let steps_before_writes = Arc::clone(&self.steps_before_writes);
         Box::new(move |at| {
+            // Only now, at the run's next step, is it known whether a disk write follows the last sample.
+            let why = if sleeps {
+                "it keeps blocking in system calls; simulated code must not use blocking I/O"
+            } else if profile.is_mostly_saving(&steps_before_writes.lock()) {
+                SLOW_SAVES
+            } else {
+                "its steps are too slow"
+            };
             let got_to = Seconds(nanos(at.as_nanos()));
             let message = format!("the run used {used} to reach virtual time {got_to}; {most_sampled}{why}");
             Failure { message, at, ..failure }

@@ -23,6 +23,7 @@ use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};
 
 mod cpu_limit;
+mod cpu_profile;
 mod failure_diagnosis;
 mod process_status;
 mod shared_run_state;
@@ -140,6 +141,13 @@ impl Core {
     #[inline]
     pub(super) fn beat(&self) {
         self.pulse.steps.store(self.steps.get(), Ordering::Relaxed);
+    }
+
+    /// Tells the watchdog that the next step is a disk write, if it has sampled the run since the previous step.
+    pub(crate) fn announce_disk_write(&self) {
+        if self.pulse.trap.step() == self.steps.get() {
+            self.pulse.steps_before_writes.lock().push(self.steps.get());
+        }
     }
 
     /// Publishes the run's step count, virtual time and hash for the watchdog. May be called in a signal handler.

@@ -12,6 +12,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::cpu_limit::{Spending, TooSlow};
+use super::cpu_profile::StepsBeforeWrites;
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
@@ -57,6 +58,7 @@ pub(in crate::sim) struct Pulse {
     pub(in crate::sim) waits_for_another: AtomicBool,
     /// The total CPU time of the finished simulations nested in this run, and whether any was abandoned or fatal.
     others: Mutex<Others>,
+    pub(super) steps_before_writes: StepsBeforeWrites,
     // Results of the watchdog's earlier checks.
     pub(super) progress: Mutex<Progress>,
     pub(super) spending: Mutex<Spending>,
@@ -153,6 +155,7 @@ impl Pulse {
             thread: Mutex::new(Some(thread)),
             waits_for_another: AtomicBool::default(),
             others: Mutex::default(),
+            steps_before_writes: Arc::default(),
             progress: Mutex::default(),
             spending: Mutex::new(Spending::within(config.cpu_limit)),
             memory_before: AtomicU64::default(),

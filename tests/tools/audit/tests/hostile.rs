@@ -192,6 +192,35 @@ fn a_slow_program_is_stopped_after_its_cpu_time() {
     }
 }
 
+/// Runs a program until it exceeds the CPU limit, and returns the output of the command.
+#[cfg(target_os = "linux")]
+fn run_out_of_cpu_time(program: &str) -> String {
+    let arguments = format!("{program} --seeds 1 --limit-wall-ms 600000");
+    run(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), &arguments).exits(17).stdout
+}
+
+/// The time is spent in labrpc and in a derived `serialize`, but the report marks the line that calls them.
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "waits for the CPU limit"]
+fn a_report_of_the_cpu_limit_marks_the_programs_line() {
+    let output = run_out_of_cpu_time("saving_loops");
+    assert!(output.contains("--> tests/tools/audit/src/hostile/loops.rs:"), "{output}");
+    assert!(output.contains("disk.save(labrpc::encode(log), Vec::new())"), "{output}");
+    assert!(!output.contains("labrpc/src"), "{output}");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "waits for the CPU limit"]
+fn a_report_of_the_cpu_limit_blames_saving_only_if_it_is_the_cause() {
+    for (program, is_cause) in [("saving_loops", true), ("encoding_loops", false), ("computing_loops", false)] {
+        let report = report_of(&run_out_of_cpu_time(program), program);
+        assert!(report.contains("its steps are too slow"), "{report}");
+        assert_eq!(report.contains("`disk.append`"), is_cause, "{report}");
+    }
+}
+
 /// Each kind of failure has its own exit code. The programs run separately, since a command exits with the lowest code.
 #[test]
 fn each_kind_has_its_exit_code() {

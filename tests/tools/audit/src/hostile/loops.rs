@@ -2,10 +2,13 @@
 
 use std::hint::black_box;
 
+use labsim::disk::Disk;
+use labsim::node::Node;
 use labsim::sync::Mutex;
 use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::thread;
 use labsim::time::Duration;
+use serde::Serialize;
 use tests::check::Kind::{Limit, Stuck};
 use tests::harness::Lab;
 use tests::suites::Part;
@@ -25,6 +28,9 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "hook_loops", hook, Stuck, "panics", "`panics` ran without calling into labsim").under_cargo(Ends),
     bad(PART, "everywhere_loops", everywhere, Limit, "main", SLOW).needs(CpuLimit),
     bad(PART, "slow_loops", slow, Limit, "plods", SLOW).needs(CpuLimit),
+    bad(PART, "saving_loops", saves_its_log, Limit, "keeper", SLOW).needs(CpuLimit),
+    bad(PART, "encoding_loops", encodes_without_saving, Limit, "keeper", SLOW).needs(CpuLimit),
+    bad(PART, "computing_loops", computes_before_saving, Limit, "keeper", SLOW).needs(CpuLimit),
 ];
 
 /// The text with which the failure message must begin when a run exceeds its CPU limit of one second.
@@ -98,6 +104,46 @@ fn slow(_: &Lab) {
             black_box((0..2_000_000_u64).fold(0, |sum, n| black_box(sum ^ n)));
             thread::sleep(Duration::from_millis(1));
         }
+    });
+}
+
+/// An entry whose `serialize` is derived, like that of a Raft log.
+#[derive(Serialize)]
+struct Entry {
+    term: u64,
+}
+
+/// Calls `body` forever on a thread named `keeper`, with a disk and a log that takes milliseconds to encode.
+fn keep_log(body: fn(&Disk, &[Entry])) {
+    let node = Node::new("server");
+    let log = Vec::from_iter((0..100_000).map(|_| Entry { term: 1 }));
+    let keeper = node.spawn("keeper", move || {
+        loop {
+            body(&node.disk(), &log);
+            thread::sleep(Duration::from_millis(1));
+        }
+    });
+    let _ = keeper.join();
+}
+
+/// Spends its time encoding a log that it then saves.
+fn saves_its_log(_: &Lab) {
+    keep_log(|disk, log| disk.save(labrpc::encode(log), Vec::new()));
+}
+
+/// Saves a little, but spends its time encoding a log for another purpose.
+fn encodes_without_saving(_: &Lab) {
+    keep_log(|disk, log| {
+        disk.save(vec![1], Vec::new());
+        black_box(labrpc::encode(log));
+    });
+}
+
+/// Spends its time on a computation, and saves a little immediately afterward.
+fn computes_before_saving(_: &Lab) {
+    keep_log(|disk, _| {
+        black_box((0..2_000_000_u64).fold(0, |sum, n| black_box(sum ^ n)));
+        disk.save(vec![1], Vec::new());
     });
 }
 

@@ -122,6 +122,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
     let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
     logger::install();
+    labsim::set_provided_code(course_config::layout::is_given);
     let printed = printed_lines::source();
     let body = move || {
         printed.into_iter().for_each(labsim::note::record_printed);
