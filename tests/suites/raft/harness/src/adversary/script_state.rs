@@ -90,6 +90,10 @@ pub(super) struct ScriptState {
     pub(super) lacks_player: bool,
     /// The clients of which a server has received a request.
     pub(super) heard_clients: BTreeSet<usize>,
+    /// The clients that can contact only one server until the next `heal`.
+    pub(super) pinned_clients: BTreeSet<usize>,
+    /// True while the requests of calls that have long been pending are slowed down.
+    pub(super) slows_retries: bool,
     /// Each call so far, at the index of its number in the network.
     pub(super) calls: Vec<Call>,
     /// The number of calls so far, by their caller, their server and their method.

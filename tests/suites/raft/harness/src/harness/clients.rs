@@ -62,13 +62,14 @@ impl Clients {
         lengths.into_iter().map(|(key, length)| key.len() + length).sum()
     }
 
-    /// Returns the mean duration of the completed calls, or `None` unless at least two clients have called.
+    /// Returns the mean duration of the completed calls, or `None` unless at least two clients have called. Each
+    /// client's first call is left out, because it includes the search for a leader and perhaps an election.
     pub(super) fn mean_of_several(&self) -> Option<Duration> {
         let history = self.history.lock();
-        let is_several = history.iter().any(|call| call.client != history[0].client);
-        let took = history.iter().filter_map(duration_of);
+        let mut clients = BTreeSet::new();
+        let took = history.iter().filter(|call| !clients.insert(call.client)).filter_map(duration_of);
         let (count, sum) = took.fold((0, Duration::ZERO), |(count, sum): (u32, _), took| (count + 1, sum + took));
-        is_several.then(|| sum / count.max(1))
+        (clients.len() > 1).then(|| sum / count.max(1))
     }
 
     /// Returns the history as the checker takes it. A call without an answer has the outcome `Unknown`.
@@ -171,6 +172,12 @@ impl RaftGroup {
     fn open_call(&self, client: u64) -> Option<(Duration, String)> {
         let history = self.shared.clients.history.lock();
         history.open_call(client).map(|open| (open.called_at, open.call.to_string()))
+    }
+
+    /// Returns how long a client's call has been pending, if it has such a call.
+    pub(crate) fn pending_for(&self, client: u64) -> Option<Duration> {
+        let called_at = self.shared.clients.history.lock().open_call(client)?.called_at;
+        Some(labsim::elapsed().saturating_sub(called_at))
     }
 
     /// Returns true if a client has called the RPC method with this name.

@@ -11,12 +11,14 @@
 //! | `moments.rs` | recognises the moments that steps wait for |
 //! | `triggered_steps.rs` | takes the actions of a step whose moment has come, or leaves them to the player |
 //! | `faults.rs` | injects the faults that take no time |
+//! | `client_delays.rs` | delays the requests of clients, and slows down retries that keep failing |
 //! | `reachability.rs` | says which servers reach each other |
 //! | `stalemate.rs` | warns of a majority that elects nobody while a fault lasts |
 //! | `decisions.rs` | lets shrinking leave out steps, and lists the steps that remain |
 //! | `call_numbers.rs` | records the number by which a step can name each message |
 
 mod call_numbers;
+mod client_delays;
 mod cluster;
 mod decisions;
 mod faults;

@@ -130,6 +130,9 @@ impl Injector {
             }
             state.calls[index]
         });
+        if let (Phase::Sends, Party::Client(client)) = (phase, caller) {
+            self.delay_request(client, message);
+        }
         let context =
             Context { it: Some(it), peer: Some(peer), message: Some((message.call, moment)), is_in_lock: false };
         self.notice(Occurrence::Message { phase, method, call }, context);

@@ -6,12 +6,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labsim::thread;
 use labsim::time::Duration;
 use raft_interface::Term;
-use scenario_file::{Action, Network, Repeat, Script, Step, Target};
+use scenario_file::{Action, Network, Part, Repeat, Script, Step, Target};
 
 use super::super::director::{Awaited, Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
 use super::super::fault_profile::{DELAY_MIN, FaultProfile};
 use super::super::injector::Injector;
 use super::super::script_state::{Context, Position};
+use super::client_delays::CLIENT_DELAY;
 use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
 use super::reachability::{connected_majority, is_linked_to_majority, reach_each_other, reached_since};
@@ -22,8 +23,6 @@ use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 const KEY: &str = "0";
 /// The key that `read` and `write` use if a `write` is added to a test, which may expect that only its own clients write.
 const KEY_BESIDE_TEST: &str = "scenario";
-/// The time that a client's request takes. Without it, a clerk that never sleeps would flood a server that is no leader.
-const CLIENT_DELAY: std::ops::Range<Duration> = Duration::from_millis(2)..Duration::from_millis(6);
 /// The most clients that `read` and `write` start in one run. A step that begins with `whenever` could start any number.
 const CLIENTS_MAX: usize = 100;
 /// The time by which a wait for a leader is extended again and again during a stalemate, in milliseconds.
@@ -69,6 +68,8 @@ impl<'a> Player<'a> {
     /// Plays all steps, and then ends their faults.
     pub(super) fn play_steps(mut self, script: &Script) -> Self {
         self.set_network(Network::default());
+        // Slowing down the clients of part 2E would change the runs of its existing seeds.
+        self.injector.with_script(|state| state.slows_retries = script.part() >= Part::Service);
         let played = (1..).zip(blocks(script)).filter(|(number, (first, _))| keeps_block(*number, *first));
         for (position, step) in played.flat_map(|(_, (first, block))| (first..).zip(block)) {
             let line = script.lines.get(position);
@@ -86,6 +87,7 @@ impl<'a> Player<'a> {
         // A thread that has just triggered a step may not have injected all its faults yet.
         self.injector.disarm_steps();
         self.director.sleep(1);
+        self.injector.with_script(|state| state.slows_retries = false);
         self.heal();
         self
     }
@@ -261,6 +263,7 @@ impl<'a> Player<'a> {
         // A clerk would first try the servers that it is cut off from, and its request would come late.
         if let Some([server]) = only.as_deref().filter(|_| self.network.is_some()) {
             self.lab.network().redirect(client.node(), Some(self.lab.node(*server)));
+            self.injector.with_script(|state| state.pinned_clients.insert(number));
         }
         self.director.writers.push(client);
         self.set_client_links();
@@ -307,6 +310,7 @@ impl<'a> Player<'a> {
         self.injector.with_script(|state| {
             state.pending.clear();
             state.paused_until.clear();
+            state.pinned_clients.clear();
         });
         (0..self.lab.count()).for_each(|server| self.lab.thaw(server));
         self.director.repair();
