@@ -1,19 +1,22 @@
-//! Runs the client workload of most key-value tests. Clients read and write as fast as they can while faults are
-//! injected, and their history must be linearizable.
+//! Runs the client workload of most key-value tests. Clients read and write in bursts while faults are injected,
+//! and their history must be linearizable.
 
 use std::sync::Arc;
 
 use labsim::sync::atomic::{AtomicBool, Ordering};
-use labsim::thread;
 use labsim::time::Duration;
 
-use grading::harness::{Client, ELECTION_TIME, Lab, Timetable};
+use grading::harness::{Bursts, Client, ELECTION_TIME, Lab, Timetable};
 
 /// How long the clients work in each round.
 const ROUND: Duration = Duration::from_secs(5);
 const ROUNDS: u32 = 3;
 /// How long the clients work before the first partition, in a test that has partitions.
 const QUIET: Duration = Duration::from_secs(1);
+/// The number of calls in one burst, which the clients share equally.
+const CALLS_PER_BURST: u64 = 15;
+/// The fewest calls that each client makes in one burst, however many clients there are.
+const CALLS_PER_CLIENT_MIN: u64 = 2;
 
 /// An option that makes a workload harder.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,23 +40,27 @@ pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
         }
         let is_over = Arc::new(AtomicBool::new(false));
         let all: Vec<usize> = (0..lab.count()).collect();
+        let bursts = Bursts::new((CALLS_PER_BURST / clients).max(CALLS_PER_CLIENT_MIN));
         let client = |number| {
             let is_over = Arc::clone(&is_over);
-            lab.client(&all, move |client| work(client, round, number, shared_keys, &is_over))
+            let bursts = bursts.clone();
+            lab.client(&all, move |client| work(client, round, number, shared_keys, &bursts, &is_over))
         };
         let clients: Vec<_> = (0..clients).map(client).collect();
-        let partitioner = with.contains(&With::Partitions).then(|| {
-            lab.run_for(lab.kept_pause(QUIET));
-            let (lab, is_over) = (lab.clone(), Arc::clone(&is_over));
-            thread::spawn("partitioner", move || split_again_and_again(&lab, &is_over))
-        });
+        let has_partitions = with.contains(&With::Partitions);
+        if has_partitions {
+            bursts.run_until_fault(lab.kept_pause(QUIET));
+        }
         // In halves, of which a smaller run keeps those that it needs.
-        let halves = [2, 4, 8, 16, 16].map(|part| lab.kept_pause(ROUND / part));
-        lab.run_for(halves.into_iter().sum());
+        let length = [2, 4, 8, 16, 16].map(|part| lab.kept_pause(ROUND / part)).into_iter().sum();
+        if has_partitions {
+            split_repeatedly(lab, &bursts, length);
+        } else {
+            bursts.run_until_fault(length);
+        }
         is_over.store(true, Ordering::Relaxed);
 
-        if let Some(partitioner) = partitioner {
-            partitioner.join().unwrap_or_default(); // If it panicked, the run is over.
+        if has_partitions {
             // Some clients may wait in a minority: they get their answers only now.
             lab.connect_all();
             lab.run_for(ELECTION_TIME);
@@ -89,8 +96,16 @@ pub(crate) fn shared_keys(lab: &Lab) {
 /// Makes one client read and write at random until `is_over` is set, and returns its number of writes. It uses a key of
 /// its own unless `shared_keys` gives a number of keys that all clients share. Returns `None` if shrinking has left
 /// this client out of a failing run.
-fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, is_over: &AtomicBool) -> Option<u64> {
+fn work(
+    client: &mut Client,
+    round: u32,
+    number: u64,
+    shared_keys: Option<u64>,
+    bursts: &Bursts,
+    is_over: &AtomicBool,
+) -> Option<u64> {
     let mut timetable = Some(Timetable::new(round, number)).filter(|timetable| timetable.is_kept(client))?;
+    let mut pacer = bursts.pacer(client.number());
     let own = number.to_string();
     let (mut appends, mut expected) = (0, String::new());
     if shared_keys.is_none() {
@@ -98,6 +113,9 @@ fn work(client: &mut Client, round: u32, number: u64, shared_keys: Option<u64>, 
     }
     let mut has_called = true;
     while !has_called || !is_over.load(Ordering::Relaxed) {
+        if has_called {
+            pacer.wait_for_turn();
+        }
         let key = shared_keys.map_or_else(|| own.clone(), |keys| client.draws.below(keys).to_string());
         let value = text(round, number, appends);
         let is_append = client.draws.chance(0.5);
@@ -141,17 +159,17 @@ pub(crate) fn expect_appends(client: &mut Client, round: u32, of: u64, count: u6
     client.expect(&of.to_string(), &expected);
 }
 
-/// Splits the servers into two groups again and again; the group of each server is random.
-fn split_again_and_again(lab: &Lab, is_over: &AtomicBool) {
+/// Splits the servers into two random groups about once a second, and returns after `length`.
+fn split_repeatedly(lab: &Lab, bursts: &Bursts, length: Duration) {
     const PERIOD_MS: u64 = 1000;
     const PERIOD_MORE_MS: u64 = 200;
 
-    while !is_over.load(Ordering::Relaxed) {
+    let mut left = length;
+    while !left.is_zero() {
         let first: Vec<usize> = (0..lab.count()).filter(|_| lab.chance(0.5)).collect();
         lab.split(&first);
-        let until = labsim::elapsed() + Duration::from_millis(PERIOD_MS + lab.below(PERIOD_MORE_MS));
-        while labsim::elapsed() < until && !is_over.load(Ordering::Relaxed) {
-            lab.run_for(Duration::from_millis(100));
-        }
+        let period = left.min(Duration::from_millis(PERIOD_MS + lab.below(PERIOD_MORE_MS)));
+        bursts.run_until_fault(period);
+        left -= period;
     }
 }

@@ -1,6 +1,6 @@
 //! The tests of lab part 2C, on persistence across crashes and on unreliable networks (Figure 2's first box, §5.4).
 
-use grading::harness::{ELECTION_TIME, Lab, Retry, command};
+use grading::harness::{Bursts, ELECTION_TIME, Lab, Pacer, Retry, command};
 use grading::suites::{LabTest, PART_2C, Setup, test};
 use grading::watch::Goal;
 use labsim::decision::Kind;
@@ -216,12 +216,15 @@ fn churn(lab: &Lab) {
     const CLIENTS: u64 = 3;
     const ROUNDS: u32 = 20;
     const ROUND: Duration = Duration::from_millis(700);
+    const COMMANDS_PER_BURST: u64 = 5;
 
+    let bursts = Bursts::new(COMMANDS_PER_BURST);
     let stop = Arc::new(AtomicBool::new(false));
     let seen = Arc::new(Mutex::new(Vec::new()));
     let client = |number| {
         let (lab, stop, seen) = (lab.clone(), Arc::clone(&stop), Arc::clone(&seen));
-        thread::spawn("client", move || churn_client(&lab, number, &stop, &seen))
+        let pacer = bursts.pacer(number);
+        thread::spawn("client", move || churn_client(&lab, number, pacer, &stop, &seen))
     };
     let clients: Vec<_> = (0..CLIENTS).map(client).collect();
     for _ in 0..ROUNDS {
@@ -239,9 +242,9 @@ fn churn(lab: &Lab) {
             lab.crash(lab.any_server());
         }
         // Long enough for an election, but not always for a commit.
-        lab.run_for(lab.kept_pause(ROUND));
+        bursts.run_until_fault(lab.kept_pause(ROUND));
     }
-    lab.run_for(ELECTION_TIME);
+    bursts.run_until_fault(ELECTION_TIME);
     lab.network().set_reliable(true);
     for server in 0..lab.count() {
         if !lab.is_up(server) {
@@ -264,14 +267,15 @@ fn churn(lab: &Lab) {
     }
 }
 
-/// Runs one client of the churn test, which offers commands until `stop`, and adds those that it sees committed to
-/// `seen`.
-fn churn_client(lab: &Lab, number: u64, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
+/// Runs one client of the churn test, which offers bursts of commands until `stop`, and adds those that it sees
+/// committed to `seen`.
+fn churn_client(lab: &Lab, number: u64, mut pacer: Pacer, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
     const POLLS_MS: [u64; 5] = [10, 20, 50, 100, 200];
     const PAUSE_MS: u64 = 80;
 
     let mut draws = lab.stream();
     while !stop.load(Ordering::Relaxed) {
+        pacer.wait_for_turn();
         let value = command(draws.next_u64());
         if !lab.keeps(Kind::Operation, 1 + number, || "a client offers a command to each server".to_owned()) {
             lab.run_for(Duration::from_millis(POLLS_MS[1]));

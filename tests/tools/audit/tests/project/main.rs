@@ -30,6 +30,7 @@ mod muted_leader_example;
 mod named_files;
 mod network_exercises;
 mod new_lab;
+mod operation_counts;
 mod other_labs;
 mod other_systems;
 mod packages;

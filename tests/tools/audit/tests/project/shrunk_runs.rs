@@ -116,5 +116,6 @@ fn a_client_of_a_calm_cluster_keeps_a_usual_pace() {
     let kinds = [Kind::Size, Kind::Operation].into();
     let round = Kept { kinds, ..only([Name(Kind::Scenario, 0, 0), Name(Kind::Pause, 0x100, 3)]) };
     let calls = run(suites::find("basic_3a").unwrap(), 1, round).taken.counts[&Kind::Operation];
-    assert!((100..130).contains(&calls), "{calls} calls in 625 ms");
+    // Two bursts of 15, and one call every 5 ms in the last moments of the round, when the client does not rest.
+    assert!((30..=36).contains(&calls), "{calls} calls in 625 ms");
 }

@@ -23,13 +23,15 @@ impl Client {
     }
 }
 
-/// Keeps a key-value client's calls at their original times while a failing run is shrunk. The client calls as fast as
-/// it can, so leaving out a call would move all later ones, and they would miss the faults that they met before.
+/// Keeps a key-value client's calls at their original times while a failing run is shrunk. Within a burst, each call
+/// follows the previous one, so leaving out a call would move the later ones, and they would miss their faults.
 #[doc(hidden)]
 pub struct Timetable {
     owner: u64,
     begun: Duration,
     count: u64,
+    /// The time at which the previous call was due, in milliseconds since `begun`.
+    due_ms: u64,
 }
 
 impl Timetable {
@@ -43,7 +45,7 @@ impl Timetable {
     /// Creates the call schedule of a client for a test round that begins now.
     #[doc(hidden)]
     pub fn new(round: u32, client: u64) -> Self {
-        Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0 }
+        Self { owner: u64::from(round + 1) * LANES + client, begun: labsim::elapsed(), count: 0, due_ms: 0 }
     }
 
     /// Returns true unless this client was removed while a failing run was being shrunk.
@@ -60,7 +62,8 @@ impl Timetable {
         self.count += 1;
         // Only the late starts of threads slow a client down. Without them it would fill the memory with its log.
         let pace_ms = if decision::keeps_all(Kind::LateStart) { 0 } else { Self::PACE_MS };
-        let due_ms = (now.as_millis() as u64).max(self.count * pace_ms);
+        self.due_ms = (now.as_millis() as u64).max(self.due_ms + pace_ms);
+        let due_ms = self.due_ms;
         let name @ Name(_, _, index) = decision::recall(Name(Kind::Operation, self.owner, least + due_ms), least)?;
         if index - least >= Self::CALL {
             // No client makes more calls than that; a file may name any.

@@ -27,6 +27,7 @@ use self::observer::Observer;
 use self::retained_commands::Memory;
 
 mod agreement;
+mod bursts;
 mod clerk_diagnosis;
 mod client_shrinking;
 mod clients;
@@ -47,6 +48,8 @@ mod time_faults;
 mod timeout_report;
 
 pub use self::agreement::Retry;
+#[doc(hidden)]
+pub use self::bursts::{Bursts, Pacer};
 #[doc(hidden)]
 pub use self::client_shrinking::Timetable;
 pub use self::clients::Client;
