@@ -4,6 +4,7 @@
 //! |---|---|
 //! | stall | a thread reads in one critical section, and acts in the next as if nothing had changed |
 //! | sections | the same, in a critical section that runs rarely or rarely has work to do |
+//! | replay | a restarted leader serves reads before it has applied its log again |
 //! | links | a server takes what it can reach for what the others can reach |
 //! | interruption | a save, a snapshot or a call takes several steps, and the program expects no fault between them |
 
@@ -55,6 +56,28 @@ impl Generator {
         } else {
             self.depose();
         }
+        self.end_block();
+    }
+
+    /// Adds a block that restarts all servers, and reads at the new leader while it applies its log again. Stalls make
+    /// that take as long as it would with a log of thousands of entries.
+    pub(super) fn replay_block(&mut self) {
+        const READS: usize = 4;
+
+        self.leaders = 0;
+        self.wait_for_leader();
+        self.act(Action::Write(None));
+        self.act(Action::Crash(Target::All, None));
+        self.act(Action::Restart(Target::All));
+        self.stall_threads(Target::All, &[None]);
+        self.wait_for_leader();
+        // The leader cannot commit the old entries without a new one.
+        self.act(Action::Write(Some(self.last_leader())));
+        for _ in 0..READS {
+            self.pause(20, 40);
+            self.act(Action::Read(Some(self.last_leader())));
+        }
+        self.pause(110, 250);
         self.end_block();
     }
 

@@ -43,6 +43,9 @@ pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
     // A service's snapshots are its rarest work.
     let section_blocks = if part == Part::ServiceSnapshots { 2 } else { usize::from(generator.rng.chance(0.25)) };
     (0..section_blocks).for_each(|_| generator.section_block());
+    if part == Part::Service {
+        generator.replay_block();
+    }
     // With a service, half of the runs are out of time before their last blocks.
     if has_service {
         generator.script.steps.rotate_left(general_steps);
