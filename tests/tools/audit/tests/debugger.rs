@@ -21,7 +21,7 @@ const CASES: [(&str, &str, &str); 10] = [
     ("px13", "minority_down_px --seed 0", "request.ballot.round"),
     ("mr01", "late_workers_mr --seed 0", "name"),
     ("14", "rejoin_2b --seed 0", "state.current_term"),
-    ("57", "persist_partition_3a --seed 0", "request.number"),
+    ("57", "persist_partition_3a --seed 3", "request.number"),
 ];
 /// How many of the cases also run under lldb.
 const LLDB_CASES: usize = 3;
