@@ -23,6 +23,6 @@ pub const PARTS: &[Part] = &[
     Part { name: "mr", title: "MapReduce" },
     Part { name: "px", title: "Paxos for each key" },
     Part { name: "rsm", title: "a replicated state machine" },
-    Part { name: "vkv", title: "a replicated store with versioned puts" },
+    Part { name: "vkv", title: "a replicated versioned store" },
     Part { name: "tk", title: "a ticket server" },
 ];

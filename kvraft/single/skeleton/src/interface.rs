@@ -39,7 +39,7 @@ impl fmt::Display for PutError {
 
 impl std::error::Error for PutError {}
 
-/// The client operations. The clerk implements them, and the lock uses them.
+/// The client operations, which a clerk implements.
 pub trait KeyValue: Send {
     /// Returns the value and the version of a key, or `None` if the key does not exist.
     fn get(&mut self, key: &str) -> Option<Versioned>;
