@@ -137,14 +137,14 @@ fn early_result(testbed: &Testbed) {
 
 fn replaced(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
-    for round in cluster.rounds(2) {
+    for round in cluster.rounds(4) {
         cluster.settle();
         let old = stable_leader(&cluster);
         cluster.disconnect(old);
         stable_leader(&cluster);
 
         let committed = cluster.new_label();
-        let lost = if round == 0 { cluster.new_label() } else { committed };
+        let lost = if round < 2 { cluster.new_label() } else { committed };
         cluster.start_call(old, lost);
         cluster.commit_labeled(|| committed);
         heal_from_successor(&cluster, old);
