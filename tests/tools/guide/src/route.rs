@@ -232,7 +232,11 @@ impl<E: Examiner> Walk<'_, E> {
 
     fn show(&mut self, stop: Option<Stop<E::Run>>) {
         let states = self.states(stop.as_ref().map_or(self.stages.len(), |stop| stop.at));
-        let notes = self.notes(&states, stop.as_ref());
+        // A student who has begun a part no longer needs to be told how to skip it.
+        let alternative = stop
+            .as_ref()
+            .and_then(|stop| self.alternative(stop.at).filter(|_| !self.examiner.is_begun(&self.stages[stop.at])));
+        let notes = self.notes(&states, stop.as_ref(), alternative);
         self.examiner.show(self.named(states), notes, stop.map(|stop| stop.run));
     }
 
@@ -253,14 +257,14 @@ impl<E: Examiner> Walk<'_, E> {
         self.stages.iter().map(|stage| stage.name.clone()).zip(states).collect()
     }
 
-    fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>) -> Vec<String> {
+    fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>, alternative: Option<usize>) -> Vec<String> {
         let (name, title) = (|at: usize| &*self.stages[at].name, |at: usize| self.stages[at].name.to_uppercase());
         let with = |state| (0..states.len()).filter(move |at| states[*at] == state);
         let graded = || (0..states.len()).filter(|at| matches!(states[*at], PartState::Done | PartState::PassedOver));
         let finished = graded().next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
         let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
         if let Some(&Stop { at, was_done, .. }) = stop {
-            notes.extend(match (self.chosen.filter(|chosen| at < *chosen), self.alternative(at)) {
+            notes.extend(match (self.chosen.filter(|chosen| at < *chosen), alternative) {
                 _ if was_done => Some(format!("{} passed earlier, but a later change broke it.", title(at))),
                 (Some(chosen), _) => Some(format!("{} depends on {}, which is failing.", title(chosen), title(at))),
                 (None, Some(later)) => Some(format!(

@@ -45,7 +45,7 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
             PartState::Done => ("done", Style::new().green()),
             PartState::PassedOver => ("needs fixes", Style::new().yellow()),
             PartState::Current => (&*bar, Style::new().bold()),
-            PartState::Skipped => ("skipped", Style::new().dim()),
+            PartState::Skipped => ("ungraded", Style::new().dim()),
             PartState::Bonus => ("bonus", Style::new().dim()),
             PartState::Ahead => ("", Style::new().dim()),
         };

@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 
@@ -26,6 +27,8 @@ const TRIES_SHOWN: usize = 3;
 const ANSWER_CHARS_MAX: usize = 40;
 /// The number of characters after which the text of a client's call is truncated.
 const CALL_CHARS_MAX: usize = 50;
+/// The longest time after a call at which its first log entry still counts as simultaneous.
+const SAME_MOMENT: Duration = Duration::from_millis(50);
 
 /// A client's call and how the servers handled it, reconstructed from the recorded events.
 #[derive(Debug)]
@@ -184,7 +187,7 @@ fn origin(failed: &FailedRun<'_>, calls: &[Served<'_>]) -> Option<Origin> {
         return None;
     }
     if let Some(write) = earlier.iter().find(|call| call.kept().count() == 0 && !call.what.starts_with("Get")) {
-        return exchange(write)?.producing_section("the service acknowledges the write here");
+        return exchange(write)?.producing_section("the service replies here, although the write is not in the log");
     }
     match last.kept().count() {
         0 => exchange(last)?.replying_section("the last critical section before the wrong reply"),
@@ -444,6 +447,10 @@ impl<'a> Served<'a> {
         // That a server takes it into its log comes with the call.
         if steps.first().is_some_and(|(weight, _)| *weight == Weight::Entry) {
             let (_, first) = steps.remove(0);
+            // The combined line has the time of the append.
+            if first.at > call.at + SAME_MOMENT {
+                call.text += &format!(" at {:.3}", call.at.as_secs_f64());
+            }
             call = Step { text: format!("{}; {}", call.text, first.text), ..first };
         }
         [(Weight::Call, call)].into_iter().chain(steps).chain(silent).collect()

@@ -25,11 +25,10 @@ impl Restore<'_> {
     pub(super) fn words(&self, name: impl Fn(ServerId) -> String) -> String {
         match (self.sender, self.index) {
             (None, 0) => "restarts without a snapshot and must reapply its whole log".to_owned(),
-            (None, index) => {
-                format!("restarts and restores its service from its snapshot, which ends with entry {index}")
-            }
+            // The record does not show whether the service has used the snapshot.
+            (None, index) => format!("restarts; its service must restore a snapshot that ends with entry {index}"),
             (Some(sender), index) => {
-                format!("restores its running service from {}'s snapshot, which ends with entry {index}", name(sender))
+                format!("gives its running service {}'s snapshot, which ends with entry {index}", name(sender))
             }
         }
     }

@@ -114,6 +114,13 @@ fn a_newcomer_begins_with_the_first_part_and_is_told_how_to_skip_it() {
 }
 
 #[test]
+fn a_student_who_has_begun_a_part_is_not_told_how_to_skip_it() {
+    let mut student = Student { written: "1a", failing: "steps 1a Graded", ..Student::default() };
+    assert_eq!(student.round("", None), "steps 1a Graded, RED 1a");
+    assert_eq!(student.notes, "");
+}
+
+#[test]
 fn a_finished_part_shows_its_points_and_warnings_until_its_sources_change() {
     let mut student = after("1a");
     assert!(student.notes.starts_with("1A is done: 9/10 points and a warning: late at a.rs:7"), "{}", student.notes);

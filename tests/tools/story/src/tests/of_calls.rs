@@ -234,7 +234,7 @@ fn a_value_of_a_refused_call_is_traced_to_the_state_of_its_server_3b() {
     let story =
         Story::of_finding(&run.written.record(), 2, Some(&Finding::new(Code::NotLinearizable).evidence(evidence)));
     let steps = [
-        "S1 restores its running service from S0's snapshot, which ends with entry 2",
+        "S1 gives its running service S0's snapshot, which ends with entry 2",
         "client 7 calls Put; it becomes entry 3",
         "S0 answers Ok to that call, and the clerk returns an error",
         "S1 answers client 7's Get with that call's value",
@@ -280,7 +280,7 @@ fn a_narrated_story_has_the_snapshot_and_the_restart_of_its_server_4a() {
         "It freezes, which is entry 5 of its log",
         "g1/S0 saves a snapshot that ends with entry 5",
         "g1/S0 crashes",
-        "g1/S0 restarts and restores its service from its snapshot, which ends with entry 5",
+        "g1/S0 restarts; its service must restore a snapshot that ends with entry 5",
         "It serves",
     ];
     assert_eq!(texts(&story(5)), steps);
