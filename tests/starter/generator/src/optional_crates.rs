@@ -1,13 +1,16 @@
 //! Finds the crates that a starter has only if something in it uses them.
 //!
 //! These are the optional dependencies of the tests, and the pieces of solutions. The manifest of a piece names the part
-//! whose solution it reveals, or a list of such parts. The mark is not in `tests/course.toml`, since a course's own file
-//! may be older than the piece, and would then hand it out.
+//! whose solution it was cut from. The mark is not in `tests/course.toml`, since a course's own file may be older than
+//! the piece, and would then hand it out.
 //!
 //! ```toml
 //! [package.metadata.raftlab]
-//! solution-of = "2d"
+//! solution-of = "2c"
+//! also-solves = ["2d"]
 //! ```
+//!
+//! `also-solves` is a separate key because an earlier `lab` that reads this clone recognizes only a string as the mark.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -29,7 +32,9 @@ pub struct SolutionPiece {
     pub name: String,
     /// The folder of the crate, from the root of the workspace.
     pub folder: PathBuf,
-    /// The names of the parts whose solutions the crate reveals.
+    /// The name of the part whose solution the crate was cut from.
+    pub part: String,
+    /// The names of all parts whose solutions the crate reveals.
     pub parts: Vec<String>,
     /// The crate's description in its manifest.
     pub description: String,
@@ -45,10 +50,16 @@ impl SolutionPiece {
         let mut pieces = Vec::new();
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
             let manifest = read(files, &folder.join("Cargo.toml"))?;
-            let parts = solved_parts(&manifest);
-            if !parts.is_empty() {
+            if let Some(part) = setting(&manifest, "solution-of") {
+                let parts = [part.clone()].into_iter().chain(also_solved(&manifest)).collect();
                 let description = manifest.get("package").and_then(|package| package.get("description")?.as_str());
-                pieces.push(Self { name, folder, parts, description: description.unwrap_or_default().to_owned() });
+                pieces.push(Self {
+                    name,
+                    folder,
+                    part,
+                    parts,
+                    description: description.unwrap_or_default().to_owned(),
+                });
             }
         }
         Ok(pieces)
@@ -69,12 +80,10 @@ pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
     metadata(manifest, key)?.as_str().map(str::to_owned)
 }
 
-/// Returns the parts that `solution-of` names, as one string or as a list.
-fn solved_parts(manifest: &DocumentMut) -> Vec<String> {
-    match metadata(manifest, "solution-of").and_then(Item::as_array) {
-        Some(list) => list.iter().filter_map(Value::as_str).map(str::to_owned).collect(),
-        None => Vec::from_iter(setting(manifest, "solution-of")),
-    }
+/// Returns the parts in the list `also-solves`.
+fn also_solved(manifest: &DocumentMut) -> impl Iterator<Item = String> {
+    let list = metadata(manifest, "also-solves").and_then(Item::as_array);
+    list.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned)
 }
 
 fn metadata<'a>(manifest: &'a DocumentMut, key: &str) -> Option<&'a Item> {
