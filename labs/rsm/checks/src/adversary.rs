@@ -48,12 +48,13 @@ pub(crate) fn draw_servers(testbed: &Testbed) -> usize {
 pub(crate) fn play(group: &RaftGroup, workload: &mut dyn Workload) {
     let trap = SnapshotTrap::install(group);
     for _ in group.rounds(ROUNDS) {
-        match group.below(8) {
+        match group.below(9) {
             0 | 1 => replace_entries(group, workload, 1 + group.below(4)),
             2 => replace_entries(group, workload, CALLS_PER_SNAPSHOT),
             3 => apply_before_the_wait(group, workload),
             4 | 5 => stall_under_load(group, workload),
-            6 => crash_during_snapshot(group, workload, &trap),
+            6 => replace_and_reelect(group, workload),
+            7 => crash_during_snapshot(group, workload, &trap),
             _ => replay_under_load(group, workload),
         }
         group.heal();
@@ -75,6 +76,29 @@ fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64
     if group.chance(0.5) {
         heal_from_successor(group, old);
     }
+}
+
+/// A leader's entry is replaced, but the server is the leader again by the time that it applies the replacement.
+fn replace_and_reelect(group: &RaftGroup, workload: &mut dyn Workload) {
+    let old = leader(group);
+    group.disconnect(old);
+    let successor = leader(group);
+    if successor == old {
+        return;
+    }
+    group.disconnect(successor);
+    workload.start_calls(old, 1);
+    workload.start_calls(successor, 1);
+    group.run_for(30 * MS);
+
+    // Only the old leader receives the successor's entry. No reply returns, so the entry is not committed.
+    group.change_link(successor, old, |link| link.up = true);
+    group.run_for(2 * raft::HEARTBEAT_INTERVAL);
+
+    // The old leader now has the most up-to-date log of the connected servers.
+    group.connect(old);
+    workload.start_calls(leader(group), 1);
+    group.run_for(100 * MS);
 }
 
 /// A thread stalls inside `submit` for long enough that its command is applied before the thread begins to wait.

@@ -228,7 +228,12 @@ impl Cluster {
             format!("submit({label}) on S{server} did not return within {} s, although {reason}", patience().as_secs());
         let finding =
             SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at).chain(killed_at));
-        let finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
+        let mut finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
+        // The run is about to end, so this command is never applied.
+        if killed_at.is_some() && self.group.start(server, "probe").is_some() {
+            let note = "Raft's `start` still accepts commands; after `kill`, it must return `StartError::Killed`";
+            finding = finding.notes(vec![note.to_owned()]);
+        }
         self.end(at_blocked_thread(finding, self, labsim::elapsed(), |own, name| {
             own == server && name == SUBMIT_THREAD
         }));

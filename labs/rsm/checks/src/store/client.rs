@@ -97,10 +97,10 @@ impl RecordedClerk {
         }
     }
 
-    /// Makes a put that must fail with `expected`. `Maybe` may replace `WrongVersion` if the clerk has retried.
+    /// Makes a put that must fail with `expected`. It may return `Maybe` instead if the clerk has retried.
     pub(super) fn expect_rejection(&mut self, key: &str, version: u64, expected: &Answer) {
         let answer = self.put(key, "rejected", version);
-        if answer == *expected || (answer == Answer::Maybe && *expected == Answer::WrongVersion) {
+        if answer == *expected || answer == Answer::Maybe {
             return;
         }
         let put = self.cluster.clients.history().last().cloned().expect("the clerk has made a call");

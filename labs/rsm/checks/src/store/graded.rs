@@ -85,6 +85,7 @@ pub(super) fn check_versions(cluster: &Cluster, first: usize) {
     cluster.client().run(first, |clerk| {
         clerk.get("k");
         clerk.expect_rejection("k", 1, &Answer::NoKey);
+        clerk.get("k");
         clerk.write("k", "one");
         clerk.expect_rejection("k", 0, &Answer::WrongVersion);
         clerk.expect_rejection("k", 9, &Answer::WrongVersion);
