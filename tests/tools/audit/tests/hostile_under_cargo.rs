@@ -78,6 +78,9 @@ programs! {
     hook_loops
     everywhere_loops
     slow_loops
+    saving_loops
+    encoding_loops
+    computing_loops
     sleep_outside
     spawn_outside
     mutex_outside

@@ -116,7 +116,9 @@ fn the_view_of_earlier_releases_loses_nothing() {
 fn each_service_on_raft_has_the_higher_limits_in_its_tests_and_its_steps() {
     use tests::suites;
     for test in suites::all().chain(suites::handout_steps().map(|step| &step.test)) {
-        let is_service = test.part.name.starts_with(['3', '4']) || test.name == "swarm_service_2e";
+        let is_service = test.part.name.starts_with(['3', '4'])
+            || ["rsm", "vkv"].contains(&test.part.name)
+            || test.name == "swarm_service_2e";
         assert_eq!(
             test.limits(test.setup.under(0).service).cpu.as_secs(),
             if is_service { 40 } else { 20 },

@@ -252,8 +252,9 @@ fn a_lost_write_is_traced_to_the_server_that_has_applied_it_3b() {
     installs(&mut run.written, 1, 3);
     run.calls("Get", 1, Some(4), 4);
     let story = run.story(Code::NotLinearizable);
-    let restores =
-        Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("restores")).map(|text| &text[..2]));
+    let restores = Vec::from_iter(
+        texts(&story).into_iter().filter(|text| text.contains("gives its running service")).map(|text| &text[..2]),
+    );
     assert_eq!(restores, ["S0", "S1"]);
     assert!(story.hint.is_some_and(|hint| hint.contains("effect of entry 3, which S0 applied")));
 }
