@@ -13,7 +13,7 @@ use testbed::Testbed;
 
 use crate::servers::{MS, SECOND, heal_from_successor, leader};
 
-const ROUNDS: u32 = 6;
+pub(crate) const ROUNDS: u32 = 6;
 
 /// A log limit that a few commands exceed, so that most rounds include snapshots.
 pub(crate) const SMALL_LOG: Option<usize> = Some(250);

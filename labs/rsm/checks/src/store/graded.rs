@@ -10,7 +10,7 @@ use testbed::{Code, Finding, Testbed};
 
 use super::PART;
 use super::cluster::Cluster;
-use super::workload::{AdversaryCalls, Race, read_all};
+use super::workload::{AdversaryCalls, Race, put_during_election, read_all};
 use crate::adversary::{self, SMALL_LOG, draw_servers};
 use crate::codes::CLERK_TOO_SLOW;
 use crate::servers::{MAX_RAFT_STATE, SECOND, leader};
@@ -211,4 +211,7 @@ fn adversary_vkv(testbed: &Testbed) {
     let max_raft_state = if testbed.chance(0.7) { SMALL_LOG } else { None };
     let cluster = Cluster::start(testbed, draw_servers(testbed), max_raft_state);
     adversary::play(&cluster, &mut AdversaryCalls::new(&cluster));
+    if cluster.plays(adversary::ROUNDS.into(), || "a client creates a key during an election".to_owned()) {
+        put_during_election(&cluster, &cluster.client(), "new".to_owned());
+    }
 }

@@ -8,8 +8,8 @@ use testbed::{Fault, FaultRule, Leg, Testbed};
 use super::PART;
 use super::cluster::Cluster;
 use super::graded::{check_versions, snapshot_rpc_vkv, speed};
-use super::workload::read_all;
-use crate::servers::{MS, SECOND, leader, stable_leader};
+use super::workload::{put_during_election, read_all};
+use crate::servers::{MS, stable_leader};
 
 /// A step's expectations may depend on its faults.
 const SCRIPTED: Setup = Setup::empty();
@@ -155,12 +155,6 @@ fn late_duplicate(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
     let client = cluster.client();
     for round in cluster.rounds(12) {
-        leader(&cluster);
-        cluster.restart_all();
-        cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
-        client.run(0, move |clerk| clerk.put(&format!("k{round}"), "one", 0));
-        cluster.set_faults([]);
-        cluster.run_for(SECOND);
-        read_all(&cluster, &client);
+        put_during_election(&cluster, &client, format!("k{round}"));
     }
 }

@@ -95,6 +95,17 @@ pub(super) fn read_all(cluster: &Cluster, client: &Client) {
     client.run(0, move |clerk| keys.iter().for_each(|key| _ = clerk.get(key)));
 }
 
+/// Creates `key` while all servers restart, and duplicates every request. The duplicate of a request that a follower has
+/// rejected then often reaches the new leader before the clerk's next attempt does.
+pub(super) fn put_during_election(cluster: &Cluster, client: &Client, key: String) {
+    cluster.restart_all();
+    cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
+    client.run(0, move |clerk| clerk.put(&key, "one", 0));
+    cluster.set_faults([]);
+    cluster.run_for(SECOND / 2);
+    read_all(cluster, client);
+}
+
 /// The adversary's clients.
 pub(super) struct AdversaryCalls {
     cluster: Cluster,
