@@ -55,6 +55,7 @@ impl<M: Machine> Rsm<M> {
     }
 
     /// Handles Raft's messages in order, until Raft closes the channel.
+    #[allow(clippy::never_loop)] // Remove this line once you have replaced a stub below.
     fn run_apply(&self, apply: &Receiver<ApplyMsg>) {
         while let Ok(message) = apply.recv() {
             match message {
