@@ -41,6 +41,8 @@ struct State {
     servers: BTreeMap<usize, Weak<Rsm<Counter>>>,
     submissions: Vec<Submission>,
     last_label: Label,
+    /// The highest term in which a call that returned a result was made.
+    committed_term: Option<u64>,
     /// The time until which a leader may return `NoResult` without a reason that the test can see.
     may_give_up_until: Duration,
     /// The time at which the test last killed each server.
@@ -138,6 +140,8 @@ impl Cluster {
             Ok(output) => {
                 let checked = self.ledger.lock().end_call(call, output);
                 checked.unwrap_or_else(|finding| end_run(*finding));
+                let mut state = self.state.lock();
+                state.committed_term = state.committed_term.max(status_before.map(|(term, _)| term));
             }
             Err(_) => {
                 let now = narrate(|| format!("submit({label}) on S{server} returns NoResult"));
@@ -246,12 +250,24 @@ impl Cluster {
             let ledger = self.ledger.lock();
             self.connected().into_iter().find_map(|server| Some((server, ledger.next_for(server)?)))
         };
-        wait_until(patience(), || lagging().is_none());
+        wait_until(patience(), || {
+            // A new leader cannot tell which entries are committed until it commits one of its own (§5.4.2).
+            if lagging().is_some() && self.has_new_leader() {
+                self.commit();
+            }
+            lagging().is_none()
+        });
         let Some((server, (label, applied_at))) = lagging() else { return };
         let message =
             format!("S{server} did not apply {label} within {} s, although it was committed", patience().as_secs());
         let finding = REPLICA_BEHIND.finding(message).evidence([applied_at]).waited_since(begun);
         self.end(finding.on_node(Some(self.node(server).id())));
+    }
+
+    /// Returns true if a leader has been elected since a call last returned a result.
+    fn has_new_leader(&self) -> bool {
+        let Some(committed_term) = self.state.lock().committed_term else { return false };
+        self.connected_leaders().into_iter().any(|(term, _)| term > committed_term)
     }
 
     /// Commits one more command, then checks that all calls return and all machines agree. No faults may remain.
