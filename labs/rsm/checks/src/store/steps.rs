@@ -6,6 +6,7 @@ use linear::versioned::Answer;
 use testbed::{Fault, FaultRule, Leg, Testbed};
 
 use super::PART;
+use super::client::RecordedClerk;
 use super::cluster::Cluster;
 use super::graded::{check_versions, snapshot_rpc_vkv, speed};
 use super::workload::{put_during_election, read_all};
@@ -28,7 +29,10 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART, 2, "step_put_vkv", SCRIPTED, |lab| put(lab))
         .shows("a put takes effect only if its version matches the key's")
-        .situation("The clerk's first server is the leader. The clerk tries each case in the handout's table.")
+        .situation(
+            "The clerk's first server is the leader. The clerk tries each case in the handout's table. Then four \
+             clerks race to create the same keys.",
+        )
         .hints(&[
             "A put's reply has two layers: `NoResult` comes from `submit`, and `PutError` comes from the store.",
             "Compare the versions in `Store::apply`, not in the handler. Only the log decides which put comes first.",
@@ -97,11 +101,14 @@ fn put(testbed: &Testbed) {
     let leader = stable_leader(&cluster);
     check_versions(&cluster, leader);
 
-    let racers = Vec::from_iter((0..4).map(|racer| {
-        cluster.client().start(leader, move |clerk| clerk.put("contended", &format!("racer {racer}"), 0))
-    }));
-    racers.into_iter().for_each(|racer| _ = cluster.finish(racer));
-    cluster.client().run(leader, |clerk| clerk.get("contended"));
+    // Handlers do not always overlap, so the clients race for several keys.
+    let clients = Vec::from_iter((0..4).map(|_| cluster.client()));
+    for round in cluster.rounds(8) {
+        let create = move |clerk: &mut RecordedClerk| clerk.put(&format!("contended {round}"), "one", 0);
+        let racers = Vec::from_iter(clients.iter().map(|client| client.start(leader, create)));
+        racers.into_iter().for_each(|racer| _ = cluster.finish(racer));
+        cluster.judge_history();
+    }
 }
 
 /// No attempt takes effect without a reply, so this step does not depend on `Maybe`.
