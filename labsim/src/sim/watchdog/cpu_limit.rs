@@ -3,7 +3,7 @@
 //! A run that computes for a while before each step, or waits for the machine, is no loop and no stall,
 //! and yet makes too little progress. So the total time that a run may compute or sleep is limited. When
 //! that is nearly used up, the watchdog samples where its OS thread is, and `cpu_profile.rs`
-//! summarizes the samples. The run goes on meanwhile: it notices nothing, and its hash does not change.
+//! summarizes the samples. The run continues during sampling, and its hash does not change.
 //!
 //! The run fails itself at its next step. If it takes none, `failure_diagnosis.rs` abandons it.
 
