@@ -25,6 +25,9 @@ pub(crate) struct Bugs {
     /// Test the bugs in the bugs/hard folders, which are modeled on real projects, instead of the bug catalog
     #[arg(long)]
     hard: bool,
+    /// Test the bugs in the bugs/alternative folders, which are planted in the alternative solutions
+    #[arg(long, conflicts_with_all = ["hard", "no_view"])]
+    alternative: bool,
     /// Run only the swarm tests of each bug's part
     #[arg(long)]
     swarm: bool,
@@ -68,7 +71,13 @@ pub(crate) struct Bugs {
 impl Bugs {
     pub(crate) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let root = workspace()?;
-        let mut bank = if self.hard { bank::load_hard(&root)? } else { bank::load(&root)? };
+        let mut bank = if self.hard {
+            bank::load_hard(&root)?
+        } else if self.alternative {
+            bank::load_alternative(&root)?
+        } else {
+            bank::load(&root)?
+        };
         if self.no_view {
             let edits = Edit::parse(include_str!("../../../suites/raft/bugs/no-view.edit"), 1)?;
             bank.iter_mut().for_each(|bug| bug.edits.extend_from_slice(&edits));

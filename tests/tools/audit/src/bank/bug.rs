@@ -89,6 +89,11 @@ pub fn load_hard(workspace: &Path) -> Result<Vec<Bug>, String> {
     header_parser::read_all(workspace, &format!("{BUGS}/hard"), "bug", Bug::parse)
 }
 
+/// Reads the bugs that are planted in the alternative solutions. They measure reports for programs unlike the reference.
+pub fn load_alternative(workspace: &Path) -> Result<Vec<Bug>, String> {
+    header_parser::read_all(workspace, &format!("{BUGS}/alternative"), "bug", Bug::parse)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

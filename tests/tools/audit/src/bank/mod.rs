@@ -9,6 +9,7 @@
 //!
 //! Boundary: knows files, builds and runs. Knows no bug.
 
+mod alternative_solutions;
 mod bug;
 mod detection_trial;
 mod edit;
@@ -23,7 +24,8 @@ mod shrink_measurement;
 mod story_claims;
 mod test_yield;
 
-pub use self::bug::{Bug, load, load_hard};
+pub(crate) use self::alternative_solutions::substitute;
+pub use self::bug::{Bug, load, load_alternative, load_hard};
 pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};
 pub use self::edit::Edit;
 pub use self::harm_measurement::ShownHarm;

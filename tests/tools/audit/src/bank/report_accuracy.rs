@@ -1,12 +1,12 @@
 //! Measures whether the report that a student reads points to a planted bug.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
 use serde::Serialize;
 use starter::{Files, collect};
 
+use super::alternative_solutions::{edited_folders, replaced_by};
 use super::faulty_functions::{Function, faulty_functions};
 use super::{Edit, make_edits, story_claims};
 
@@ -77,14 +77,16 @@ impl MeasuredReport {
             None => Vec::new(),
         };
 
-        let folders = BTreeSet::from_iter(edits.iter().filter_map(|edit| Some(edit.file.rsplit_once('/')?.0)));
+        // Removing the view is not part of the bug.
+        let edits = &Vec::from_iter(edits.iter().filter(|edit| !edit.replace.starts_with("Mutex::observed(")).cloned());
+        let folders = edited_folders(edits);
         let mut files = collect(workspace, folders.iter().copied())?;
         let original = functions_in(&files);
         make_edits(&mut files, edits)?;
         let edited = faulty_functions(&original, &functions_in(&files));
 
-        // The copy may lack the solution's assertions, or have another Raft in its place. Both move the lines.
-        let built = functions_in(&collect(copy, folders.iter().map(|folder| built_folder(folder)))?);
+        // The copy may lack the solution's assertions, or have another solution in its place. Both move the lines.
+        let built = functions_in(&collect(copy, folders.iter().map(|folder| replaced_by(folder).unwrap_or(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
         Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, faulty, text })
     }
@@ -101,11 +103,6 @@ fn false_lines(ndjson: &str) -> Result<Vec<String>, String> {
     let story = serde_json::from_value::<story::Story>(run.header.remove("story").unwrap_or_default());
     let steps = story.map_err(|error| format!("the record contains no story: {error}"))?.steps;
     Ok(steps.into_iter().filter(|step| !story_claims::is_true(step, &run.record)).map(|step| step.text).collect())
-}
-
-fn built_folder(folder: &str) -> &str {
-    let raft = crate::mutants::RAFT;
-    if folder == raft.folder { raft.replaces } else { folder }
 }
 
 fn functions_in(files: &Files) -> Vec<Function> {

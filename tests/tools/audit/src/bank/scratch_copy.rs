@@ -11,6 +11,7 @@ use plumbing::cargo::{self, Program};
 use serde_json::Value;
 
 use super::ASSERTIONS;
+use super::alternative_solutions::{edited_folders, replaced_by, substitute};
 use super::bug::Bug;
 use super::edit::Edit;
 use super::report_accuracy::MeasuredReport;
@@ -85,7 +86,15 @@ impl ScratchCopy {
     }
 
     fn copy_with(&self, edits: &[Edit]) -> Result<(), String> {
-        self.copy_changed(|files| make_edits(files, edits))
+        self.copy_changed(|files| {
+            make_edits(files, edits)?;
+            for folder in edited_folders(edits) {
+                if let Some(replaced) = replaced_by(folder) {
+                    substitute(files, folder, replaced);
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Updates the scratch copy to the workspace's files with `change` applied. Files that are already up to date are

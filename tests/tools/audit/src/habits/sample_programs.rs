@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use course_config::OtherSolution;
 
 use super::Habit;
-use crate::bank::make_edits;
+use crate::bank::{make_edits, substitute};
 use starter::Files;
 
 /// A correct program that was written from the handouts, and can stand in for a crate of the solution.
@@ -48,12 +48,7 @@ impl Program {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("cannot apply {}: {error}", habit.name))?;
         }
-        let moved = |(path, bytes): (&std::path::PathBuf, &Vec<u8>)| {
-            Some((Path::new(self.replaces).join(path.strip_prefix(self.folder).ok()?), bytes.clone()))
-        };
-        let sources: Files = files.iter().filter_map(moved).collect();
-        files.retain(|path, _| !path.starts_with(self.replaces));
-        files.extend(sources);
+        substitute(files, self.folder, self.replaces);
         let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
         lib.ok_or_else(|| format!("{}/lib.rs does not exist", self.folder))?.extend(switch().bytes());
         Ok(())

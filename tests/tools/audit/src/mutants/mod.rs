@@ -10,5 +10,4 @@ mod list;
 mod trial;
 
 pub use self::list::{FILE, Mutant, MutantList, Verdict};
-pub(crate) use self::trial::RAFT;
 pub use self::trial::{Grader, stand_in};

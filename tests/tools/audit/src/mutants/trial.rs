@@ -1,7 +1,7 @@
 //! Builds a mutant in the scratch copy, and runs the graded tests on it up to the first failure.
 
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use grading::suites::{self, LabTest};
@@ -10,11 +10,11 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
-use crate::bank::{Accuracy, Edit, ScratchCopy, make_edits};
+use crate::bank::{Accuracy, Edit, ScratchCopy, make_edits, substitute};
 use crate::habits::Program;
 
 /// The Raft that is mutated.
-pub(crate) const RAFT: Program = Program {
+const RAFT: Program = Program {
     name: "raft",
     folder: "tests/suites/raft/solutions/handout",
     replaces: "raft/src",
@@ -105,11 +105,7 @@ pub fn stand_in(edits: &[Edit], files: &mut Files) -> Result<(), String> {
         }
     }
     for (folder, replaced) in &replacements {
-        files.retain(|path, _| !path.starts_with(replaced));
-        let moved = |(path, bytes): (&PathBuf, &Vec<u8>)| {
-            Some((Path::new(replaced).join(path.strip_prefix(folder).ok()?), bytes.clone()))
-        };
-        files.extend(files.iter().filter_map(moved).collect::<Files>());
+        substitute(files, folder, replaced);
     }
     Ok(())
 }

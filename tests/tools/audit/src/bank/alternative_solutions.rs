@@ -1,0 +1,30 @@
+//! Builds a bug in an alternative solution, which then replaces the reference solution of its lab.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use starter::Files;
+
+use super::edit::Edit;
+
+/// Returns the folders that `edits` change.
+pub(super) fn edited_folders(edits: &[Edit]) -> BTreeSet<&str> {
+    edits.iter().filter_map(|edit| Some(edit.file.rsplit_once('/')?.0)).collect()
+}
+
+/// Returns the source folder that `folder` replaces, if it is in a lab's folder `solutions`.
+pub(super) fn replaced_by(folder: &str) -> Option<&'static str> {
+    let parent = Path::new(folder).parent().filter(|parent| parent.ends_with("solutions"))?;
+    let mut listed = grading::suites::course().labs.iter().flat_map(|lab| &lab.solutions);
+    listed.find(|solution| Path::new(&solution.folder).starts_with(parent)).map(|solution| &*solution.replaces)
+}
+
+/// Copies the files in `folder` to `replaced`, and removes the files that were there.
+pub(crate) fn substitute(files: &mut Files, folder: &str, replaced: &str) {
+    let copies =
+        Files::from_iter(files.iter().filter_map(|(path, bytes)| {
+            Some((Path::new(replaced).join(path.strip_prefix(folder).ok()?), bytes.clone()))
+        }));
+    files.retain(|path, _| !path.starts_with(replaced));
+    files.extend(copies);
+}
