@@ -10,7 +10,7 @@
 //! `leg` is `request` or `reply`. `delivery` is the number of the request's `deliver` event. `why` is `lost` for a
 //! random loss, `cut` for a cut link, `crashed` if the sender or the receiver is gone, and `late` for a reply that no
 //! thread waits for. The reply to a call of an unknown method has the field `refused`. Its delivery has the call
-//! site as `place`, and the server's `known_methods`.
+//! site as `place`, and the server's `known_methods`. A delivery that cannot be decoded has `has_wrong_type`.
 //!
 //! A `send` also locates its sender's code: `site` is the call site of a request, `section` is where the sending thread
 //! last took a lock, and `waker_section` is the same for the thread that woke or spawned it.

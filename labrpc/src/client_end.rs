@@ -9,7 +9,7 @@ use labsim::thread;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::{decode_reply, encode};
+use crate::codec::{decode_reply, encode_message};
 use crate::connection_error::Trouble;
 use crate::deadline::Deadline;
 use crate::error::CallError;
@@ -114,7 +114,7 @@ impl ClientEnd {
         match &self.transport {
             Transport::Simulated(route) => route.call(method, args, Deadline::NEVER),
             Transport::Remote(caller) => {
-                caller.call_and_wait(method, &encode(args), None).map(|reply| decode_reply(method, &reply))
+                caller.call_and_wait(method, &encode_message(args), None).map(|reply| decode_reply(method, &reply))
             }
         }
     }
@@ -153,9 +153,9 @@ impl ClientEnd {
     {
         match &self.transport {
             Transport::Simulated(route) => route.call(method, args, Deadline::after(timeout)),
-            Transport::Remote(caller) => {
-                caller.call_and_wait(method, &encode(args), Some(timeout)).map(|reply| decode_reply(method, &reply))
-            }
+            Transport::Remote(caller) => caller
+                .call_and_wait(method, &encode_message(args), Some(timeout))
+                .map(|reply| decode_reply(method, &reply)),
         }
     }
 
@@ -186,7 +186,7 @@ impl ClientEnd {
             }
             Transport::Remote(caller) => caller.call(
                 method,
-                &encode(&args),
+                &encode_message(&args),
                 Box::new(move |reply| then(&args, reply.map(|reply| decode_reply(method, reply)))),
             ),
         }

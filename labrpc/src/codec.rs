@@ -21,6 +21,7 @@
 
 use std::fmt;
 
+use labsim::record::{self, flow};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -29,7 +30,15 @@ use serde::de::DeserializeOwned;
 /// # Panics
 ///
 /// Panics if the type's `Serialize` implementation fails, which a derived one never does.
+#[track_caller]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+    let bytes = encode_message(value);
+    flow::note_bytes("encode", &bytes);
+    bytes
+}
+
+/// Encodes a request or a reply. Unlike [`encode`], it records nothing, because messages have their own events.
+pub(crate) fn encode_message<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     /// The initial capacity of the buffer that `encode` writes to. Most messages fit, so it seldom has to grow.
     const USUAL_BYTES: usize = 120;
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
@@ -78,7 +87,14 @@ impl bincode::enc::write::Writer for Sink<'_> {
 /// assert_eq!(labrpc::decode::<(u64, String)>(&bytes), Ok((7, "seven".to_owned())));
 /// assert!(labrpc::decode::<(u64, String)>(&bytes[1..]).is_err());
 /// ```
+#[track_caller]
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
+    flow::note_bytes("decode", bytes);
+    decode_message(bytes)
+}
+
+/// Decodes a request or a reply. Unlike [`decode`], it records nothing.
+pub(crate) fn decode_message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     // The bytes come from a program under test: a false length must not allocate what it
     // claims. bincode counts what values take in memory, up to 16 times their bytes
     // here, and knows its limit when it is compiled.
@@ -98,9 +114,15 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
 
 /// Decodes the reply to a call of `method`, and panics if the reply has another type.
 pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {
-    decode(reply).unwrap_or_else(|error| {
+    decode_message(reply).unwrap_or_else(|error| {
+        record_wrong_type();
         panic!("cannot decode the reply to {method} as {}: {error}", std::any::type_name::<R>())
     })
+}
+
+/// Marks the delivery that the calling thread has just recorded, so that a report can point to the call.
+pub(crate) fn record_wrong_type() {
+    record::amend(record::last(), || vec![("has_wrong_type", true.into())]);
 }
 
 /// The largest input that `decode` treats as small, and for which it allows at most 16 times this size in memory. The

@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use crate::call::Call;
 use crate::call_id::CallId;
-use crate::codec::{decode, decode_reply, encode};
+use crate::codec::{decode_message, decode_reply, encode_message};
 use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::NetworkState;
@@ -98,10 +98,10 @@ impl Route {
 
         let nth = self.calls.fetch_add(1, Ordering::Relaxed);
         let id = CallId { number: network.traffic.count_call(), nth, caller: self.from, server: self.to, method };
-        let request = Packet::request(id, encode(args));
+        let request = Packet::request(id, encode_message(args));
         record::amend(request.trace.event(), || [vec![("site", record::place(site))], record::sections()].concat());
         network.show(id, request.trace.event(), CallPhase::RequestLeaves, args);
-        let call = Call { id, network: &network, deadline, is_decodable: |bytes| decode::<R>(bytes).is_ok() };
+        let call = Call { id, network: &network, deadline, is_decodable: |bytes| decode_message::<R>(bytes).is_ok() };
         match call.run(request) {
             Ok(packet) => {
                 let reply = decode_reply(method, &packet.bytes);

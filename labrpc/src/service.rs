@@ -6,7 +6,7 @@ use std::marker::PhantomData;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::{decode, encode};
+use crate::codec::{decode_message, encode_message, record_wrong_type};
 use crate::observe::Message;
 
 /// The handler of an RPC method, with its argument and reply types erased. It takes the encoded arguments, and the
@@ -50,7 +50,7 @@ impl<R: Serialize + Message> Responder<R> {
     /// Sends the reply, and does not wait.
     pub fn send(mut self, reply: R) {
         if let Some(sink) = self.sink.take() {
-            sink.reply(&reply, encode(&reply));
+            sink.reply(&reply, encode_message(&reply));
         }
     }
 }
@@ -126,12 +126,13 @@ impl Service {
         handler: impl Fn(A, Responder<R>) + Send + Sync + 'static,
     ) -> Self {
         assert!(self.find(name).is_none(), "the method {name} is registered twice");
-        let handler = move |bytes: &[u8], sink: Box<dyn ReplySink>| match decode::<A>(bytes) {
+        let handler = move |bytes: &[u8], sink: Box<dyn ReplySink>| match decode_message::<A>(bytes) {
             Ok(args) => {
                 sink.arrived(&args);
                 handler(args, Responder { sink: Some(sink), reply: PhantomData });
             }
             Err(error) => {
+                record_wrong_type();
                 sink.refuse(format!("cannot decode the arguments of {name} as {}: {error}", std::any::type_name::<A>()))
             }
         };

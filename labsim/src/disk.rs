@@ -217,10 +217,12 @@ impl Disk {
     /// Returns the file's contents, unsynced writes included. A missing file is empty.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {
-        match &self.backing {
+        let bytes = match &self.backing {
             Backing::Node(_) => self.with(|disk| disk.files.get(file).cloned()).flatten().unwrap_or_default(),
             Backing::Directory(directory) => directory.read(file),
-        }
+        };
+        record::flow::note_bytes("load", &bytes);
+        bytes
     }
 
     /// The file's length in bytes; 0 if there is none.

@@ -47,6 +47,8 @@ use crate::sim::{self, Causes};
 
 pub use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 pub use crate::dispatch::is_dying;
+#[doc(hidden)]
+pub use crate::sim::value_flow as flow;
 
 /// True if the current run records its events. A run on OS threads never does.
 #[inline]
@@ -142,8 +144,9 @@ pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Returns up to two fields that locate the code behind an event: `section` is where the calling thread last took a lock,
-/// and `waker_section` is the same for the thread that last woke it, or spawned it on the same node.
+/// Returns the fields that locate the code behind an event: `section` is where the calling thread last took a lock, and
+/// `waker_section` is the same for the thread that last woke it, or spawned it on the same node. `waker` is the number of
+/// the [`flow`] event for the latter section.
 #[doc(hidden)]
 pub fn sections() -> Vec<Field> {
     if is_on() { sim::with(sim::Core::section_fields) } else { Vec::new() }

@@ -22,6 +22,11 @@ pub fn set_provided_code(is_provided: fn(&str) -> bool) {
     IS_PROVIDED.get_or_init(|| is_provided);
 }
 
+/// Returns true if the function from [`set_provided_code`] recognizes `place`.
+pub(crate) fn is_provided(place: &str) -> bool {
+    IS_PROVIDED.get().is_some_and(|test| test(place))
+}
+
 /// The stack of one thread, innermost frame first.
 pub(crate) struct Stack {
     frames: Vec<Frame>,
@@ -82,7 +87,7 @@ impl Stack {
         let is_derived = |frame: &Frame| frame.is_students && DERIVED.contains(&own_name(&frame.function));
         let outermost_derived = self.frames.iter().rposition(is_derived);
         for (depth, frame) in self.frames.iter_mut().enumerate() {
-            let is_provided = IS_PROVIDED.get().zip(frame.place.as_deref()).is_some_and(|(test, place)| test(place));
+            let is_provided = frame.place.as_deref().is_some_and(is_provided);
             frame.is_students &= !is_provided && Some(depth) > outermost_derived;
         }
         self

@@ -206,7 +206,8 @@ impl<T> Sender<T> {
         match &self.0 {
             SenderKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
-                channel.owner.in_simulation(core, place);
+                let serial = channel.owner.in_simulation(core, place);
+                core.record_transfer("put", serial, &message, place);
                 channel.send(core, message, timeout, place)
             }),
             SenderKind::Real(tx, None) => os_threads::send(tx, message, timeout),
@@ -288,11 +289,12 @@ impl<T> Receiver<T> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
-                channel.owner.in_simulation(core, place);
+                let serial = channel.owner.in_simulation(core, place);
                 if timeout != Timeout::Zero {
                     core.no_lock_held_at_channel("receives", place, || channel.is_ready(core, Side::Receive));
                 }
-                channel.receive(core, timeout.until(core), place)
+                let received = channel.receive(core, timeout.until(core), place);
+                received.inspect(|message| core.record_transfer("take", serial, message, place))
             }),
             ReceiverKind::Never => timers::silent().receive(timeout),
             ReceiverKind::Real(rx, _) => os_threads::receive(rx, timeout),

@@ -345,7 +345,10 @@ impl SelectedOperation<'_> {
         match (self.state.take().expect(FINISHED), &tx.0) {
             (State::Simulated(end, _, claim), SenderKind::Simulated(channel)) if end == address(tx) => {
                 let place = Location::caller();
-                let sent = sim::inside(place, |core| channel.finish_send(core, claim, message, place));
+                let sent = sim::inside(place, |core| {
+                    core.record_transfer("put", channel.owner.in_simulation(core, place), &message, place);
+                    channel.finish_send(core, claim, message, place)
+                });
                 sent.map_err(|error| SendError(error.into_inner()))
             }
             (State::Outside(ready, _finishing), SenderKind::Real(tx, _)) => ready.send(tx, message),
@@ -367,7 +370,11 @@ impl SelectedOperation<'_> {
         match (self.state.take().expect(FINISHED), &rx.0) {
             (State::Simulated(end, _, claim), ReceiverKind::Simulated(channel)) if end == address(rx) => {
                 let place = Location::caller();
-                sim::inside(place, |core| channel.finish_receive(core, claim, None, place)).map_err(|_| RecvError)
+                sim::inside(place, |core| {
+                    let message = channel.finish_receive(core, claim, None, place).map_err(|_| RecvError)?;
+                    core.record_transfer("take", channel.owner.in_simulation(core, place), &message, place);
+                    Ok(message)
+                })
             }
             (State::Outside(ready, _finishing), ReceiverKind::Real(rx, _)) => ready.recv(rx),
             (State::Outside(ready, _finishing), ReceiverKind::RealTimer(rx, as_message)) => {

@@ -100,6 +100,7 @@ pub(crate) struct Core {
     /// Copies of the node clocks that have been changed, so that reading the time does not lock the node table.
     pub(super) changed_clocks: RefCell<BTreeMap<NodeId, NodeClock>>,
     pub(super) moment_observer: Cell<Option<super::moments::Observer>>,
+    pub(super) value_flow: RefCell<Option<super::value_flow::ValueFlow>>,
     /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
     /// The number of calls into labsim that destructors have made in the current unwinding.
@@ -187,6 +188,7 @@ impl Core {
             has_stall_policy: Cell::default(),
             changed_clocks: RefCell::default(),
             moment_observer: Cell::default(),
+            value_flow: RefCell::default(),
             has_waited_under_lock: Cell::default(),
             unwinding_steps: Cell::default(),
             revivals: Cell::default(),

@@ -73,7 +73,8 @@ impl Core {
         let schedule = self.schedule.borrow();
         let Some(thread) = schedule.slots.get(self.current.get() as usize) else { return Vec::new() };
         let sections = [("section", thread.section()), ("waker_section", thread.waker_section)];
-        sections.into_iter().filter_map(|(name, place)| Some((name, self.recorded_place(place?)))).collect()
+        let places = sections.into_iter().filter_map(|(name, place)| Some((name, self.recorded_place(place?))));
+        places.chain(thread.waker_field()).collect()
     }
 
     /// Sets whether the running thread's waits are left out of the event log. Returns the previous setting.
@@ -179,12 +180,14 @@ impl Schedule {
         let Some(waker) = self.slots.get(from as usize) else { return };
         let (cause, holds_lock) = (waker.cause, !waker.held.is_empty());
         let section = waker.section();
+        let section_event = waker.section_event;
         let woken = &mut self.slots[to as usize];
         let (serial, why) = (woken.serial, woken.why);
         if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             return;
         }
         woken.waker_section = section;
+        woken.waker_event = section_event;
         if cause != 0 {
             woken.cause = cause;
         }

@@ -16,7 +16,10 @@ impl Core {
         schedule.held(self.current.get()).push(Held { serial, place, is_shared });
         schedule.lock_holders.push(self.current.get());
         drop(schedule);
-        self.reach(Moment::Section(place));
+        if self.config.record {
+            self.reach(Moment::Section(place));
+            self.record_section(place);
+        }
     }
 
     #[inline]

@@ -60,6 +60,7 @@ mod thread_blocking;
 mod thread_locals;
 mod thread_table;
 mod timers;
+pub mod value_flow;
 mod wait_list;
 mod watchdog;
 

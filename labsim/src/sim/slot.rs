@@ -13,6 +13,7 @@ use std::rc::Rc;
 use super::fiber::Fiber;
 use super::random_streams::{Children, Draws};
 use super::ready_queue::SchedulingState;
+use crate::base::event::Field;
 use crate::base::failure::Failure;
 use crate::base::ids::{CallSite, Life};
 
@@ -173,9 +174,18 @@ pub(super) struct Slot {
     pub(super) has_locked: bool,
     /// The latest critical section of the thread that spawned or last woke this thread.
     pub(super) waker_section: Option<CallSite>,
+    /// The number of the `flow` event for the thread's latest critical section, or 0. See `value_flow.rs`.
+    pub(super) section_event: u64,
+    /// The `section_event` of the thread that spawned or last woke this thread.
+    pub(super) waker_event: u64,
 }
 
 impl Slot {
+    /// Returns `waker_event` as the field of an event, if there is one.
+    pub(super) fn waker_field(&self) -> Option<Field> {
+        (self.waker_event != 0).then(|| ("waker", self.waker_event.into()))
+    }
+
     /// Returns where the thread's current or last critical section began. Only a recorded run knows the latter.
     pub(super) fn section(&self) -> Option<CallSite> {
         self.held.last().map(|held| held.place).or(self.has_locked.then_some(self.last_section))
@@ -233,6 +243,8 @@ impl Slot {
             quiet: false,
             has_locked: false,
             waker_section: None,
+            section_event: 0,
+            waker_event: 0,
         }
     }
 }

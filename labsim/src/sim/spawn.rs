@@ -131,7 +131,12 @@ impl Core {
         });
         if self.config.record {
             let parent = schedule.slots.get(self.current.get() as usize).filter(|parent| parent.life == new.life);
-            schedule.slots[slot as usize].waker_section = parent.and_then(Slot::section);
+            let section = parent.and_then(Slot::section);
+            let event = parent.map_or(0, |parent| parent.section_event);
+            let thread = &mut schedule.slots[slot as usize];
+            thread.waker_section = section;
+            thread.waker_event = event;
+            thread.section_event = 0;
         }
         schedule.threads_made += 1;
         let serial = schedule.threads_made;

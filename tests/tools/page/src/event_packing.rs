@@ -55,13 +55,16 @@ const SHOWN: [&str; 42] = [
     "warning",
 ];
 /// The framework's other kinds of events. A kind that is in neither list is a lab's own.
-const OMITTED: [&str; 11] = [
+const OMITTED: [&str; 14] = [
+    "compact",
     "decision",
     "diversion",
+    "flow",
     "group",
     "kill",
     "lock_wait",
     "preempt",
+    "probe",
     "recovery",
     "thread",
     "thread_end",

@@ -132,6 +132,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         their_decider.iter().for_each(Decider::install);
         their_log.install();
         crate::debug::moments::install();
+        grading::events::follow_values();
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
         test.play(&Setup { watching, ..setup }, theirs, job.case.file.map(|file| &file.script));
     };

@@ -172,7 +172,7 @@ impl RaftGroup {
                 (judged, ServerEvent::Applies { server, is_first })
             }
             ApplyMsg::Snapshot { index, data, .. } => {
-                events::installs(*index);
+                events::transfers_snapshot("installed", *index, data);
                 let mut applies = self.shared.applies.lock();
                 if applies.last(me) > 0 {
                     self.artifacts().sights.lock().see(Goal::SnapshotInstalled);
@@ -197,9 +197,10 @@ impl RaftGroup {
         if let (ApplyMsg::Command { index, .. }, Some(every)) = (message, self.snapshot_every())
             && (index + 1 + offset) % every == 0
         {
-            let snapshot = self.shared.applies.lock().write_snapshot(me);
+            let snapshot = Bytes::from(self.shared.applies.lock().write_snapshot(me));
             self.shared.applies.lock().note_snapshot(me);
-            raft.snapshot(*index, Bytes::from(snapshot));
+            events::transfers_snapshot("compact", *index, &snapshot);
+            raft.snapshot(*index, snapshot);
             if self.shared.limits_log_size {
                 self.shared.watchers.lock().given_snapshot(labsim::elapsed(), me, *index);
             }

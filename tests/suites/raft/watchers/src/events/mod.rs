@@ -5,7 +5,8 @@
 //!
 //! For one of Raft's messages, an event has its fields; for any other, it has `says`, the message
 //! as `Debug` prints it. A `send` also has `nth`, the number by which a scenario file names its call.
-//! The event of an AppendEntries request lists the `terms` of its entries and the `digest` of its first command.
+//! The event of an AppendEntries request lists the `terms` of its entries and the `digest` of its first command, and
+//! its `send` has the `digests` of all commands. An InstallSnapshot request has the `digest` of its data.
 //! Further kinds, besides those of [`labsim::record`], of labrpc's messages and of the testbed:
 //!
 //! | kind | fields | when |
@@ -23,7 +24,8 @@
 //! | `saved` | `index`, `term`, `vote` | its disk may have its log up to there, and these two, as far as the record shows |
 //! | `deadline` | `due_us` | its election timer is set to that moment; null: it is off |
 //! | `apply` | `index`, `command`, `digest` | its service receives a command to execute |
-//! | `installed` | `index` | its service has installed a snapshot |
+//! | `installed`, `compact` | `index`, `digest` | the tests' service has installed a snapshot, or passes one to Raft |
+//! | `probe` | `server`, `lacks`: `vote`, `entry` or null; `index`, `since_us` | a copy of a server without a view was restarted from its disk, to check the promise that it made at that time |
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
 //! | `kill` | `server` | the test is over, and calls `Raft::kill` |
 //! | `diversion` | `call`, `leg`, `fate` in words | a scenario drops, delays or duplicates the message that has just left |
@@ -42,6 +44,6 @@ pub use testbed::events::{checks, finding, invokes, results, violation, warning}
 
 pub(crate) use self::recorder::members;
 pub use self::recorder::{
-    Recorder, amend, applies, begins_recovery, calls, diverts, drifts, explains, installs, kills, results_in, returns,
-    short_digest,
+    Recorder, amend, applies, begins_recovery, calls, diverts, drifts, explains, follow_values, installs, kills,
+    results_in, returns, short_digest, transfers_snapshot,
 };

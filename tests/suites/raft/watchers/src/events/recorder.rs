@@ -220,14 +220,15 @@ fn progress(progress: &[PeerProgress]) -> Vec<Field> {
 
 /// Adds the contents of a network message to the event that was already logged for that message.
 pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
+    let is_leaving = observed.moment == labrpc::CallPhase::RequestLeaves;
     match contents {
-        Some(contents) if observed.event != 0 => record::amend(observed.event, || fields_of(contents)),
+        Some(contents) if observed.event != 0 => record::amend(observed.event, || fields_of(contents, is_leaving)),
         Some(_) => {}
         None => describe_message(observed),
     }
 }
 
-fn fields_of(contents: &Contents) -> Vec<Field> {
+fn fields_of(contents: &Contents, is_leaving: bool) -> Vec<Field> {
     match contents {
         Contents::RequestVoteArgs(args) => {
             let (last, candidate) = (args.last, args.candidate.0.into());
@@ -245,6 +246,10 @@ fn fields_of(contents: &Contents) -> Vec<Field> {
             ]);
             fields.push(("terms", terms.into()));
             fields.extend(args.entries.first().map(|first| digested(&first.command)));
+            if is_leaving {
+                let digests = args.entries.iter().map(|entry| short_digest(Shown::of(entry).digest));
+                fields.push(("digests", Vec::from_iter(digests).into()));
+            }
             fields
         }
         Contents::AppendEntriesReply(reply) => {
@@ -252,7 +257,10 @@ fn fields_of(contents: &Contents) -> Vec<Field> {
         }
         Contents::InstallSnapshotArgs(args) => {
             let (last, bytes) = (args.last_included, args.data.len() as u64);
-            numbers([("term", args.term), ("last", last.index), ("last_term", last.term), ("data_bytes", bytes)])
+            let mut fields =
+                numbers([("term", args.term), ("last", last.index), ("last_term", last.term), ("data_bytes", bytes)]);
+            fields.push(digested(&args.data));
+            fields
         }
         Contents::InstallSnapshotReply(reply) => numbers([("term", reply.term)]),
     }
@@ -270,6 +278,18 @@ pub fn applies(index: Index, command: &Bytes) {
 /// Records that a service has installed a snapshot.
 pub fn installs(index: Index) {
     record::emit("installed", || vec![("index", index.into())]);
+}
+
+/// Records that the tests' own service receives a snapshot from Raft (`installed`) or passes one to it (`compact`).
+#[doc(hidden)]
+pub fn transfers_snapshot(kind: &'static str, index: Index, data: &Bytes) {
+    record::emit(kind, || vec![("index", index.into()), digested(data)]);
+}
+
+/// Starts to record how values move through the student's code, with the same digests as in Raft's events.
+#[doc(hidden)]
+pub fn follow_values() {
+    record::flow::start(|bytes| digest_of(Bytes::copy_from_slice(bytes)));
 }
 
 /// Records that the latest membership configuration in a server's log has changed.
@@ -359,8 +379,11 @@ pub fn begins_recovery() {
 
 /// Returns the `digest` field for a command, with the same value as in `append` events.
 fn digested(command: &Bytes) -> Field {
-    let entry = Entry { term: 0, command: command.clone() };
-    ("digest", short_digest(Shown::of(&entry).digest).into())
+    ("digest", digest_of(command.clone()).into())
+}
+
+fn digest_of(command: Bytes) -> u64 {
+    short_digest(Shown::of(&Entry { term: 0, command }).digest)
 }
 
 /// Returns a short preview of a command for an event: text if the command is text, else hexadecimal bytes.

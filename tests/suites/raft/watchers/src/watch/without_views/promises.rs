@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use labsim::node::NodeId;
+use labsim::record;
 use raft_interface::{EntryId, ServerId, Settings, Term};
 
 use super::vote_probe::{Obligations, probe};
@@ -12,6 +14,9 @@ use crate::watch::server_map::ServerMap;
 use crate::watch::watcher::Watcher;
 use crate::watch::{AboutEntry, ClusterModel, MessageEvent, RaftMessage, RequestSummary, of_term};
 use testbed::check::{Code, Finding};
+
+/// The number of times that a recorded run probes after each kind of event, before it falls back to sampling.
+const RECORDED_PROBES_MAX: u64 = 1000;
 
 /// The watcher that tracks what each server has promised in its replies.
 #[derive(Debug, Default)]
@@ -127,8 +132,27 @@ impl Promises {
         own.vote.take_if(|(term, candidate, _)| model.has_lost(*term, *candidate));
         let count = self.occurrences.entry(occasion).or_default();
         *count += 1;
-        let Some(requester) = self.requester.clone().filter(|_| occasion.is_sampled(*count)) else { return Ok(()) };
+        let is_judged = occasion.is_sampled(*count);
+        // A recorded run probes more often, so that its report can name the save that broke a promise. The further
+        // probes are not judged, because the run must end as it did without a record.
+        let is_recorded = record::is_on() && *count <= RECORDED_PROBES_MAX;
+        let Some(requester) = self.requester.clone().filter(|_| is_judged || is_recorded) else { return Ok(()) };
         // A copy that fails has not granted a vote.
-        probe(model, server, self.settings, requester, *own).unwrap_or(Ok(()))
+        let Some(result) = probe(model, server, self.settings, requester, *own) else { return Ok(()) };
+        record_probe(model.group.node(server), result.as_ref().err());
+        if is_judged { result } else { Ok(()) }
     }
+}
+
+/// Records which promise the disk of `node` breaks, if any.
+fn record_probe(node: NodeId, broken: Option<&Finding>) {
+    record::emit("probe", || {
+        let lacks = broken.map(|finding| if finding.code == Code::RestartVotesAgain { "vote" } else { "entry" });
+        vec![
+            ("server", node.into()),
+            ("lacks", lacks.into()),
+            ("index", broken.and_then(|finding| finding.index).into()),
+            ("since_us", broken.and_then(|finding| finding.since).map(testbed::events::micros).into()),
+        ]
+    });
 }

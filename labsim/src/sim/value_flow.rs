@@ -1,0 +1,133 @@
+//! Records how values move through the program's own code, so that a report can follow a wrong value to its origin.
+//!
+//! Each step is an event of the kind `flow`, with a `place` and an `action`:
+//!
+//! | `action` | further fields | when |
+//! |---|---|---|
+//! | `lock` | | a critical section begins, or resumes after a wait |
+//! | `put`, `take` | `channel`, `type`, `variant` | a thread begins to send a message on a channel, or has received one |
+//! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
+//! | `load` | `digest` | a thread reads a file from its disk |
+//!
+//! A channel accepts any type, so only the type's name and the position of an enum's variant are known. `waker` is the
+//! number of the last `lock` event of the thread that spawned or last woke this thread. `server` is present during a
+//! direct call into a node.
+//!
+//! These events are off until [`start`] is called. They are never a cause, and never an operation of the simulator.
+
+use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
+use std::panic::Location;
+
+use super::core::Core;
+use super::event_causes::Causes;
+use crate::base::event::{Class, Field};
+use crate::base::execution_mode::{Mode, mode};
+use crate::base::ids::CallSite;
+use crate::base::stack_traces;
+
+/// The kind of the events that this module records.
+pub const KIND: &str = "flow";
+
+/// The state of a run that records `flow` events.
+pub(super) struct ValueFlow {
+    digest: fn(&[u8]) -> u64,
+    /// Whether each location, by its address, is in provided code. The map is never iterated.
+    is_provided: BTreeMap<usize, bool>,
+}
+
+/// Starts to record `flow` events, if the current run is recorded. `digest` identifies a byte string.
+pub fn start(digest: fn(&[u8]) -> u64) {
+    if_recorded(|core| *core.value_flow.borrow_mut() = Some(ValueFlow { digest, is_provided: BTreeMap::new() }));
+}
+
+/// Records that the caller encodes, decodes or loads `bytes`.
+#[track_caller]
+pub fn note_bytes(action: &'static str, bytes: &[u8]) {
+    let place = Location::caller();
+    if_recorded(|core| _ = core.record_flow(action, place, &|flow| vec![("digest", (flow.digest)(bytes).into())]));
+}
+
+fn if_recorded(body: impl FnOnce(&Core)) {
+    if mode() == Mode::Simulated {
+        super::with(|core| {
+            if core.config.record {
+                body(core);
+            }
+        });
+    }
+}
+
+impl Core {
+    /// Records that the running thread has taken a lock.
+    #[cold]
+    pub(super) fn record_section(&self, place: CallSite) {
+        if let Some(event) = self.record_flow("lock", place, &|_| Vec::new()) {
+            self.schedule.borrow_mut().slots[self.current.get() as usize].section_event = event;
+        }
+    }
+
+    /// Records that the running thread puts `message` into the channel with this serial number, or takes it out.
+    #[inline]
+    pub(crate) fn record_transfer<T>(&self, action: &'static str, channel: u32, message: &T, place: CallSite) {
+        if self.config.record {
+            let mut variant = VariantPosition(0);
+            std::mem::discriminant(message).hash(&mut variant);
+            self.record_untyped_transfer(action, channel, std::any::type_name::<T>(), variant.finish(), place);
+        }
+    }
+
+    #[cold]
+    fn record_untyped_transfer(
+        &self,
+        action: &'static str,
+        channel: u32,
+        type_name: &'static str,
+        variant: u64,
+        place: CallSite,
+    ) {
+        self.record_flow(action, place, &|_| {
+            vec![("channel", channel.into()), ("type", type_name.into()), ("variant", variant.into())]
+        });
+    }
+
+    /// Records a `flow` event and returns its number, unless `place` is in provided code.
+    #[cold]
+    fn record_flow(
+        &self,
+        action: &'static str,
+        place: CallSite,
+        further: &dyn Fn(&ValueFlow) -> Vec<Field>,
+    ) -> Option<u64> {
+        let mut state = self.value_flow.try_borrow_mut().ok()?;
+        let flow = state.as_mut().filter(|_| !self.dying.get() && !self.stopping.get())?;
+        let known = flow.is_provided.entry(std::ptr::from_ref(place).addr());
+        if *known.or_insert_with(|| stack_traces::is_provided(place.file())) {
+            return None;
+        }
+        let mut fields = vec![("action", action.into()), ("place", self.recorded_place(place))];
+        fields.extend(further(flow));
+        drop(state);
+
+        let schedule = self.schedule.try_borrow().ok()?;
+        let thread = schedule.slots.get(self.current.get() as usize)?;
+        fields.extend(thread.host.map(|host| ("server", host.node.into())));
+        fields.extend(thread.waker_field());
+        drop(schedule);
+        Some(self.emit(Class::Detail, KIND, Causes::Aside, fields))
+    }
+}
+
+/// Reads the number in a `Discriminant`, which reveals it only to a hasher.
+struct VariantPosition(u64);
+
+impl Hasher for VariantPosition {
+    fn write(&mut self, bytes: &[u8]) {
+        // A sum does not depend on the byte order, and it is exact for the first 256 variants.
+        self.0 += bytes.iter().copied().map(u64::from).sum::<u64>();
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
+}
