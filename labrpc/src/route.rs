@@ -98,7 +98,9 @@ impl Route {
 
         let nth = self.calls.fetch_add(1, Ordering::Relaxed);
         let id = CallId { number: network.traffic.count_call(), nth, caller: self.from, server: self.to, method };
-        let request = Packet::request(id, encode_message(args));
+        let bytes = encode_message(args);
+        record::flow::note_call(site, &bytes);
+        let request = Packet::request(id, bytes);
         record::amend(request.trace.event(), || [vec![("site", record::place(site))], record::sections()].concat());
         network.show(id, request.trace.event(), CallPhase::RequestLeaves, args);
         let call = Call { id, network: &network, deadline, is_decodable: |bytes| decode_message::<R>(bytes).is_ok() };

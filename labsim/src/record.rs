@@ -145,8 +145,7 @@ pub fn place(place: &'static Location<'static>) -> Value {
 }
 
 /// Returns the fields that locate the code behind an event: `section` is where the calling thread last took a lock, and
-/// `waker_section` is the same for the thread that last woke it, or spawned it on the same node. `waker` is the number of
-/// the [`flow`] event for the latter section.
+/// `waker_section` is the same for the thread that last woke it, or spawned it on the same node. [`flow`] explains `waker`.
 #[doc(hidden)]
 pub fn sections() -> Vec<Field> {
     if is_on() { sim::with(sim::Core::section_fields) } else { Vec::new() }

@@ -53,6 +53,23 @@ pub(crate) fn addresses() -> Vec<usize> {
     addresses
 }
 
+/// Like [`addresses`], but on Unix it avoids the process-wide lock of the `backtrace` crate. A run must not wait for that
+/// lock, and a run that is abandoned must not keep it.
+pub(crate) fn addresses_without_lock() -> Vec<u64> {
+    let mut addresses = Vec::new();
+    let collect = |frame: &backtrace::Frame| {
+        addresses.push(frame.ip() as u64);
+        addresses.len() < DEPTH_MAX
+    };
+    if cfg!(unix) {
+        // SAFETY: on Unix, this calls `_Unwind_Backtrace`, which reads only the calling thread's stack and is thread-safe.
+        unsafe { backtrace::trace_unsynchronized(collect) }
+    } else {
+        backtrace::trace(collect);
+    }
+    addresses
+}
+
 /// Converts the exact address of an instruction for [`Stack::from_addresses`]. Both that function and the `backtrace`
 /// crate step back by one byte, which would leave a function that was interrupted at its first instruction.
 #[cfg(unix)]
@@ -98,6 +115,12 @@ impl Stack {
     pub(crate) fn place(&self) -> Option<&str> {
         let students = || self.frames.iter().filter(|frame| frame.is_students);
         students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
+    }
+
+    /// Returns the source lines of the student's code, outermost first.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = &str> {
+        let students = self.frames.iter().rev().filter(|frame| frame.is_students && frame.has_line);
+        students.filter_map(|frame| frame.place.as_deref())
     }
 
     /// Returns the name of the library function that the innermost frame of the student's code is calling, if any.

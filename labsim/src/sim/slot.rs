@@ -176,7 +176,7 @@ pub(super) struct Slot {
     pub(super) waker_section: Option<CallSite>,
     /// The number of the `flow` event for the thread's latest critical section, or 0. See `value_flow.rs`.
     pub(super) section_event: u64,
-    /// The `section_event` of the thread that spawned or last woke this thread.
+    /// The `flow` event that spawned this thread, or the `section_event` of the thread that last woke it.
     pub(super) waker_event: u64,
 }
 

@@ -116,6 +116,7 @@ impl Core {
     }
 
     fn add_thread(&self, new: NewThread, fiber: Fiber) -> ThreadKey {
+        let event = if self.config.record { self.record_spawn(new.life, new.place) } else { 0 };
         let mut schedule = self.schedule.borrow_mut();
         let (cause, draws) = match schedule.slots.get_mut(self.current.get() as usize) {
             Some(parent) => (parent.cause, parent.children.add(self.draws.get(), &new.name, new.life)),
@@ -132,7 +133,6 @@ impl Core {
         if self.config.record {
             let parent = schedule.slots.get(self.current.get() as usize).filter(|parent| parent.life == new.life);
             let section = parent.and_then(Slot::section);
-            let event = parent.map_or(0, |parent| parent.section_event);
             let thread = &mut schedule.slots[slot as usize];
             thread.waker_section = section;
             thread.waker_event = event;

@@ -8,10 +8,15 @@
 //! | `put`, `take` | `channel`, `type`, `variant` | a thread begins to send a message on a channel, or has received one |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
+//! | `call` | `digest`, `stack` | a thread sends a request |
+//! | `spawn` | `stack` | a thread spawns another one on its node |
 //!
 //! A channel accepts any type, so only the type's name and the position of an enum's variant are known. `waker` is the
-//! number of the last `lock` event of the thread that spawned or last woke this thread. `server` is present during a
-//! direct call into a node.
+//! number of the event that spawned this thread, or the last `lock` event of the thread that last woke it. `is_locked`
+//! is present while the thread holds a lock, and `server` during a direct call into a node.
+//!
+//! `stack` lists the program's source lines, outermost first. Reading debug information is slow, so only the record of a
+//! failed run has this field.
 //!
 //! These events are off until [`start`] is called. They are never a cause, and never an operation of the simulator.
 
@@ -23,22 +28,39 @@ use super::core::Core;
 use super::event_causes::Causes;
 use crate::base::event::{Class, Field};
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::CallSite;
+use crate::base::ids::{CallSite, Life};
 use crate::base::stack_traces;
+use crate::world::recorder::ADDRESSES;
 
 /// The kind of the events that this module records.
 pub const KIND: &str = "flow";
 
+/// The most stacks that a run captures. This keeps an endless loop of calls from spending its time in the unwinder.
+const STACKS_MAX: usize = 20_000;
+
 /// The state of a run that records `flow` events.
 pub(super) struct ValueFlow {
     digest: fn(&[u8]) -> u64,
+    needs_stack: fn(&str) -> bool,
+    stacks: usize,
     /// Whether each location, by its address, is in provided code. The map is never iterated.
     is_provided: BTreeMap<usize, bool>,
 }
 
-/// Starts to record `flow` events, if the current run is recorded. `digest` identifies a byte string.
-pub fn start(digest: fn(&[u8]) -> u64) {
-    if_recorded(|core| *core.value_flow.borrow_mut() = Some(ValueFlow { digest, is_provided: BTreeMap::new() }));
+/// Starts to record `flow` events, if the current run is recorded. `digest` identifies a byte string, and `needs_stack`
+/// selects the source files whose calls and spawns have a `stack`.
+pub fn start(digest: fn(&[u8]) -> u64, needs_stack: fn(&str) -> bool) {
+    let flow = ValueFlow { digest, needs_stack, stacks: 0, is_provided: BTreeMap::new() };
+    if_recorded(|core| *core.value_flow.borrow_mut() = Some(flow));
+}
+
+/// Records that the line `place` sends the encoded request `bytes`.
+pub fn note_call(place: &'static Location<'static>, bytes: &[u8]) {
+    if_recorded(|core| {
+        core.record_flow("call", place, &|flow| {
+            Vec::from_iter([("digest", (flow.digest)(bytes).into())].into_iter().chain(flow.stack(place)))
+        });
+    });
 }
 
 /// Records that the caller encodes, decodes or loads `bytes`.
@@ -58,7 +80,27 @@ fn if_recorded(body: impl FnOnce(&Core)) {
     }
 }
 
+impl ValueFlow {
+    /// Captures the running thread's return addresses. The recorder resolves them when the run is over.
+    fn stack(&mut self, place: CallSite) -> Option<Field> {
+        (self.stacks < STACKS_MAX && (self.needs_stack)(place.file())).then(|| {
+            self.stacks += 1;
+            (ADDRESSES, stack_traces::addresses_without_lock().into())
+        })
+    }
+}
+
 impl Core {
+    /// Records that the running thread spawns a thread in `life`. Returns the event's number, or 0 if there is none.
+    #[cold]
+    pub(super) fn record_spawn(&self, life: Option<Life>, place: CallSite) -> u64 {
+        let is_on_own_node = self.value_flow.borrow().is_some() && self.host().or(self.life()) == life;
+        if !is_on_own_node {
+            return 0;
+        }
+        self.record_flow("spawn", place, &|flow| Vec::from_iter(flow.stack(place))).unwrap_or(0)
+    }
+
     /// Records that the running thread has taken a lock.
     #[cold]
     pub(super) fn record_section(&self, place: CallSite) {
@@ -97,7 +139,7 @@ impl Core {
         &self,
         action: &'static str,
         place: CallSite,
-        further: &dyn Fn(&ValueFlow) -> Vec<Field>,
+        further: &dyn Fn(&mut ValueFlow) -> Vec<Field>,
     ) -> Option<u64> {
         let mut state = self.value_flow.try_borrow_mut().ok()?;
         let flow = state.as_mut().filter(|_| !self.dying.get() && !self.stopping.get())?;
@@ -112,6 +154,7 @@ impl Core {
         let schedule = self.schedule.try_borrow().ok()?;
         let thread = schedule.slots.get(self.current.get() as usize)?;
         fields.extend(thread.host.map(|host| ("server", host.node.into())));
+        fields.extend((!thread.held.is_empty()).then(|| ("is_locked", true.into())));
         fields.extend(thread.waker_field());
         drop(schedule);
         Some(self.emit(Class::Detail, KIND, Causes::Aside, fields))

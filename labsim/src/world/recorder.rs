@@ -11,6 +11,10 @@ use std::time::Duration;
 
 use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 use crate::base::failure::Failure;
+use crate::base::stack_traces::Stack;
+
+/// The field in which an event carries return addresses while its run is in progress.
+pub(crate) const ADDRESSES: &str = "labsim_return_addresses";
 
 /// Collects the events of a run while it is in progress.
 #[derive(Debug, Default)]
@@ -133,7 +137,27 @@ impl Recorder {
             });
             event
         }));
+        resolve_stacks(&mut record, failure.is_some());
         record
+    }
+}
+
+/// Removes the return addresses from all events, because they differ between processes. If the run has failed, their
+/// source lines replace them.
+fn resolve_stacks(record: &mut Record, has_failed: bool) {
+    let mut resolved = BTreeMap::new();
+    for event in &mut record.events {
+        let Some(at) = event.fields.iter().position(|(name, _)| *name == ADDRESSES) else { continue };
+        if let (_, Value::Numbers(addresses)) = event.fields.remove(at)
+            && has_failed
+        {
+            let lines = resolved.entry(addresses).or_insert_with_key(|addresses| {
+                let addresses = Vec::from_iter(addresses.iter().map(|address| *address as usize));
+                let stack = Stack::from_addresses(&addresses).without_provided_code();
+                Value::List(stack.lines().map(|line| Value::Shared(line.into())).collect())
+            });
+            event.fields.push(("stack", lines.clone()));
+        }
     }
 }
 

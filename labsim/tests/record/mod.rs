@@ -8,10 +8,12 @@
 //! | `causes.rs` | the causes of events |
 //! | `builtin_events.rs` | the events that labsim itself emits |
 //! | `dropped_events.rs` | what is dropped, what is added later, and how it is serialized |
+//! | `value_flow.rs` | the events by which a report follows a value |
 
 mod builtin_events;
 mod causes;
 mod dropped_events;
+mod value_flow;
 
 use labsim::channel::bounded;
 use labsim::node::Node;

@@ -9,7 +9,9 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::check::at;
 use crate::model::{self, Verdict};
-use crate::{ClientHandle, Code, CodeDefinition, History, Host, Model, Operation, Testbed, decision_ids, events};
+use crate::{
+    ClientHandle, Code, CodeDefinition, History, Host, Model, Operation, Testbed, WrongFact, decision_ids, events,
+};
 
 /// The number of earlier calls that the story of an impossible reply shows.
 const EARLIER_CALLS_CITED: usize = 3;
@@ -61,6 +63,7 @@ impl<C: Display, R: Display> Clients<C, R> {
             if labsim::elapsed() >= open.called_at.max(begun) + patience {
                 let finding = stuck.finding(format!("{open} after {} s", patience.as_secs_f64()));
                 let finding = finding.evidence([open.called_at]).waited_since(open.called_at);
+                let finding = finding.wrong(WrongFact::StuckCall(open.called_at));
                 drop(history);
                 self.testbed.end(finding);
             }
@@ -77,7 +80,11 @@ impl<C: Display, R: Display> Clients<C, R> {
                 let bad = &history[index];
                 let message =
                     format!("{bad} at {}, but no ordering of the calls so far explains that reply", at(bad.moment()));
-                wrong.into().finding(message).evidence(moments_up_to(&history, bad))
+                wrong
+                    .into()
+                    .finding(message)
+                    .evidence(moments_up_to(&history, bad))
+                    .wrong(WrongFact::Reply(bad.moment()))
             }
             Verdict::Undecided(index) => CodeDefinition::from(Code::HarnessFault).finding(format!(
                 "cannot check the history, because too many calls were pending when {}; use fewer clients in the test",

@@ -39,7 +39,7 @@ pub mod topology;
 mod world;
 
 pub use self::actor::{Actor, Inbox};
-pub use self::check::{Code, CodeDefinition, Finding};
+pub use self::check::{Code, CodeDefinition, Finding, WrongFact};
 pub use self::clients::{Client, Clients, keeps_call, takes_part};
 pub use self::events::{narrate, narrate_as};
 pub use self::fault_rule::{Fault, FaultRule, InjectedRule, Leg, MessageId, Messages};

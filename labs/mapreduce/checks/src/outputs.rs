@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use labsim::time::Duration;
 use mapreduce_interface::{decode, output_name, partition};
-use testbed::{CodeDefinition, Finding};
+use testbed::{CodeDefinition, Finding, WrongFact};
 
 use crate::codes::{KEY_LOST, MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
 use crate::file_table::Origin;
@@ -33,11 +33,20 @@ impl Ledger {
         let Defect { code, message, evidence, origin } = self.find_defect()?;
         let finding = match code {
             Some(code) => code.finding(message),
-            None => too_early.finding(format!("{claim}, but {message}")),
+            None => self.with_unfinished_file(too_early.finding(format!("{claim}, but {message}"))),
         };
         // The story of wrong values ends with the call of reduce.
         let end = (code != Some(WRONG_VALUES)).then_some(at);
         Some(with_origin(finding, origin).evidence(self.with_incidents(evidence.into_iter().chain(end))))
+    }
+
+    /// Names the file that contains the result for a key that is missing from the outputs, if there is such a file.
+    fn with_unfinished_file(&self, finding: Finding) -> Finding {
+        let name = self.check_lines().ok().flatten().and_then(|key| self.file_with_result_of(key));
+        match name.and_then(|name| self.files.history(name).pop()) {
+            Some(changed_at) => finding.wrong(WrongFact::File(changed_at)),
+            None => finding,
+        }
     }
 
     /// Judges the outputs after the file operation `at`, if the program has said that they are complete.

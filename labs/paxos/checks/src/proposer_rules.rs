@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use labsim::time::Duration;
 use linear::versioned::{Answer, Call};
 use paxos_interface::{Ballot, Proposal, State, Versioned};
-use testbed::{Finding, Operation};
+use testbed::{Finding, Operation, WrongFact};
 
 use crate::codes::{ANSWER_NOT_CHOSEN, GROUNDLESS_MAYBE, TOO_FEW_PROMISES, UNEXPECTED_ANSWER, WRONG_PROPOSAL};
 use crate::events::{Request, report_text, state_text, version_of};
@@ -92,7 +92,7 @@ impl ProposerRules {
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
             let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
-            let finding = TOO_FEW_PROMISES.finding(message);
+            let finding = TOO_FEW_PROMISES.finding(message).origin(None, "check how the clerk counts promises");
             let completes_majority = self.is_majority(promisers + self.late_promises.len());
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));
@@ -102,8 +102,7 @@ impl ProposerRules {
                 late.acceptor,
                 earlier.ballot_text()
             );
-            let finding = finding.evidence(evidence().chain([late.at])).notes(vec![note]);
-            return Some(finding.origin(None, "check how the clerk counts promises"));
+            return Some(finding.evidence(evidence().chain([late.at])).notes(vec![note]));
         }
 
         let is_highest_of_a_majority = |report: &&Proposal| {
@@ -128,6 +127,11 @@ impl ProposerRules {
 
     /// Judges the clerk's latest call as it returns.
     pub(crate) fn check_answer(&self, operation: &Operation<Call, Answer>) -> Option<Finding> {
+        Some(self.objection_to(operation)?.wrong(WrongFact::Result(operation.moment())))
+    }
+
+    /// Returns a finding unless the result of `operation` follows from the replies that the clerk has received.
+    fn objection_to(&self, operation: &Operation<Call, Answer>) -> Option<Finding> {
         let answer = operation.reply()?;
         let evidence = || self.votes.iter().rev().take(self.acceptors).map(|vote| vote.at).chain([operation.moment()]);
         if *answer == Answer::Maybe {

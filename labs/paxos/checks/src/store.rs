@@ -9,7 +9,7 @@ use labsim::node::Node;
 use labsim::time::Duration;
 use linear::versioned::{self, Answer, Call};
 use parking_lot::Mutex;
-use testbed::{ClientHandle, Clients, Code, Finding, Group, Operation, Testbed};
+use testbed::{ClientHandle, Clients, Code, Finding, Group, Operation, Testbed, WrongFact};
 
 use crate::codes::{DENIED_PUT, NO_CALL_RETURNS, PUT_CLAIMED_TWICE};
 use crate::traps::Traps;
@@ -171,7 +171,9 @@ impl Store {
         let moments = cited
             .flat_map(|call| [Some(calls[call].moment()), proposed.get(&call).copied(), chosen_at(call)])
             .flatten();
-        self.end_in_any_case(finding.evidence(moments));
+        // The watcher has accepted every reply of the acceptors, so the clerk drew the wrong conclusion.
+        let wrong = WrongFact::Result(calls[denied.unwrap_or(breach.bad)].moment());
+        self.end_in_any_case(finding.evidence(moments).wrong(wrong));
     }
 }
 

@@ -101,7 +101,10 @@ impl Watcher {
                 request.ballot_text(),
                 state_text(&first_state)
             );
-            TWO_STATES.finding(message).evidence([first_at, at].into_iter().chain(clerk.last_promises(request)))
+            // Either side may be responsible for keeping ballots unique.
+            let advice = "check that a clerk never reuses a ballot, or that acceptors never promise one twice";
+            let evidence = [first_at, at].into_iter().chain(clerk.last_promises(request));
+            TWO_STATES.finding(message).evidence(evidence).origin(None, advice)
         })
     }
 

@@ -51,7 +51,7 @@ impl SolutionPiece {
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
             let manifest = read(files, &folder.join("Cargo.toml"))?;
             if let Some(part) = setting(&manifest, "solution-of") {
-                let parts = [part.clone()].into_iter().chain(also_solved(&manifest)).collect();
+                let parts = course_config::solved_parts(&manifest.to_string());
                 let description = manifest.get("package").and_then(|package| package.get("description")?.as_str());
                 pieces.push(Self {
                     name,
@@ -81,11 +81,6 @@ pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
 }
 
 /// Returns the parts in the list `also-solves`.
-fn also_solved(manifest: &DocumentMut) -> impl Iterator<Item = String> {
-    let list = metadata(manifest, "also-solves").and_then(Item::as_array);
-    list.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned)
-}
-
 fn metadata<'a>(manifest: &'a DocumentMut, key: &str) -> Option<&'a Item> {
     ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key))
 }

@@ -11,7 +11,7 @@ use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};
 
-use super::{Class, Code, CodeDefinition, Kind, Rule, RuleId, Violation};
+use super::{Class, Code, CodeDefinition, Kind, Rule, RuleId, Violation, WrongFact};
 use crate::topology::Topology;
 
 /// A violation of a rule, a missed goal or a warning.
@@ -84,6 +84,9 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blame: Option<Box<Blame>>,
+    /// The fact that the check has named with [`wrong`](Self::wrong).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wrong_fact: Option<Box<WrongFact>>,
 }
 
 /// What a check knows about the origin of a failure. If it has neither a time nor a place, the origin is unknown.
@@ -140,6 +143,7 @@ impl Finding {
             servers: Vec::new(),
             quoted: None,
             blame: None,
+            wrong_fact: None,
         }
     }
 
@@ -216,6 +220,13 @@ impl Finding {
     #[must_use]
     pub fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
+    }
+
+    /// Names the fact that is wrong. The report follows it back through the recorded run, and marks the student's code
+    /// that produced it. A watcher that objects to a message as it is sent does not need to name that message.
+    #[must_use]
+    pub fn wrong(self, fact: WrongFact) -> Self {
+        Self { wrong_fact: Some(Box::new(fact)), ..self }
     }
 
     /// Makes the narrated event at the time `at` the main location of the report, with `label` beside it. That event needs

@@ -15,6 +15,7 @@ mod finding;
 mod finding_formatter;
 mod rule_book;
 mod violation;
+mod wrong_fact;
 
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +32,7 @@ pub use self::finding_formatter::at;
 pub use self::rule_book::{RULE_BOOKS, RuleBook};
 pub use self::rule_book::{RuleId, sections};
 pub use self::violation::{Id, Violation};
+pub use self::wrong_fact::WrongFact;
 
 /// The category of a failure, which decides the exit code and has a name in JSON. A command that finds several
 /// categories exits with the lowest code.

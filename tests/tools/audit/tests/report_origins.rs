@@ -57,11 +57,17 @@ impl Report {
         assert!(self.text.contains(words), "the report lacks `{words}`");
         self
     }
+
+    #[track_caller]
+    fn omits(self, words: &str) -> Self {
+        assert!(!self.text.contains(words), "the report contains `{words}`");
+        self
+    }
 }
 
-/// Builds `lab` with a bug in the reference solution, or in the Raft that follows the handouts.
+/// Builds `lab` with a bug in any solution. A bug in the Raft that follows the handouts needs no services.
 fn build(copy: &ScratchCopy, bug: &Bug) -> Result<PathBuf, String> {
-    if bug.edits[0].file.contains("/solutions/handout/") {
+    if bug.edits[0].file.contains("/raft/solutions/handout/") {
         copy.build_changed(|files| mutants::stand_in(&bug.edits, files))
     } else {
         copy.build(bug, Assertions::Removed)
@@ -137,8 +143,13 @@ fn a_stale_read_is_traced_to_the_handler() {
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
-fn a_repeated_write_is_traced_to_the_clerk_if_its_retry_differs() {
-    Report::of("61", "run unreliable_3a --seed 0").marks("self.servers[self.leader].call");
+fn a_repeated_write_shows_the_line_of_the_clerk_if_its_retry_differs() {
+    Report::of("61", "run unreliable_3a --seed 0")
+        .says("the two requests differ")
+        .says("number: 1,")
+        .says("number: 2,")
+        .says("(kvraft/src/clerk.rs:")
+        .omits("= help:");
 }
 
 #[test]
@@ -276,4 +287,120 @@ fn a_request_that_changes_after_a_restart_is_not_blamed_on_the_sender() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_lack_of_progress_is_traced_to_a_misplaced_entry() {
     Report::of("last-entry-sent-as-prev", "run basic_agree_2b --seed 0").says("`entries` must begin");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_write_that_a_snapshot_lacks_is_traced_to_the_making_of_that_snapshot() {
+    Report::of("snapshot-before-command", "run snapshot_recover_3b --seed 0")
+        .marks("self.state.lock()")
+        .says("the snapshot is made here, and the missing write is its last entry")
+        .says("(kvraft/src/store.rs:");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_reply_after_a_timeout_is_traced_to_its_section() {
+    Report::of("get-answered-after-timeout", "run one_partition_3a --seed 0")
+        .marks("let local")
+        .says("was never committed")
+        .says("its wait has timed out");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
+    Report::of("write-resent-in-new-session", "run swarm_3a --seeds 40")
+        .says("the two requests differ")
+        .says("answers Ok(SessionExpired) to")
+        .says("sends Request {")
+        .omits("= help:")
+        .omits(" crashes ");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_refusal_that_is_repeated_is_traced_to_the_call() {
+    Report::of("refusal-remembered", "run concurrent_3_4a --seed 0")
+        .marks(".call")
+        .says("serves it to other clerks, but has refused this call since before the Install")
+        .omits("may have lost");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn provided_code_is_never_the_origin() {
+    Report::of("retry-executed-on-replica", "run adversary_4a --seeds 3")
+        .says("check how the service executes its commands")
+        .omits("kvraft/replica");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_attempt_counter_is_not_blamed_on_the_clerk() {
+    Report::of("attempts-counted", "run unreliable_3a --seed 0").says("origin: unknown").omits("--> ");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_command_before_the_first_heartbeat_is_not_called_a_no_op() {
+    Report::of("start-before-first-heartbeat", "run swarm_2b --seeds 6")
+        .says("then treats entry 1 as committed")
+        .omits("no-op");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_lost_entry_is_traced_to_the_request_whose_save_lost_it() {
+    Report::of("log-cut-by-snapshot", "run adversary_2d --seed 0")
+        .says("fn install_snapshot")
+        .says("InstallSnapshot loses entry")
+        .omits("was not saved");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn entries_that_are_skipped_after_a_restart_are_traced_to_that_restart() {
+    Report::of("commit-restored-as-applied", "run persist1_2c --seed 0")
+        .marks("disk.load()")
+        .says("counted as applied");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn different_commands_are_traced_to_a_request_without_a_view() {
+    Report::of("conflict-kept-without-view", "run fail_no_agree_2b --seed 0 --strict")
+        .marks("handle_append_entries")
+        .says("error[commands-applied-differ]")
+        .says("differs from the leader's");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_panic_in_the_standard_library_is_traced_to_its_caller() {
+    Report::of("too-many-entries-drained", "run snapshot_basic_2d --seed 0").marks(".drain(");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_wrong_result_is_traced_to_the_method_of_the_clerk() {
+    Report::of("11", "run lossy_put_1a --seed 0 --strict").marks("self.call(PUT");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_wrong_request_is_traced_to_the_function_that_chose_it() {
+    Report::of("px05", "run corner_cases_px --seed 0 --strict").marks("ACCEPT");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_call_that_is_forgotten_in_a_move_is_traced_to_the_decoding() {
+    Report::of("129", "run concurrent_3_4a --seed 0 --strict").marks("labrpc::decode(");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_unfinished_file_is_traced_to_the_report() {
+    Report::of("mr08", "run word_count_mr --seed 0 --strict").marks("REPORT");
 }

@@ -27,6 +27,8 @@ pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;
 pub use self::shard::Shard;
 pub use self::unsafe_words::without_unsafe_words;
+#[doc(hidden)]
+pub use self::workspace::solved_parts;
 pub use self::workspace::{Metadata, workspace_around};
 
 /// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.

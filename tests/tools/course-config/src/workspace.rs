@@ -51,6 +51,14 @@ impl Metadata {
     }
 }
 
+/// Returns the parts whose solutions contain the crate with this manifest, from its `solution-of` and `also-solves`.
+pub fn solved_parts(manifest: &str) -> Vec<String> {
+    let Ok(manifest) = manifest.parse::<toml_edit::DocumentMut>() else { return Vec::new() };
+    let setting = |key| manifest.get("package")?.get("metadata")?.get("raftlab")?.get(key)?.as_value();
+    let others = setting("also-solves").and_then(toml_edit::Value::as_array).into_iter().flatten();
+    setting("solution-of").into_iter().chain(others).filter_map(|part| Some(part.as_str()?.to_owned())).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

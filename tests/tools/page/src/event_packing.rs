@@ -81,8 +81,21 @@ const ALWAYS_SHOWN: [&str; 14] = [
 ];
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 10] =
-    ["kind", "place", "site", "section", "waker_section", "delivery", "threads", "cycle", "ending", "returned"];
+const LEFT_OUT: [&str; 13] = [
+    "waker",
+    "stack",
+    "provided",
+    "kind",
+    "place",
+    "site",
+    "section",
+    "waker_section",
+    "delivery",
+    "threads",
+    "cycle",
+    "ending",
+    "returned",
+];
 /// The names that have a meaning on the page, each with the name that such a field of a lab's own event gets instead.
 const RENAMED: [(&str, &str); 9] = [
     ("at", "own_at"),

@@ -26,8 +26,9 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
     });
     let handlers = if lacks_progress(finding) { blocked_handlers(trace) } else { BTreeMap::new() };
     let locks = blocked_locks::describe(trace, finding);
-    let message = finding.message() + &locks.concat();
-    let unreported = handlers.into_iter().filter(|(place, _)| !message.contains(place));
+    let mut reported = blocked_locks::waiting_lines(trace, finding);
+    reported.extend(finding.place.as_deref().map(source_line));
+    let unreported = handlers.into_iter().filter(|(place, _)| !reported.contains(place));
     unknown.into_iter().chain(locks).chain(unreported.map(|(_, sentence)| sentence).take(HANDLERS_SHOWN)).collect()
 }
 

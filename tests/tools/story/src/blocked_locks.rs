@@ -32,6 +32,12 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
     locks.iter().take(shown).map(|lock| lock.describe(trace)).collect()
 }
 
+/// Returns the lines at which threads wait for a blocked lock.
+pub(super) fn waiting_lines(trace: &Trace<'_>, finding: &Finding) -> BTreeSet<String> {
+    let waiters = find(trace, finding).into_iter().flat_map(|lock| lock.waiters);
+    waiters.filter_map(|thread| thread.place.as_deref().map(source_line)).collect()
+}
+
 /// Returns the line at which the holder of a blocked lock waits, if that lock explains the failure.
 pub(super) fn origin(trace: &Trace<'_>, finding: &Finding) -> Option<Origin> {
     let lock = find(trace, finding).into_iter().find(|lock| lock.explains(finding))?;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use grading::check::Code;
 
-use super::answer_origins::Exchange;
 use super::failed_run::Event;
 use super::{FailedRun, STEPS_MAX, Step, Story, step};
 use crate::events::event_descriptions::short;
@@ -31,7 +30,6 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
         return None;
     }
     let mut steps: Vec<(Weight, Step)> = Vec::new();
-    let mut exchanges = Vec::new();
     let mut previous: Option<Event<'_>> = None;
     for event in failed.before.iter().filter(|event| failed.finding.moments.contains(&event.at)) {
         let invoke = match event.what {
@@ -62,7 +60,6 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
             }
         }
         previous = Some(event);
-        exchanges.push(Exchange::of(failed.trace, invoke).filter(|exchange| !is_outer && exchange.is_single()));
         if !is_outer {
             let mishaps = mishaps(failed, invoke, during, client);
             // Without mishaps a call is over at once, and its start says nothing new.
@@ -72,13 +69,6 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
     }
     if steps.is_empty() && failed.finding.code == Code::Registered {
         return None;
-    }
-    // If no clerk has retried, the server has given the wrong answer.
-    if failed.finding.code == Code::NotLinearizable && exchanges.iter().all(Option::is_some) {
-        let last = exchanges.pop().flatten();
-        failed
-            .origin
-            .set(last.and_then(|last| last.replying_section("the last critical section before the wrong reply")));
     }
     steps.sort_by_key(|(weight, step)| (*weight, std::cmp::Reverse(step.event)));
     steps.truncate(STEPS_MAX);

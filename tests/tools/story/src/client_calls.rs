@@ -9,14 +9,12 @@ use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
 
-use super::answer_origins::Exchange;
-use super::disputed_writes::add_state_origins;
 use super::failed_run::{Event, fact};
-use super::{Fact, FailedRun, Field, Origin, STEPS_MAX, Step, Story, at_most, shortened, step};
+use super::{Fact, FailedRun, Field, STEPS_MAX, Step, Story, at_most, shortened, step};
 use crate::events::RaftEvent::{self, Append, Applied, Boot, Crash, Invoke, Role, Snapshot, State};
 use crate::events::call_results;
-use crate::events::event_descriptions::short;
-use crate::events::{Body, Message, TypedEvent};
+use crate::events::event_descriptions::{seconds, short};
+use crate::events::{Body, ClientCall, Message, TypedEvent};
 use grading::check::{Code, Rule};
 
 /// The most client calls that the explanation of a failure shows.
@@ -28,7 +26,7 @@ const ANSWER_CHARS_MAX: usize = 40;
 /// The number of characters after which the text of a client's call is truncated.
 const CALL_CHARS_MAX: usize = 50;
 /// The longest time after a call at which its first log entry still counts as simultaneous.
-const SAME_MOMENT: Duration = Duration::from_millis(50);
+const SAME_MOMENT: Duration = Duration::from_millis(10);
 
 /// A client's call and how the servers handled it, reconstructed from the recorded events.
 #[derive(Debug)]
@@ -39,6 +37,7 @@ pub(super) struct Served<'a> {
     /// The event at which the call returned to the client, if it did.
     result: Option<Event<'a>>,
     tries: Vec<Try<'a>>,
+    has_equal_attempts: bool,
     /// The event number of the reply that the client accepted, if any.
     accepted: Option<u64>,
     /// The snapshots that servers have installed, or have started from, since the call began.
@@ -115,17 +114,10 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     let verdict = calls.iter().filter_map(|call| call.verdict(reader)).filter(is_shown).min();
     let wrong = calls.iter().find(|call| call.verdict(reader) == verdict);
     let hint = match verdict {
-        Some(Verdict::TwiceAroundLateCopy) => Some(
+        Some(Verdict::TwiceAroundLateCopy) if wrong.is_some_and(|call| call.has_equal_attempts) => Some(
             "a delayed duplicate of the client's earlier call was logged between this call's two entries; an old \
              duplicate must not overwrite the service's record of newer calls",
         ),
-        Some(Verdict::TwiceBesideSnapshot) => Some(
-            "a server restored a snapshot taken between the call's two entries, then executed the call again; a \
-             snapshot must record which calls were executed",
-        ),
-        Some(Verdict::Twice) => {
-            Some("the call is in the log twice; the service must track which calls it has executed")
-        }
         _ if finding.waited_since.is_some() && calls.iter().any(Served::is_left_waiting) => Some(
             "a server appended the call, lost leadership and never replied; the handler must return when \
              leadership is lost or after a timeout",
@@ -141,58 +133,24 @@ pub(super) fn calls(failed: &FailedRun<'_>) -> Option<Story> {
     let mut story = Story {
         headline: headline.to_owned(),
         hint: hint.map(str::to_owned),
-        steps: merged(&calls, |call| call.describe(failed, reader, verdict)),
+        steps: merged(&calls, |call| call.describe(failed, verdict)),
         facts: wrong.and_then(|call| call.facts(verdict?)).unwrap_or_default(),
         mistake: verdict.map(|verdict| format!("{verdict:?}")),
         ..Story::default()
     };
-    failed.origin.set(origin(failed, &calls));
     if let ([write, read], Some((_, reply))) = (&calls[..], reader) {
         if !is_doubled {
-            old_answer(&mut story, write, read);
+            old_answer(&mut story, failed, write, read);
         }
-        // The reader has applied the write, and answers as if the write had had no effect.
-        let is_later = write.result.is_some_and(|result| result.number < read.invoke.number);
-        if let Some((_, entry)) = write.kept().next().filter(|_| is_later && !is_doubled && story.facts.is_empty()) {
-            let known = story.steps.len();
-            add_state_origins(&mut story, failed, &calls, entry.index);
-            if story.steps.len() > known {
-                return Some(story);
-            }
-        }
-        // What has changed in between: the reader's state, or else the leader.
-        let restored = write.restored_by(reader).filter(|_| story.facts.is_empty()).and_then(takes_over);
+        // The leader may have changed in between.
         let between = write.invoke.number..reply.number;
         let won = failed.before.iter().rfind(|event| between.contains(&event.number) && event.won_term().is_some());
         if story.steps.len() < STEPS_MAX {
-            story.steps.extend(restored.or_else(|| failed.described(won?)));
+            story.steps.extend(won.and_then(|won| failed.described(won)));
         }
     }
     story.steps = at_most(story.steps);
     Some(story)
-}
-
-/// Finds the first of `calls` that the service has mishandled, and the code that did so.
-fn origin(failed: &FailedRun<'_>, calls: &[Served<'_>]) -> Option<Origin> {
-    let (last, earlier) = calls.split_last()?;
-    let exchange = |call: &Served<'_>| Exchange::of(failed.trace, call.invoke);
-    if failed.finding.rule == Some(Rule::ExactlyOnce) {
-        return exchange(calls.iter().find(|call| call.kept().count() > 1)?)?.repeated();
-    }
-    if let Some(call) = calls.iter().find(|call| call.verdict(None) == Some(Verdict::Replaced)) {
-        return exchange(call)?.producing_section("the call gets its result here, although its entry was replaced");
-    }
-    // Without a view, no entries are known.
-    if !failed.has_views() {
-        return None;
-    }
-    if let Some(write) = earlier.iter().find(|call| call.kept().count() == 0 && !call.what.starts_with("Get")) {
-        return exchange(write)?.producing_section("the service replies here, although the write is not in the log");
-    }
-    match last.kept().count() {
-        0 => exchange(last)?.replying_section("the last critical section before the wrong reply"),
-        _ => exchange(last)?.producing_section("the service computes the wrong answer here"),
-    }
 }
 
 /// Explains a failure by how the servers handled the client call that took longest.
@@ -207,7 +165,7 @@ pub(super) fn slowest(failed: &FailedRun<'_>) -> Option<Story> {
         call.result?,
         format!("client {} gets its reply after {} ms; no call took longer", call.client, took.as_millis()),
     );
-    Some(failed.story(call.describe(failed, None, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
+    Some(failed.story(call.describe(failed, None).into_iter().map(|(_, step)| Some(step)).chain([Some(result)])))
 }
 
 /// Merges the story lines of several client calls in time order, and drops the least important until at most
@@ -230,18 +188,15 @@ fn merged(calls: &[Served<'_>], describe: impl Fn(&Served<'_>) -> Vec<(Weight, S
     all.into_iter().map(named).collect()
 }
 
-fn takes_over((event, to): Restored<'_>) -> Option<Step> {
-    Some(step(event, format!("{} installs a snapshot that ends with entry {to}", event.node?)))
-}
-
 /// Detects a stale read, and if there is one, rewrites the headline, hint and facts of `story` to say so. A read is
 /// stale if `read` began after `write` returned, but its server had not yet applied that write.
-fn old_answer(story: &mut Story, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
+fn old_answer(story: &mut Story, failed: &FailedRun<'_>, write: &Served<'_>, read: &Served<'_>) -> Option<()> {
     let ((writer, wrote, has), (Try { server, .. }, reply, applied)) = (write.answered()?, read.answered()?);
     let entry = write.kept().map(|(_, entry)| entry.index).min().filter(|entry| applied < *entry)?;
     write.result.filter(|result| result.number < read.invoke.number)?;
     story.headline = format!("{server} answers a read before applying entry {entry}, an acknowledged write");
-    story.hint = read.tries.iter().all(|one| one.entry.is_none()).then(|| {
+    // Without a view, a leader may have an entry that it never sent.
+    story.hint = (failed.has_views() && read.tries.iter().all(|one| one.entry.is_none())).then(|| {
         "the read bypassed the log; before answering such a read, a leader must confirm its leadership with a \
          majority and apply all committed entries"
             .to_owned()
@@ -259,19 +214,9 @@ impl<'a> Served<'a> {
         let Invoke { client, what } = invoke.what else { return None };
         let (earlier, later) =
             failed.before.split_at(failed.before.partition_point(|event| event.number <= invoke.number));
-        let end = later.iter().position(is!(RaftEvent::Result { invoke: of } if of == invoke.number));
-        let open = &later[..end.unwrap_or(later.len())];
-        let requests = |events: &'a [TypedEvent<'a>]| {
-            events.iter().filter_map(TypedEvent::sent).filter(|sent| sent.is_request && Some(sent.from) == invoke.node)
-        };
-        // A clerk may ask for something else first, such as a session. Its last request is the call itself.
-        let method = requests(open).next_back().map(|last| last.method);
-        let own: BTreeSet<u64> =
-            requests(open).filter(|sent| Some(sent.method) == method).map(|sent| sent.call).collect();
-        let old: BTreeSet<u64> = requests(earlier).map(|sent| sent.call).collect();
-        let arrives = |event: Event<'_>, calls: &BTreeSet<u64>, is_request| {
-            event.arrived().is_some_and(|message| message.is_request == is_request && calls.contains(&message.call))
-        };
+        let call = ClientCall::of(failed.trace, invoke);
+        let sent_earlier = earlier.iter().filter(|event| event.node == invoke.node).filter_map(TypedEvent::sent);
+        let old: BTreeSet<u64> = sent_earlier.map(|sent| sent.call).collect();
         let restored = |event: Event<'a>| match &event.what {
             Boot(whole) => Some((event, whole.state.log.base.index)),
             // A snapshot that goes beyond what the server has applied is not its own.
@@ -283,21 +228,21 @@ impl<'a> Served<'a> {
         let appended: BTreeMap<u64, Event<'a>> =
             appends.filter_map(|event| Some((failed.trace.origin(event)?.number, event))).collect();
         let late_copy = |(arrival, append): (&u64, &Event<'a>)| {
-            arrives(failed.trace.event(*arrival)?, &old, true).then_some((*append, first_entry(append)?.index))
+            old.contains(&failed.trace.event(*arrival)?.arrived()?.call)
+                .then_some((*append, first_entry(append)?.index))
         };
-        let arrivals = later.iter().filter(|event| arrives(event, &own, true));
+        let arrivals = call.arrivals.iter().filter(|arrival| arrival.number < failed.end.number);
+        let digests = BTreeSet::from_iter(call.attempts.iter().filter_map(|send| failed.trace.call_of(send)?.digest()));
         Some(Self {
             invoke,
             client,
             what: shortened(what, CALL_CHARS_MAX),
-            result: end.map(|end| &later[end]),
+            result: call.result,
+            has_equal_attempts: digests.len() <= 1,
             tries: arrivals
                 .filter_map(|event| Try::find(failed, event, appended.get(&event.number).copied()))
                 .collect(),
-            accepted: open
-                .iter()
-                .rfind(|event| arrives(event, &own, false))
-                .and_then(|event| event.raw.causes.last().copied()),
+            accepted: call.replies.last().map(|reply| reply.number),
             restored: later.iter().filter_map(restored).collect(),
             late_copies: appended.iter().filter_map(late_copy).collect(),
         })
@@ -390,8 +335,8 @@ impl<'a> Served<'a> {
     }
 
     /// Returns the story lines for this client call, each with its importance: the call, and what the servers did with
-    /// it. `reader` is the server that gave a wrong reply, and `wrong` is the kind of mistake, if they are known.
-    fn describe(&self, failed: &FailedRun<'_>, reader: Reader<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
+    /// it. `wrong` is the kind of mistake, if it is known.
+    fn describe(&self, failed: &FailedRun<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
         let (mut steps, mut silent) = (Vec::new(), Vec::new());
         let answered = self.answered().map(|(one, ..)| one.arrival.number);
         let matters = |one: &&Try<'_>| one.entry.is_some() || answered.is_none_or(|it| it == one.arrival.number);
@@ -399,7 +344,10 @@ impl<'a> Served<'a> {
         let chosen = tries.iter().enumerate().filter(|(nth, _)| *nth + 1 < TRIES_SHOWN || *nth + 1 == tries.len());
         for (_, one) in chosen {
             let server = one.server;
-            let mut add = |weight, event, what: &str| steps.push((weight, step(event, format!("{server} {what}"))));
+            let mut add = |weight, event, what: &str| {
+                // The source lines of these events are in Raft, which is not at fault.
+                steps.push((weight, Step { place: None, ..step(event, format!("{server} {what}")) }));
+            };
             if let Some((event, EntryId { index, term })) = one.entry {
                 add(Weight::Entry, event, &format!("appends it as entry {index} of term {term}"));
                 // A server that has answered correctly may stop leading at any time.
@@ -413,7 +361,8 @@ impl<'a> Served<'a> {
                 add(Weight::Other, one.arrival, "receives the request");
             }
             if let Some((event, applied)) = one.answer {
-                let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) {
+                let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) && failed.has_views()
+                {
                     (Weight::Mistake, " without appending an entry")
                 } else if one.replaced.is_some_and(|(replaced, _)| replaced.number < event.number) {
                     (Weight::Mistake, ", although its entry was replaced")
@@ -427,19 +376,13 @@ impl<'a> Served<'a> {
                 silent.push((Weight::Other, failed.last_step(format!("{server} has not answered"))));
             }
         }
-        let between = match self.late_copy() {
-            Some((event, index)) => event.node.map(|server| {
-                step(
-                    event,
-                    format!(
-                        "{server} appends a late duplicate of client {}'s earlier call as entry {index}",
-                        self.client
-                    ),
-                )
-            }),
-            None => self.restored_by(reader).filter(|(_, to)| self.is_parted_at(*to)).and_then(takes_over),
-        };
-        steps.extend(between.map(|step| (Weight::Mistake, step)));
+        if let Some((event, index)) = self.late_copy()
+            && let Some(server) = event.node
+        {
+            let text =
+                format!("{server} appends a late duplicate of client {}'s earlier call as entry {index}", self.client);
+            steps.push((Weight::Mistake, step(event, text)));
+        }
         steps.sort_by_key(|(_, step)| step.event);
         let left_out = tries.len().saturating_sub(TRIES_SHOWN);
         let more = if left_out == 0 { String::new() } else { format!(" (and {left_out} more attempts)") };
@@ -447,11 +390,10 @@ impl<'a> Served<'a> {
         // That a server takes it into its log comes with the call.
         if steps.first().is_some_and(|(weight, _)| *weight == Weight::Entry) {
             let (_, first) = steps.remove(0);
-            // The combined line has the time of the append.
+            call.text += &format!("; {}", first.text);
             if first.at > call.at + SAME_MOMENT {
-                call.text += &format!(" at {:.3}", call.at.as_secs_f64());
+                call.text += &format!(" at {}", seconds(first.at));
             }
-            call = Step { text: format!("{}; {}", call.text, first.text), ..first };
         }
         [(Weight::Call, call)].into_iter().chain(steps).chain(silent).collect()
     }
@@ -470,6 +412,7 @@ impl<'a> Try<'a> {
         let reply = after(arrival).find(|event| event.sent().is_some_and(|sent| sent.delivery == Some(arrival.number)));
         let open = || after(arrival).take_while(|event| reply.is_none_or(|reply| event.number < reply.number));
         let entry = append.and_then(|event| Some((event, first_entry(event)?)));
+        let entry = entry.or_else(|| Some((arrival, arrival.entry()?)));
         let replaced = entry.and_then(|(event, was)| {
             after(event)
                 .find_map(|event| Some((event, event.appended(was.index).filter(|new| new.term != was.term)?.term)))
@@ -500,7 +443,8 @@ fn applied_before(failed: &FailedRun<'_>, event: Event<'_>) -> Option<Index> {
     earlier.iter().rev().filter(|other| other.node == event.node).find_map(|other| match &other.what {
         Applied { index, .. } => Some(*index),
         Boot(whole) | State(whole) => Some(whole.state.applied),
-        _ => None,
+        Crash => Some(0),
+        _ => other.received_index(),
     })
 }
 

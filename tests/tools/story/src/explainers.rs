@@ -5,8 +5,8 @@
 use super::{
     FailedRun, Story, apply_failures, cited_calls, client_calls, custom_state_failures, election_timer_failures,
     fallback_explainer, ignored_terms, index_failures, log_failures, membership_failures, mistyped_calls,
-    persistence_failures, role_failures, snapshot_failures, snapshot_origins, stale_replies, thread_failures,
-    timed_out_waits, traffic_failures, voting_failures, wrong_commits, wrong_replies,
+    persistence_failures, role_failures, snapshot_failures, stale_replies, thread_failures, timed_out_waits,
+    traffic_failures, voting_failures, wrong_commits, wrong_replies,
 };
 use super::{disputed_writes, stuck_clerks};
 use grading::check::Code;
@@ -20,14 +20,9 @@ pub(super) fn explain(failed: &FailedRun<'_>) -> Story {
     // A test's own verdict, and a finding from an older file, have a rule and no code that tells more.
     let is_vague = matches!(finding.code, Code::TestFindsViolation | Code::TestFails | Code::ExpectationMissed);
     let of_its_rule = Code::ALL.iter().filter(|code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
-    let all = of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
-    for explainer in all {
-        if let Some(story) = explainer(failed) {
-            return story;
-        }
-        failed.origin.set(None);
-    }
-    fallback_explainer::along_causes(failed)
+    let mut all =
+        of_its_rule.filter(|_| failed.group.is_raft).chain([&finding.code]).flat_map(|code| explainers(*code));
+    all.find_map(|explainer| explainer(failed)).unwrap_or_else(|| fallback_explainer::along_causes(failed))
 }
 
 fn explainers(code: Code) -> &'static [Explainer] {
@@ -111,8 +106,7 @@ fn explainers(code: Code) -> &'static [Explainer] {
         }
         CandidacySavedLate => &[persistence_failures::saved_late],
         SnapshotNotDelivered => &[snapshot_failures::not_delivered],
-        SnapshotDiffers => &[snapshot_origins::trace_back, snapshot_failures::history],
-        SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
+        SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor => &[snapshot_failures::history],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[thread_failures::running],
         Deadlock | ThreadStuck => &[thread_failures::lock_cycle, thread_failures::waiting, thread_failures::running],
         ApplyLate => &[thread_failures::not_applied],

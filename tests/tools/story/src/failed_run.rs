@@ -1,12 +1,10 @@
 //! Provides helpers for explaining failures: they search a failed run's events, and turn events into explanation steps.
 
-use std::cell::Cell;
-
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
 use super::persistence_failures::restart_words;
 use super::sentences::{entry, sentence};
-use super::{Fact, Field, Origin, Step, Story, at_most, headline, step};
+use super::{Fact, Field, Step, Story, at_most, headline, step};
 use crate::events::RaftEvent::{Boot, Call, Crash, Deliver, End, Restart, Role, Term, Timer, Warning};
 use crate::events::event_descriptions::{node, thread};
 use crate::events::{ClusterState, Message, ServerState, Trace, TypedEvent};
@@ -32,8 +30,6 @@ pub(super) struct FailedRun<'a> {
     pub(super) end: Event<'a>,
     /// The state of the servers at the time of the finding.
     pub(super) cluster: ClusterState,
-    /// Where the failure began. An explainer sets this if it has traced the wrong value to a line.
-    pub(super) origin: Cell<Option<Origin>>,
 }
 
 impl<'a> FailedRun<'a> {
@@ -48,16 +44,7 @@ impl<'a> FailedRun<'a> {
         let at = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
         let at = at.or(events.len().checked_sub(1))?;
         let (before, end) = (&events[..at], &events[at]);
-        Some(Self {
-            trace,
-            group,
-            servers,
-            finding,
-            before,
-            end,
-            cluster: folded(servers, before),
-            origin: Cell::default(),
-        })
+        Some(Self { trace, group, servers, finding, before, end, cluster: folded(servers, before) })
     }
 
     /// Returns the server to blame for the finding: the one that it names, or else the one whose thread was running. If

@@ -16,15 +16,13 @@
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `blocked_calls.rs` | calls of unknown methods, and handlers that never answer |
-//! | `origin.rs`, `answer_origins.rs` | the source line at which a failure began |
+//! | `walk/`, `origin.rs` | the way of a wrong value, back to the source line that produced it |
 //! | `client_calls.rs` | how the servers handled a client's call |
 //! | `disputed_writes.rs` | the write whose value a wrong answer has |
 //! | `stuck_clerks.rs` | a clerk that does not ask the leader |
-//! | `restored_states.rs` | the restart or the snapshot from which a service has its state |
 //! | `narrated_events.rs` | a failure that spans several groups |
 //! | `cited_calls.rs` | the calls of a service without Raft, and their lost messages |
 //! | `snapshot_failures.rs` | what a server did with its snapshots |
-//! | `snapshot_origins.rs` | the disk from which a wrong snapshot has come |
 //! | `index_failures.rs` | how a term or an index changed, and impossible states |
 //! | `ignored_terms.rs` | a message that a server should have followed |
 //! | `membership_failures.rs` | the configurations that a server had |
@@ -54,7 +52,6 @@ macro_rules! is {
     };
 }
 
-mod answer_origins;
 mod apply_failures;
 mod blocked_calls;
 mod blocked_locks;
@@ -74,23 +71,19 @@ mod highlights;
 mod ignored_terms;
 mod index_failures;
 mod log_failures;
-mod log_mismatches;
 mod membership_failures;
-mod misplaced_entries;
 mod mistyped_calls;
 mod narrated_events;
 mod needed_faults;
 mod no_ops;
 mod origin;
 mod persistence_failures;
-mod restored_states;
 mod role_failures;
 mod run_divergence;
 mod sentences;
 mod server_table;
 mod service_findings;
 mod snapshot_failures;
-mod snapshot_origins;
 mod stale_replies;
 mod stalled_threads;
 mod stuck_clerks;
@@ -100,6 +93,7 @@ mod thread_failures;
 mod timed_out_waits;
 mod traffic_failures;
 mod voting_failures;
+mod walk;
 mod wrong_commits;
 mod wrong_replies;
 
@@ -114,6 +108,7 @@ pub use self::fault_summary::{between_faults, repairs};
 pub use self::origin::Origin;
 pub use self::run_divergence::{diff, first_effect};
 pub use self::service_findings::is_above_raft;
+use self::walk::Walk;
 use crate::events::event_descriptions::source_line;
 use crate::events::{GroupRecord, Trace, TypedEvent};
 use grading::check::{Code, Finding, Kind};
@@ -271,15 +266,32 @@ impl Story {
             steps.sort_by_key(|step| step.event);
             return Self { headline: "All checks passed".to_owned(), steps, ..Self::default() };
         };
+        Self::with_origin(record, servers, finding).0
+    }
+
+    /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
+    #[doc(hidden)]
+    pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
+        let trace = Trace::new(record);
+        let walked = Walk::run(&trace, servers, finding);
         let mut story =
             narrated_events::cited(record, finding).unwrap_or_else(|| Self::of_its_group(record, servers, finding));
-        needed_faults::add(&mut story.steps, record, servers, finding);
-        let trace = Trace::new(record);
-        story
-            .beside
-            .extend(log_mismatches::describe(&trace, finding).or_else(|| misplaced_entries::describe(&trace, finding)));
+        let is_traced = !walked.steps.is_empty();
+        story.add_steps(walked.steps);
+        needed_faults::add(&mut story.steps, &trace, servers, finding, is_traced);
+        story.hint = story.hint.or(walked.hint);
+        story.beside.extend(walked.notes);
         story.beside.extend(blocked_calls::describe(&trace, finding));
-        story
+        (story, walked.origin)
+    }
+
+    /// Inserts the steps of a walk. A long walk keeps its two ends, because the hops between them only pass the value on.
+    fn add_steps(&mut self, steps: Vec<Step>) {
+        for step in at_most(steps) {
+            self.steps.retain(|known| known.event != step.event);
+            let position = self.steps.iter().position(|known| known.event > step.event);
+            self.steps.insert(position.unwrap_or(self.steps.len()), step);
+        }
     }
 
     /// Explains a finding by the events of the server group that it is about.

@@ -4,8 +4,8 @@ use raft_interface::{EntryId, Index, ServerId};
 
 use super::failed_run::{Event, entry_fact, fact};
 use super::sentences::{entry, log, standing};
-use super::{FailedRun, Field, Origin, Story, step};
-use crate::events::RaftEvent::{Append, Apply, Call, Commit, Restart, Snapshot, Truncate};
+use super::{FailedRun, Field, Story, step};
+use crate::events::RaftEvent::{Append, Apply, Call, Commit, Snapshot, Truncate};
 use crate::events::{Body, ServerState};
 use grading::check::Code;
 
@@ -73,10 +73,6 @@ pub(super) fn sent_twice(failed: &FailedRun<'_>) -> Option<Story> {
         (prev.index + 1..).zip(terms).any(|carried| carried == (index, &term))
     };
     let sent = [failed.before.iter().find(carries)?, failed.before.iter().rfind(carries)?];
-    if sent[1].node.and_then(|sender| failed.last(sender, is!(Restart))).is_some_and(|it| it.number > sent[0].number) {
-        let advice = "the sender restarted between the requests, so check how it restores its log and builds requests";
-        failed.origin.set(Some(Origin::unknown(advice)));
-    }
     let steps = sent.map(|sent| [sent.node.and_then(|by| failed.stored(by, index, sent)), failed.described(sent)]);
     Some(failed.story(steps.concat()))
 }

@@ -75,10 +75,10 @@ struct Run<'a> {
 }
 
 /// Inserts into `steps`, the explanation of `finding`, the faults that it lacks. `servers` is the number of servers that
-/// the test starts with.
-pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, finding: &Finding) {
-    let trace = Trace::new(record);
-    let Some(run) = Run::new(&trace, steps, servers, finding) else { return };
+/// the test starts with. `is_traced` means that the steps already show the way of the wrong value.
+pub(super) fn add(steps: &mut Vec<Step>, trace: &Trace<'_>, servers: usize, finding: &Finding, is_traced: bool) {
+    let record = trace.record;
+    let Some(run) = Run::new(trace, steps, servers, finding) else { return };
     let is_shrunk = record.events.iter().any(|event| event.kind == "decision");
     let topology = topology(record, servers);
     let has_raft = topology.groups.iter().any(|group| group.is_raft);
@@ -103,7 +103,7 @@ pub(super) fn add(steps: &mut Vec<Step>, record: &Record, servers: usize, findin
 
     let room = if is_shrunk { LINES_MAX } else { LINES_MAX_UNSHRUNK };
     if is_above_raft(finding) && (has_raft || finding.code != Code::Registered) {
-        run.keep_those_of_the_service(&mut faults, finding, &topology);
+        run.keep_those_of_the_service(&mut faults, finding, &topology, is_traced);
     }
     let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
@@ -141,15 +141,21 @@ impl<'a> Run<'a> {
 
     /// Leaves out what only Raft notices: its lost replies, and the snapshots of other servers. If many faults remain, the
     /// run could hardly be shrunk, and does not need them all. Then only the story's own servers and callers count, from its
-    /// first call or step on.
-    fn keep_those_of_the_service(&self, faults: &mut Vec<Fault<'a>>, finding: &Finding, topology: &Topology) {
+    /// first call or step on. The same holds if the story already shows the way of the wrong value.
+    fn keep_those_of_the_service(
+        &self,
+        faults: &mut Vec<Fault<'a>>,
+        finding: &Finding,
+        topology: &Topology,
+        is_traced: bool,
+    ) {
         let receiver = |fault: &Fault<'_>| {
             fault.event.raw.number_of("to").filter(|_| matches!(fault.event.what, Loss { .. })).map(server_id)
         };
         let is_to_a_server =
             |fault: &Fault<'_>| receiver(fault).is_some_and(|to| topology.locate(NodeId(to.0)).is_some());
         faults.retain(|fault| fault.weight != Weight::OtherSnapshot && !is_to_a_server(fault));
-        if faults.len() <= LINES_MAX {
+        if faults.len() <= LINES_MAX && !is_traced {
             return;
         }
         let is_cited = |event: &Event<'_>| self.told.contains(&event.number) || finding.moments.contains(&event.at);

@@ -37,6 +37,8 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
     let mut unasked: BTreeSet<(ServerId, Term)> = BTreeSet::new();
     // The highest index that each server has had. An entry up to that index is not new, even if its term has changed.
     let mut highest: BTreeMap<ServerId, Index> = BTreeMap::new();
+    // Without a view, a victory shows only in the first request, and `start` may have been called before that.
+    let mut started: BTreeSet<(Index, Term)> = BTreeSet::new();
     let mut last = 0;
     for event in failed.before {
         // A dropped event may have been a call.
@@ -48,6 +50,7 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
             unasked.retain(|(leader, _)| *leader != server);
         } else if event.raw.kind == "return" {
             open.remove(&event.raw.number_of("call")?);
+            started.extend(event.raw.number_of("index").zip(event.raw.number_of("term")));
         }
         let Some(server) = event.node else { continue };
         if let Some(term) = event.won_term().filter(|_| open.values().all(|called| *called != server)) {
@@ -63,6 +66,7 @@ fn first(failed: &FailedRun<'_>) -> Option<String> {
         };
         let highest = highest.entry(server).or_default();
         if let Some((index, term)) = added.filter(|(index, term)| index > highest && unasked.contains(&(server, *term)))
+            && !started.contains(&(index, term))
         {
             return Some(format!(
                 "{server} wins term {term} and holds entry {index} of that term at {}s, but no client submitted that \

@@ -8,13 +8,13 @@ use raft_interface::{EntryId, ServerId};
 
 use super::failed_run::{Event, about_entry, entry_fact, fact};
 use super::sentences::{entry, log};
-use super::{FailedRun, Field, Origin, Step, Story, step};
+use super::{FailedRun, Field, Step, Story, step};
 use crate::events::RaftEvent::{
     Append, Boot, Commit, Crash, Deliver, Send, Snapshot, Sync, Term, Truncate, Vote, Write,
 };
 use crate::events::ServerState;
 use crate::events::event_descriptions::{source_line, span};
-use grading::check::Code;
+use grading::check::{Code, Finding};
 
 /// The most writes and syncs that a story shows of one save.
 const DISK_STEPS_MAX: usize = 4;
@@ -62,12 +62,21 @@ impl Part {
     }
 }
 
+/// Returns the change that is not saved according to `finding`. `events` are those of its server, the latest first.
+pub(super) fn last_change<'a>(
+    finding: &Finding,
+    mut events: impl Iterator<Item = Event<'a>> + Clone,
+) -> Option<Event<'a>> {
+    let part = Part::of(finding.code)?;
+    let index = finding.index.filter(|_| finding.code != Code::SnapshotNotSaved);
+    let appended = index.and_then(|index| events.clone().find(|event| event.appended(index).is_some()));
+    appended.or_else(|| events.find(|event| part.is_changed_by(event)))
+}
+
 /// Explains a failure to persist state in time. It shows the server's change of state, and its disk writes and syncs.
 pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
-    let (server, part) = (failed.server()?, Part::of(failed.finding.code)?);
-    let appended = failed.finding.index.filter(|_| failed.finding.code != Code::SnapshotNotSaved);
-    let appended = appended.and_then(|index| failed.last(server, |event| event.appended(index).is_some()));
-    let change = appended.or_else(|| failed.last(server, |event| part.is_changed_by(event)))?;
+    let server = failed.server()?;
+    let change = last_change(failed.finding, failed.events_of(server).rev())?;
     // A change is seen when its lock is released, which may be after its sync.
     let occasion = failed.occasion(change);
     let since = occasion.as_ref().map_or(change.number, |step| step.event);
@@ -80,11 +89,6 @@ pub(super) fn unsaved(failed: &FailedRun<'_>) -> Option<Story> {
             made.text += &format!(", and {}{synced}", disk_words(disk)?);
         }
         Some(_) => {}
-    }
-    // A handler that has already replied will not save its change later.
-    let request = failed.trace.origin(change).filter(|_| change.raw.thread != failed.end.raw.thread);
-    if disk.is_none() && request.and_then(|request| failed.reply_to(request)).is_some() {
-        failed.origin.set(Origin::at(change, "place", "this critical section's change is not saved"));
     }
     let later = disk.filter(|disk| disk.number > change.number).and_then(on_disk);
     let confirmation = failed.just(server, is!(Commit { .. })).and_then(|commit| failed.occasion(commit));
@@ -150,7 +154,7 @@ pub(super) fn broken_promise(failed: &FailedRun<'_>) -> Option<Story> {
 }
 
 /// Returns steps for a server's last syncs between `change` and its `crash`, or else for its last sync before `change`.
-pub(super) fn last_syncs(failed: &FailedRun<'_>, change: Option<Event<'_>>, crash: Event<'_>) -> Vec<Option<Step>> {
+fn last_syncs(failed: &FailedRun<'_>, change: Option<Event<'_>>, crash: Event<'_>) -> Vec<Option<Step>> {
     // A change may be saved before its critical section shows it.
     let since = change.map_or(0, |change| failed.trace.origin(change).unwrap_or(change).number);
     let is_its_sync = |event: &Event<'_>| {
@@ -208,8 +212,6 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
             .filter(is!(Write { .. } | Sync { .. }))
             .collect();
         let save = disk.split_inclusive(|event| matches!(event.what, Sync { .. })).next().unwrap_or_default();
-        let write = save.iter().rfind(is!(Write { .. })).filter(|_| removal.is_some());
-        failed.origin.set(write.and_then(|write| Origin::at(write, "place", "the removed entry survives this save")));
         steps.extend(save.iter().rev().take(DISK_STEPS_MAX).copied().map(on_disk));
     }
     let before = failed.state_at_crash(server).map(|state| log(state.log.last()));
@@ -224,7 +226,7 @@ pub(super) fn mixed_log(failed: &FailedRun<'_>) -> Option<Story> {
 }
 
 /// Sorts `steps`, and ends them with a server's `crash` and with its first view afterwards, `boot`.
-pub(super) fn until_restart(
+fn until_restart(
     failed: &FailedRun<'_>,
     steps: Vec<Option<Step>>,
     crash: Event<'_>,
@@ -286,7 +288,7 @@ pub(super) fn on_disk(event: Event<'_>) -> Option<Step> {
     Some(step(event, format!("{} {}", event.node?, disk_words(event)?)))
 }
 
-fn disk_words(event: Event<'_>) -> Option<String> {
+pub(super) fn disk_words(event: Event<'_>) -> Option<String> {
     match &event.what {
         Write { file, before, after } => Some(format!("writes the file `{file}`: {before} -> {after} bytes")),
         Sync { files } if files.is_empty() => Some("syncs its disk with no pending writes".to_owned()),

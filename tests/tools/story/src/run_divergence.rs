@@ -10,6 +10,7 @@ use labsim::record::{Event, Record};
 
 use super::sentences;
 use crate::events::event_descriptions::{exactly, node, seconds, source_line, thread, words};
+use crate::events::typed::is_for_tracing;
 use crate::events::{TypedEvent, node_of};
 
 /// The kinds of events that are never dropped from a run's record. The recorder drops early events of other kinds when
@@ -73,7 +74,7 @@ fn comparable(runs: [&Record; 2]) -> [Vec<&Event>; 2] {
     let lacking = runs.into_iter().filter_map(last_gap).max();
     let is_in_both =
         |event: &&Event| event.kind != "decision" && (Some(event.at) > lacking || LASTING.contains(&event.kind));
-    runs.map(|run| run.events.iter().filter(is_in_both).collect())
+    runs.map(|run| run.events.iter().filter(is_in_both).filter(|event| !is_for_tracing(event)).collect())
 }
 
 /// Finds the first point at which a node acts differently in two runs. It compares each node's events in order, and

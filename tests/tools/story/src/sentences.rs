@@ -4,7 +4,7 @@ use labsim::record::Record;
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 
 use crate::events::event_descriptions::{machine, span};
-use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, typed::role_name};
+use crate::events::{Body, Message, RaftEvent, ServerState, TypedEvent, chain, typed::role_name};
 
 /// Describes an event as a sentence, or returns `None` for the kinds of events that explanations leave out.
 pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String> {
@@ -42,12 +42,23 @@ pub(super) fn sentence(record: &Record, event: &TypedEvent<'_>) -> Option<String
         RaftEvent::Members { text, .. } => format!("{server}'s log requires it to use the configuration {text}"),
         RaftEvent::Installed { index } => format!("{server}'s service installs a snapshot up to entry {index}"),
         RaftEvent::Apply { index, command, .. } => format!("{server}'s service executes entry {index}: {command}"),
+        RaftEvent::Commit { index, .. } if is_by_snapshot(record, event, *index) => {
+            format!("{server} installs a snapshot, which raises its commit index to {index}")
+        }
         RaftEvent::Commit { index, .. } => format!("{server} commits up to entry {index}"),
         RaftEvent::Applied { index, .. } => format!("{server} sets its last applied index to {index}"),
         RaftEvent::Values { changes, .. } => format!("{server} sets {changes}"),
         RaftEvent::Invoke { client, what } => format!("Client {client} calls {what}"),
         _ => return None,
     })
+}
+
+/// Returns true if the critical section of `commit` has also installed a snapshot that ends at `index`.
+fn is_by_snapshot(record: &Record, commit: &TypedEvent<'_>, index: Index) -> bool {
+    let section = chain(record, Some(commit.number));
+    let mut section =
+        section.take_while(|event| event.number_of("server").is_some() && event.thread == commit.raw.thread);
+    section.any(|event| event.kind == "snapshot" && event.number_of("index") == Some(index))
 }
 
 /// Describes the sending of a message that a scenario drops, delays or duplicates. Returns `None` for any other event.

@@ -1,9 +1,7 @@
 //! Explains failures in which a snapshot is wrong, is not delivered to the service, or is never taken.
 
-use grading::check::Code;
-
 use super::persistence_failures::on_disk;
-use super::{FailedRun, Origin, STEPS_MAX, Story, step};
+use super::{FailedRun, STEPS_MAX, Story, step};
 use crate::events::RaftEvent::{Append, Apply, Boot, Crash, Deliver, Installed, Restart, Snapshot, Write};
 use crate::events::event_descriptions::span;
 use crate::events::{Body, Message};
@@ -12,9 +10,6 @@ use crate::events::{Body, Message};
 /// server, it uses the one with the latest snapshot.
 pub(super) fn history(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server().or_else(|| failed.before.iter().rfind(is!(Snapshot(_)))?.node)?;
-    if failed.finding.code == Code::SnapshotDiffers {
-        failed.origin.set(Some(Origin::unknown("check the code that stores, sends and delivers snapshots")));
-    }
     let events = failed.events_of(server).rev().filter(is!(Snapshot(_)
         | Installed { .. }
         | Crash

@@ -2,6 +2,7 @@
 
 mod of_calls;
 mod of_faults;
+mod of_origins;
 mod of_other_labs;
 mod of_servers;
 mod of_threads;
@@ -41,7 +42,7 @@ fn campaigns(written: &mut Written, server: u32, term: u64) {
 
 /// Ends the hand-written events with a violation on `node`, and returns the explanation of `finding`.
 fn end(mut written: Written, node: u32, cause: u64, finding: &Finding) -> Story {
-    written.add(node, "violation", cause, &[]);
+    written.add(node, "violation", cause, &[("provided", Value::List(Vec::new()))]);
     Story::of_finding(&written.record(), 3, Some(finding))
 }
 

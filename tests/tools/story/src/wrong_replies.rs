@@ -3,9 +3,9 @@
 use raft_interface::RoleName;
 
 use super::failed_run::{Event, about_entry};
-use super::{FailedRun, Origin, Story};
+use super::{FailedRun, Story};
 use crate::events::Body;
-use crate::events::RaftEvent::{Append, Commit, Deadline, Role, Send, Snapshot, Sync, Term, Truncate, Vote};
+use crate::events::RaftEvent::{Role, Send, Snapshot, Term};
 use grading::check::Code;
 
 /// Explains a wrong reply. It shows the request, and how the receiver got its state. Returns `None` if no request led
@@ -41,22 +41,5 @@ pub(super) fn answered(failed: &FailedRun<'_>) -> Option<Story> {
     }
     let index = index.filter(|index| *index > own.log.base.index);
     steps.push(index.and_then(|index| failed.stored(server, index, arrival)));
-    failed.origin.set(section_before_save(failed, arrival));
     Some(about_entry(failed.story(steps), index))
-}
-
-/// Finds the critical section that has handled a request, if a separate step or thread then saved the state.
-fn section_before_save(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<Origin> {
-    let mut handler =
-        failed.before.iter().filter(|event| event.number > arrival.number && event.raw.thread == arrival.raw.thread);
-    let change =
-        handler.rfind(is!(Term { .. } | Vote { .. } | Append { .. } | Truncate(_) | Commit { .. } | Deadline(_)))?;
-    let is_saved_by_replier = |sync: &Event<'_>| [arrival.raw.thread, failed.end.raw.thread].contains(&sync.raw.thread);
-    failed
-        .before
-        .iter()
-        .filter(|event| event.number > change.number)
-        .filter(is!(Sync { .. }))
-        .find(is_saved_by_replier)?;
-    Origin::at(change, "place", "in the critical section that begins here")
 }

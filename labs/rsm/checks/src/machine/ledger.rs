@@ -10,7 +10,7 @@ use std::panic::Location;
 use labsim::record;
 use labsim::time::Duration;
 use serde::{Deserialize, Serialize};
-use testbed::{Finding, narrate, narrate_as};
+use testbed::{Finding, WrongFact, narrate, narrate_as};
 
 use crate::codes::{COMMAND_APPLIED_TWICE, REPLICAS_DIVERGE, WRONG_RESULT, WRONG_STATE_RESTORED};
 
@@ -140,7 +140,7 @@ impl Ledger {
             return Ok(());
         };
         let finding = WRONG_RESULT.finding(format!("submit({label}) on S{server} returned {problem}"));
-        Err(Box::new(finding.evidence(evidence).origin(None, "check how `submit` finds the result of its command")))
+        Err(Box::new(finding.evidence(evidence).wrong(WrongFact::Result(now))))
     }
 
     /// Applies a command to the machine of `server`. `place` is the line that called the machine.

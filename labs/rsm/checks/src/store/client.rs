@@ -5,7 +5,7 @@ use labsim::time::Duration;
 use linear::versioned::{Answer, Call};
 use rsm::Clerk;
 use rsm_interface::{KeyValue, PutError};
-use testbed::{ClientHandle, narrate};
+use testbed::{ClientHandle, WrongFact, narrate};
 
 use super::cluster::Cluster;
 use crate::codes::{MAYBE_WITHOUT_RETRY, STORE_NOT_LINEARIZABLE};
@@ -105,7 +105,8 @@ impl RecordedClerk {
         }
         let put = self.cluster.clients.history().last().cloned().expect("the clerk has made a call");
         let message = format!("{put}, but the correct result is {expected}");
-        self.cluster.end_in_any_case(STORE_NOT_LINEARIZABLE.finding(message).evidence([put.moment()]));
+        let finding = STORE_NOT_LINEARIZABLE.finding(message).evidence([put.moment()]);
+        self.cluster.end_in_any_case(finding.wrong(WrongFact::Reply(put.moment())));
     }
 
     fn call(&mut self, call: &Call) -> Answer {
@@ -120,7 +121,8 @@ impl RecordedClerk {
         } else if answer == Answer::Maybe {
             let put = cluster.clients.history()[index].clone();
             let message = format!("{put}, although the clerk did not retry");
-            cluster.end_in_any_case(MAYBE_WITHOUT_RETRY.finding(message).evidence([put.called_at, put.moment()]));
+            let finding = MAYBE_WITHOUT_RETRY.finding(message).evidence([put.called_at, put.moment()]);
+            cluster.end_in_any_case(finding.wrong(WrongFact::Result(put.moment())));
         }
 
         let shown = match (call, &answer) {

@@ -10,7 +10,7 @@ use labsim::time::Duration;
 use linear::versioned::{self, Answer, Call};
 use parking_lot::Mutex;
 use rsm::KvServer;
-use testbed::{ClientHandle, Clients, Code, FaultRule, Finding, Leg, Operation, Testbed};
+use testbed::{ClientHandle, Clients, Code, FaultRule, Finding, Leg, Operation, Testbed, WrongFact};
 
 use super::traffic::Traffic;
 use crate::codes::{APPLIED_PUT_DENIED, CLERK_NEVER_RETURNS, STORE_NOT_LINEARIZABLE};
@@ -88,6 +88,7 @@ impl Cluster {
         self.judge_history(); // A wrong result is the more useful report.
         let message = format!("{call} after {} s", patience().as_secs());
         let finding = CLERK_NEVER_RETURNS.finding(message).evidence([call.called_at]).waited_since(call.called_at);
+        let finding = finding.wrong(WrongFact::StuckCall(call.called_at));
         // The thread of an RPC handler has the name of its method.
         let handlers = self.traffic.lock().methods.clone();
         let since = labsim::elapsed() - patience() / 2;
@@ -101,13 +102,15 @@ impl Cluster {
             return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
         };
         let denied = breach.refused_writers.iter().copied().find(|put| self.retried_calls.lock().contains_key(put));
+        let moment = |call: usize| self.clients.history()[call].moment();
         let finding = match denied {
             Some(put) => APPLIED_PUT_DENIED
-                .finding(format!("{}, although an earlier attempt of that put took effect", history[put])),
-            None => STORE_NOT_LINEARIZABLE.finding(breach.message),
+                .finding(format!("{}, although an earlier attempt of that put took effect", history[put]))
+                .wrong(WrongFact::Result(moment(put))),
+            None => STORE_NOT_LINEARIZABLE.finding(breach.message).wrong(WrongFact::Reply(moment(breach.bad))),
         };
         let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
-        let mut moments = Vec::from_iter(cited.map(|call| self.clients.history()[call].moment()));
+        let mut moments = Vec::from_iter(cited.map(moment));
         moments.extend(denied.map(|put| self.retried_calls.lock()[&put]));
         self.end_in_any_case(finding.evidence(moments));
     }

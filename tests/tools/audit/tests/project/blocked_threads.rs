@@ -61,6 +61,10 @@ fn the_status_lines_have_the_applied_index_under_a_key_value_service() {
 /// Calls `method` of a server whose method `Work` runs `handler`, until the test gives up. Returns the report's extra
 /// lines, and its origin.
 fn call_in_vain(method: &'static str, handler: fn(())) -> (Vec<String>, Option<story::Origin>) {
+    explain_call(method, handler, &Finding::new(tests::check::Code::NoProgress))
+}
+
+fn explain_call(method: &'static str, handler: fn(()), finding: &Finding) -> (Vec<String>, Option<story::Origin>) {
     let outcome = simulate(Config::seed(1).record(true), move || {
         let network = labrpc::Network::new();
         let [server, client] = ["server", "client"].map(Node::new);
@@ -70,8 +74,7 @@ fn call_in_vain(method: &'static str, handler: fn(())) -> (Vec<String>, Option<s
         labsim::thread::sleep(Duration::from_secs(5));
         labsim::fail("no progress", ());
     });
-    let finding = Finding::new(tests::check::Code::NoProgress);
-    (Story::of_finding(&outcome.record, 1, Some(&finding)).beside, story::Origin::of(&outcome.record, 1, &finding))
+    (Story::of_finding(&outcome.record, 1, Some(finding)).beside, story::Origin::of(&outcome.record, 1, finding))
 }
 
 #[test]
@@ -90,5 +93,16 @@ fn an_unanswered_call_is_reported_with_the_line_of_its_handler() {
         let text = call_in_vain("Work", handler).0.concat();
         assert!(text.starts_with("server has not answered the `Work` call that it received from client"), "{text}");
         assert!(text.ends_with(&format!("{}:{line}", file!())), "{text}");
+    }
+}
+
+#[test]
+fn a_blocked_handler_is_omitted_only_if_the_finding_marks_its_very_line() {
+    let (handler, line): (fn(()), _) = (|()| labsim::thread::park(), line!());
+    for (marked, count) in [(line, 0), (line * 10, 1)] {
+        let place = format!("{}:{marked}:1", file!());
+        let mut finding = Finding::quoting(tests::check::Code::NoProgress, format!("a thread waits at {place}"));
+        finding.place = Some(place);
+        assert_eq!(explain_call("Work", handler, &finding).0.len(), count);
     }
 }

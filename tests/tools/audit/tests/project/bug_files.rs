@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use course::bank::{ASSERTIONS, Edit, load, load_hard};
+use course::bank::{ASSERTIONS, Edit, load, load_alternative, load_hard};
 use tests::suites::PARTS;
 
 use super::root;
@@ -54,6 +54,16 @@ fn every_hard_bug_finds_its_place_too() {
     assert!(!bugs.is_empty());
     for bug in bugs {
         bug.edits.iter().for_each(|edit| drop(edited(&bug.name, edit).unwrap()));
+    }
+}
+
+#[test]
+fn every_bug_of_an_alternative_solution_applies() {
+    let bugs = load_alternative(root()).unwrap();
+    assert!(!bugs.is_empty());
+    for edit in bugs.iter().flat_map(|bug| &bug.edits) {
+        assert!(edit.file.contains("/solutions/"), "{}", edit.file);
+        edit.apply(&fs::read_to_string(root().join(&edit.file)).unwrap()).unwrap();
     }
 }
 

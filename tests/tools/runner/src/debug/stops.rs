@@ -128,8 +128,9 @@ impl Timeline<'_> {
     }
 
     fn at_event(&self, event: &Event, title: String) -> Option<Stop> {
-        // Only the place of a change of state is that of a critical section.
-        let place = event.text_of("place").filter(|_| event.field("server").is_some());
+        // A change of state has the place of its critical section.
+        let is_section = event.field("server").is_some() || event.text_of("action") == Some("lock");
+        let place = event.text_of("place").filter(|_| is_section);
         self.stop(event, place.or_else(|| self.sending_section(event)), node_of(event), title)
     }
 

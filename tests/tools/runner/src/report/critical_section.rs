@@ -52,8 +52,10 @@ pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> 
 }
 
 /// Ranks each of `lines` with [`rank`]. A condition is as relevant as the most relevant line that it guards.
-pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<usize> {
-    let own = Vec::from_iter(lines.iter().map(|line| rank(line, finding)));
+pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<(usize, bool)> {
+    // A code may mention several fields, as `commit-of-other-entry` does. Its first word breaks ties between them.
+    let subject = finding.split('-').next().unwrap_or_default();
+    let own = Vec::from_iter(lines.iter().map(|line| (rank(line, finding), rank(line, subject) > 0)));
     let with_block = (0..lines.len()).filter_map(|start| {
         let count = guarded_length(&lines[start..]).unwrap_or(1);
         own[start..start + count].iter().copied().min()
@@ -131,7 +133,7 @@ mod tests {
     #[test]
     fn every_line_of_a_condition_is_as_relevant_as_its_block() {
         let lines = ["} else if a", "&& b", "{", "s.term = 1;", "}", "if c { d(); }", "s.term = 2;"];
-        assert_eq!(ranks(&lines, "term-falls"), [0, 0, 5, 0, 5, 4, 0]);
+        assert_eq!(ranks(&lines, "term-falls"), [0, 0, 5, 0, 5, 4, 0].map(|rank| (rank, rank > 0)));
     }
 
     #[test]

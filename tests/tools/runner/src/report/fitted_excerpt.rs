@@ -93,3 +93,25 @@ fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
     shown.retain(|row| *row != marked);
     shown
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_assignment_that_a_finding_is_about_is_not_folded() {
+        let source = "fn handle() {
+            let mut state = self.state.lock();
+            if conflicts {
+                state.log.truncate(index);
+            }
+            state.log.push(entry);
+            state.save();
+            if args.commit > known {
+                state.commit_index = args.commit;
+            }
+        }";
+        let excerpt = Excerpt::within(source.as_bytes(), "a.rs:2").unwrap();
+        assert_eq!(unfolded(&excerpt, "commit-of-other-entry", 3), [0, 7, 8]);
+    }
+}

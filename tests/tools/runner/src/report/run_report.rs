@@ -132,10 +132,11 @@ fn render(
         .chain(finding.further_lines())
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
-    let traced = report.origin.as_ref().filter(|traced| traced.place.is_none() || traced.place != finding.place);
+    let traced = report.origin.as_ref();
+    let moved = traced.filter(|traced| traced.place != finding.place);
     let mut notes = vec![
         Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
-        Note::of("noticed at", traced.and(finding.place.as_ref()), 0),
+        Note::of("noticed at", moved.and(finding.place.as_ref()), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),

@@ -22,6 +22,7 @@ mod part_search;
 pub(crate) mod paths;
 pub(crate) mod pool;
 pub(crate) mod printed_lines;
+mod provided_code;
 mod rerun;
 mod result;
 mod saved;

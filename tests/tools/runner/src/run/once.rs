@@ -25,6 +25,8 @@ use super::{determinism, logger, machine_delay, printed_lines, variable};
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
+/// The most events in a record. About half of them are `flow` events.
+const RECORD_LIMIT: usize = 400_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
@@ -79,9 +81,9 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let (run, _, mut record) = attempt(job, options);
     let servers = run.stats.servers;
     story::events::complete(&mut record, servers);
-    let story = run.finding().map(|finding| Story::of_finding(&record, servers, Some(finding)));
-    let origin = run.finding().and_then(|finding| story::Origin::of(&record, servers, finding));
-    let origin = origin.filter(|origin| !origin.place.as_deref().is_some_and(course_config::layout::is_given));
+    super::provided_code::annotate(&mut record, &run);
+    let explained = run.finding().map(|finding| Story::with_origin(&record, servers, finding));
+    let (story, origin) = explained.map_or((None, None), |(story, origin)| (Some(story), origin));
     let transcript = run.failure().map(|_| Transcript::of(&record));
     (Report { story, origin, transcript, ..run.into() }, record)
 }
@@ -203,6 +205,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         lock_order: true,
         trace: options.trace,
         record: options.record,
+        record_limit: RECORD_LIMIT,
         stacks: variable("LAB_STACKS").is_some_and(|value| value != "0"),
         time_limit: options.trial.map_or(time, |trial| trial.time_limit.min(time)),
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),

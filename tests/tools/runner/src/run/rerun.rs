@@ -54,7 +54,12 @@ impl Pool {
 /// likely cause. Only a recorded rerun checks the disk whenever a server acts on state that must be persisted, so it
 /// finds such a bug sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
-    rerun.stats.elapsed < first.stats.elapsed && fails_disk_check(rerun)
+    let is_sooner = match rerun.failure_signature() == first.failure_signature() {
+        true => rerun.stats.elapsed < first.stats.elapsed,
+        // Two checks may object to the same message.
+        false => rerun.stats.elapsed <= first.stats.elapsed,
+    };
+    is_sooner && fails_disk_check(rerun)
 }
 
 pub(super) fn fails_disk_check(run: &Run) -> bool {

@@ -18,7 +18,8 @@ pub fn complete(record: &mut Record, servers: usize) {
     mark_freezes(record);
     let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
-    let fields = [partitions, timers(&trace), diversions(&trace), answers(&trace)].concat();
+    let fields =
+        [partitions, timers(&trace), diversions(&trace), answers(&trace), super::service_flow::fields(&trace)].concat();
     add_fields(record, fields);
 }
 

@@ -20,8 +20,9 @@ use grading::check::{Finding, Violation};
 /// | 2 | `story` in the header; `term` and `vote` of a `saved` event; `saved_term` and `saved_vote` in `state`; `digest` of a command in `call` and `apply` |
 ///
 /// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
-/// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, and what
-/// [`complete`](super::complete()) adds. Only a run whose test adds groups has `groups` in its header, and `group` events.
+/// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, the `flow`,
+/// `probe` and `compact` events, `provided` and `stack` in `fail`, and what [`complete`](super::complete()) adds.
+/// Only a run whose test adds groups has `groups` in its header, and `group` events.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.

@@ -129,6 +129,8 @@ pub(crate) enum RaftEvent<'a> {
         values: Vec<&'a str>,
         changes: &'a str,
     },
+    /// A step of the student's code, with its action. See `labsim::record::flow`.
+    Flow(&'a str),
     Crash,
     Restart,
     Pause,
@@ -265,7 +267,7 @@ impl<'a> TypedEvent<'a> {
     }
 }
 
-impl Message<'_> {
+impl<'a> Message<'a> {
     /// True for the requests that only a leader sends.
     pub(crate) fn is_of_leader(&self) -> bool {
         matches!(self.body, Body::AppendRequest { .. } | Body::SnapshotRequest { .. })
@@ -274,6 +276,12 @@ impl Message<'_> {
     /// True for a reply that denies a vote or rejects an AppendEntries.
     pub(crate) fn is_refusal(&self) -> bool {
         matches!(self.body, Body::VoteReply { granted: false } | Body::AppendReply { success: false })
+    }
+
+    /// The index and the term of each entry that a request carries.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (Index, Term)> + use<'a> {
+        let terms = if let Body::AppendRequest { terms, .. } = self.body { terms } else { &[] };
+        self.indexes().zip(terms.iter().copied())
     }
 
     /// The indexes of the entries that a request carries.
@@ -327,6 +335,7 @@ impl<'a> RaftEvent<'a> {
             "values" => {
                 Self::Values { names: texts(event, "names"), values: texts(event, "values"), changes: text("changes") }
             }
+            "flow" => Self::Flow(text("action")),
             "crash" => Self::Crash,
             "restart" => Self::Restart,
             "pause" => Self::Pause,
@@ -433,13 +442,23 @@ pub(crate) fn role_of(name: &str) -> RoleName {
         .unwrap_or(RoleName::Follower)
 }
 
-pub(super) fn numbers<'a>(event: &'a Event, name: &str) -> &'a [u64] {
+pub(crate) fn numbers<'a>(event: &'a Event, name: &str) -> &'a [u64] {
     if let Some(Value::Numbers(numbers)) = event.field(name) { numbers } else { &[] }
 }
 
-fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
-    let Some(Value::List(all)) = event.field(name) else { return Vec::new() };
-    all.iter().filter_map(|value| if let Value::Text(text) = value { Some(&**text) } else { None }).collect()
+pub(super) fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
+    let Some(Value::List(values)) = event.field(name) else { return Vec::new() };
+    let texts = values.iter().filter_map(|value| match value {
+        Value::Text(text) => Some(&**text),
+        Value::Shared(text) => Some(&**text),
+        _ => None,
+    });
+    texts.collect()
+}
+
+/// Returns true for an event that exists only so that a wrong value can be followed. Logs and comparisons omit it.
+pub(crate) fn is_for_tracing(event: &Event) -> bool {
+    matches!(event.kind, "flow" | "probe" | "compact") && event.field("narration").is_none()
 }
 
 /// True if `event` has a boolean field called `name`, and its value is true.

@@ -188,9 +188,7 @@ fn a_late_copy_between_two_entries_of_a_call_is_shown_3a() {
 fn a_snapshot_is_named_only_if_the_reader_had_its_state_from_it_3b() {
     let is_named = |between, after| {
         let story = doubled(false, between, after).story(Code::ExecutedTwice);
-        let has_step = texts(&story).iter().any(|text| text.contains("snapshot"));
-        assert_eq!(story.hint.unwrap().contains("snapshot"), has_step);
-        has_step
+        story.mistake.as_deref() == Some("TwiceBesideSnapshot")
     };
     assert!(is_named(|written| _ = written.boots(1, 1, 3), |_| ()));
     assert!(is_named(|written| _ = written.add(1, "snapshot", 0, &numbers([("index", 2)])), |_| ()));
@@ -203,27 +201,14 @@ fn a_snapshot_is_named_only_if_the_reader_had_its_state_from_it_3b() {
 fn a_call_is_said_to_be_executed_twice_only_if_a_client_saw_that_3a() {
     for (code, is_shown) in [(Code::ExecutedTwice, true), (Code::NotLinearizable, false)] {
         let story = doubled(false, |_| (), |_| ()).story(code);
-        let described = [story.headline.contains("twice"), story.facts.len() == 2, story.hint.is_some()];
+        let described = [story.headline.contains("twice"), story.facts.len() == 2, story.mistake.is_some()];
         assert_eq!(described, [is_shown; 3], "{story:?}");
     }
 }
 
-/// Records that `server` installs a snapshot of the other server, which ends with the entry `index`.
-fn installs(written: &mut Written, server: u32, index: u64) {
-    let request = written.message(
-        "deliver",
-        (1 - server, server),
-        ("InstallSnapshot", "request", 99),
-        0,
-        &numbers([("term", 1)]),
-    );
-    written.add(server, "snapshot", request, &numbers([("index", index)]));
-}
-
 #[test]
-fn a_value_of_a_refused_call_is_traced_to_the_state_of_its_server_3b() {
+fn a_value_of_a_refused_call_is_shown_with_its_readers_3b() {
     let mut run = Run::new();
-    installs(&mut run.written, 1, 2);
     run.invokes("Put");
     let request = run.asks(0, Some(3));
     run.ends(request, 3, "it was not executed");
@@ -234,57 +219,24 @@ fn a_value_of_a_refused_call_is_traced_to_the_state_of_its_server_3b() {
     let story =
         Story::of_finding(&run.written.record(), 2, Some(&Finding::new(Code::NotLinearizable).evidence(evidence)));
     let steps = [
-        "S1 gives its running service S0's snapshot, which ends with entry 2",
         "client 7 calls Put; it becomes entry 3",
         "S0 answers Ok to that call, and the clerk returns an error",
         "S1 answers client 7's Get with that call's value",
         "S0 answers client 7's Get without that call's value",
     ];
     assert_eq!(texts(&story), steps);
-    assert!(story.hint.is_some_and(|hint| hint.contains("effect of entry 3, which S1 applied")));
 }
 
 #[test]
-fn a_lost_write_is_traced_to_the_server_that_has_applied_it_3b() {
+fn a_call_is_dated_by_its_start_and_excludes_a_registration_with_the_same_method() {
     let mut run = Run::new();
-    installs(&mut run.written, 0, 2);
-    run.calls("Append", 0, Some(3), 3);
-    installs(&mut run.written, 1, 3);
-    run.calls("Get", 1, Some(4), 4);
-    let story = run.story(Code::NotLinearizable);
-    let restores = Vec::from_iter(
-        texts(&story).into_iter().filter(|text| text.contains("gives its running service")).map(|text| &text[..2]),
-    );
-    assert_eq!(restores, ["S0", "S1"]);
-    assert!(story.hint.is_some_and(|hint| hint.contains("effect of entry 3, which S0 applied")));
-}
-
-/// In a run with several groups, S0 answers a step that is entry 5, restarts from a snapshot, and gives a wrong answer.
-#[test]
-fn a_narrated_story_has_the_snapshot_and_the_restart_of_its_server_4a() {
-    let story = |snapshot: u64| {
-        let mut run = Run::new();
-        let (_, call, arrival) = run.asks(0, Some(5));
-        run.written.message("send", (0, 2), ("Ask", "reply", call), arrival, &[("delivery", arrival.into())]);
-        let fields = [("narration", "It freezes".into()), ("group", "g1".into()), ("step", "Freeze".into())];
-        let frozen = run.written.add(0, "shard", 0, &fields);
-        run.written.add(0, "snapshot", 0, &numbers([("index", snapshot)]));
-        ["crash", "restart"].into_iter().for_each(|kind| _ = run.written.add(2, kind, 0, &numbers([("target", 0)])));
-        run.written.boots(0, 1, snapshot);
-        let served = run.written.add(0, "remark", 0, &[("narration", "It serves".into())]);
-        let mut record = run.written.record();
-        record.nodes[0] = "g1/S0".to_owned();
-        let finding = Finding::new(Code::FrozenShardServed).evidence([frozen, served].map(Duration::from_millis));
-        Story::of_finding(&record, 0, Some(&finding))
-    };
-    let steps = [
-        "It freezes, which is entry 5 of its log",
-        "g1/S0 saves a snapshot that ends with entry 5",
-        "g1/S0 crashes",
-        "g1/S0 restarts; its service must restore a snapshot that ends with entry 5",
-        "It serves",
-    ];
-    assert_eq!(texts(&story(5)), steps);
-    assert!(story(5).hint.is_some_and(|hint| hint.contains("the Freeze (entry 5) only from a snapshot")));
-    assert_eq!(story(4).hint, None, "the server applies the Freeze again");
+    run.invokes("Get");
+    let (.., arrival) = run.asks(0, Some(1));
+    run.written.0[arrival as usize - 2].fields.push(("bytes", 9_u64.into()));
+    (0..20).for_each(|_| _ = run.written.add(1, "note", 0, &[]));
+    let request = run.asks(0, Some(2));
+    run.answers(request, 2);
+    let first = run.story(Code::NotLinearizable).steps.remove(0);
+    assert_eq!(first.text, "client 7 calls Get; S0 appends it as entry 2 of term 1 at 0.029");
+    assert_eq!(first.at, Duration::from_millis(3));
 }

@@ -250,6 +250,7 @@ fn a_wrong_snapshot_is_followed_through_its_leaders_to_the_save_that_a_crash_has
         let arrival = written.message("deliver", (from, to), call, sent, &request);
         written.add(to, "snapshot", arrival, &snapshot);
     }
+    written.add(2, "installed", 0, &snapshot);
     let story = end(written, 2, 0, &finding(Code::SnapshotDiffers, 2).index(9).subject("is another"));
     let steps = texts(&story);
     assert_eq!(steps[..2], ["S0 syncs `snapshot`", "S0 crashes before syncing its writes to `state`"]);

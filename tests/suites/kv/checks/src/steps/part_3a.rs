@@ -16,7 +16,7 @@ use grading::harness::{Client, ELECTION_TIME, Lab};
 use grading::student::{Contents, student};
 use grading::suites::{HandoutStep, PART_3A, Setup, step};
 use testbed::check::{Code, Finding};
-use testbed::{Fault, FaultRule, Messages};
+use testbed::{Fault, FaultRule, Messages, WrongFact};
 
 const THREE: Setup = Setup::reliable(3).key_value(None);
 
@@ -172,7 +172,8 @@ fn waits(lab: &Lab) {
         let called_at = labsim::elapsed();
         client.put("k", "uncommitted");
         let message = format!("a put returned, but it reached only S{isolated}, which cannot commit it");
-        client.lab().end(Finding::quoting(Code::MinorityAnswers, message).evidence([called_at]))
+        let finding = Finding::quoting(Code::MinorityAnswers, message).evidence([called_at]);
+        client.lab().end(finding.wrong(WrongFact::Reply(called_at)))
     });
     lab.run_for(ELECTION_TIME);
 }

@@ -24,7 +24,7 @@ use crate::events;
 use crate::student::{Clerk, student};
 use crate::topology::Topology;
 use linear::{self, Breach, BreachKind, Call, Limits, Model, Operation, Outcome, Verdict};
-use testbed::{CHECK_INTERVAL, ClientHandle, History, Host, TIME_LIMIT};
+use testbed::{CHECK_INTERVAL, ClientHandle, History, Host, TIME_LIMIT, WrongFact};
 
 /// The most search steps that the linearizability checker may take for a run: ten times what the longest histories
 /// need.
@@ -248,6 +248,7 @@ impl RaftGroup {
                 let cited = Vec::from_iter(cited.map(|call| history[call].clone()));
                 let moments = cited.iter().map(|call| Duration::from_nanos(call.called_at));
                 let finding = Finding::quoting(code, &breach.message).evidence(moments);
+                let finding = finding.wrong(WrongFact::Reply(Duration::from_nanos(cited[0].called_at)));
                 Some((self.with_disputed_write(finding, &history, &breach), cited))
             }
             Verdict::Unknown(why) => {
@@ -266,6 +267,9 @@ impl RaftGroup {
         if error.is_none() && breach.kind == BreachKind::Stale {
             return finding;
         }
+        // A write that was acknowledged must be visible, and one that returned an error must not be.
+        let wrong = disputed.missed_by.filter(|_| error.is_none()).unwrap_or(disputed.seen_by);
+        finding = finding.wrong(WrongFact::Reply(Duration::from_nanos(history[wrong].called_at)));
         let Operation { client, call, called_at, .. } = &history[disputed.write];
         let write = format!("client {client}'s {call} at {}", at(Duration::from_nanos(*called_at)));
         match (error, disputed.missed_by) {

@@ -289,7 +289,9 @@ pub fn transfers_snapshot(kind: &'static str, index: Index, data: &Bytes) {
 /// Starts to record how values move through the student's code, with the same digests as in Raft's events.
 #[doc(hidden)]
 pub fn follow_values() {
-    record::flow::start(|bytes| digest_of(Bytes::copy_from_slice(bytes)));
+    // Raft makes most of a run's calls, and its critical sections already locate them.
+    let needs_stack = |file: &str| !std::path::Path::new(file).starts_with("raft");
+    record::flow::start(|bytes| digest_of(Bytes::copy_from_slice(bytes)), needs_stack);
 }
 
 /// Records that the latest membership configuration in a server's log has changed.

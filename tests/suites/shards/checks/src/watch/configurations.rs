@@ -56,7 +56,9 @@ impl Configurations {
             last.group, last.step
         );
         let first = published.map_or(installs[0].at, |(_, at)| *at);
-        Some(Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at])))
+        let finding =
+            Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at]));
+        Some(finding.origin(None, "check how a controller claims the number of a configuration"))
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use linear::Operation;
 use shard_config::{GroupId, ShardId, shard_of};
-use testbed::check::{Code, Finding};
+use testbed::check::{Code, Finding, WrongFact};
 
 use super::shard_history::{AnsweredStep, Turn};
 use super::{Purpose, Rpc, Watcher, remark};
@@ -43,7 +43,7 @@ impl Watcher {
         let waits = format!("{caller}'s {} did not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
-            let finding = Finding::quoting(code, format!("{waits}: it {text}"));
+            let finding = Finding::quoting(code, format!("{waits}: it {text}")).wrong(WrongFact::StuckCall(call.since));
             Diagnosis::Found(Box::new(finding.evidence(moments.into_iter().chain([call.since, now]))))
         };
 
@@ -92,7 +92,7 @@ impl Watcher {
         let text = format!("{asks}, which answered {answer}");
         match (call.shard, &last.purpose) {
             (Some(shard), _) if reply == Reply::WrongGroup => {
-                let (code, fact, moments) = self.why_refused(shard, group);
+                let (code, fact, moments) = self.why_refused(caller, call, shard, group);
                 conclude(code, format!("{text}; {fact}"), moments)
             }
             (None, Purpose::Step(step)) => {
@@ -108,7 +108,13 @@ impl Watcher {
     }
 
     /// Says why the owner of a shard refuses its clerks.
-    fn why_refused(&self, shard: ShardId, owner: GroupId) -> (Code, String, Vec<Duration>) {
+    fn why_refused(
+        &self,
+        caller: &str,
+        call: &OpenCall,
+        shard: ShardId,
+        owner: GroupId,
+    ) -> (Code, String, Vec<Duration>) {
         let history = &self.shards[shard];
         if let Some(frozen) = history.frozen_at(owner) {
             let fact = format!("no controller completed the change to configuration {}", frozen.step.number);
@@ -123,9 +129,23 @@ impl Watcher {
                 (Code::OutdatedStepExecuted, fact, moments.chain([late.at]).collect())
             }
             None => {
-                let fact = format!(
-                    "g{owner} owns shard {shard}; it may have lost the Install or rejected requests before `submit`"
-                );
+                let installed_at = installed.map_or(Duration::ZERO, |installed| installed.at);
+                let mut for_shard = self.rpcs.values().filter(|rpc| {
+                    let is_for_shard = matches!(rpc.purpose, Purpose::Read(own) | Purpose::Write(own) if own == shard);
+                    is_for_shard && rpc.route.group == Some(owner) && rpc.sent_at >= call.since
+                });
+                let mut fact = format!("g{owner} owns shard {shard}");
+                if for_shard
+                    .clone()
+                    .any(|rpc| rpc.was_done && rpc.sent_at > installed_at && &*rpc.route.caller != caller)
+                {
+                    fact += " and serves it to other clerks";
+                }
+                let refused =
+                    for_shard.find(|rpc| &*rpc.route.caller == caller && rpc.reply == Some(Reply::WrongGroup));
+                if refused.is_some_and(|first| first.sent_at < installed_at) {
+                    fact += ", but has refused this call since before the Install";
+                }
                 (Code::OwnShardRefused, fact, moments.collect())
             }
         }
@@ -160,10 +180,9 @@ impl Watcher {
                     "a repeated Install arrived between the two calls; a duplicate must not overwrite the shard",
                 )
             }
-            (None, Some(freeze)) if finding.code == Code::ExecutedTwice => (
-                Some(freeze.step.number),
-                "the shard moved during the write; a shard's data must record which writes were executed",
-            ),
+            (None, Some(freeze)) if finding.code == Code::ExecutedTwice => {
+                (Some(freeze.step.number), "the shard moved during the write")
+            }
             (None, Some(freeze)) => (
                 Some(freeze.step.number),
                 "the shard was frozen during the earlier call; commands that follow the Freeze in the log must be \

@@ -194,7 +194,7 @@ impl ShardHistory {
             let mut finding = found(Code::NewStepRefused, text, moments);
             finding.notes.extend((step.kind == StepKind::Freeze).then(|| match group == self.holder {
                 true => {
-                    format!("g{group} may be missing the shard because it answered Ok to an uncommitted Install")
+                    format!("g{group} holds the shard, according to the replies so far")
                 }
                 false => {
                     format!("g{} holds the shard, so the controller must have used an old configuration", self.holder)

@@ -1,7 +1,7 @@
 //! Runs the clients of a single server, records the calls of their clerks, and checks each call as it returns.
 
 use linear::versioned::{Answer, Call};
-use testbed::{ClientHandle, Code, Finding};
+use testbed::{ClientHandle, Code, Finding, WrongFact};
 
 use super::history::for_checker;
 use super::ledger::{ClientState, Tries};
@@ -44,6 +44,7 @@ impl SingleServer {
         );
         let finding =
             Finding::quoting(Code::CallNeverReturns, message).evidence([call.called_at]).waited_since(call.called_at);
+        let finding = finding.wrong(WrongFact::StuckCall(call.called_at));
         drop(history);
         self.end_in_any_case(finding);
     }
@@ -151,6 +152,7 @@ impl RecordedClerk {
         };
         let operation = server.clerks.history()[index].clone();
         let message = format!("{}, {reason}", for_checker(&operation));
-        server.end_in_any_case(Finding::quoting(code, message).evidence([operation.moment()]))
+        let finding = Finding::quoting(code, message).evidence([operation.moment()]);
+        server.end_in_any_case(finding.wrong(WrongFact::Result(operation.moment())))
     }
 }

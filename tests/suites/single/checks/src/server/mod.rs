@@ -36,7 +36,7 @@ pub(crate) use self::locks::WatchedLock;
 use crate::student::{Programs, programs};
 use testbed::check::{Code, Finding};
 use testbed::events;
-use testbed::{ClientHandle, Clients, Group, Testbed};
+use testbed::{ClientHandle, Clients, Group, Testbed, WrongFact};
 
 /// How long a call of a clerk or a lock may go without progress while the network works. The handouts state it.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -128,15 +128,16 @@ impl SingleServer {
         };
         let concealed =
             breach.refused_writers.iter().copied().find(|put| self.ledger.lock().repeated_calls.contains(put));
+        let moment = |call: usize| self.clerks.history()[call].moment();
         let finding = match concealed {
             Some(put) => {
                 let message = format!("{}, although an earlier attempt of that put took effect", history[put]);
-                Finding::quoting(Code::RefusedPutTookEffect, message)
+                Finding::quoting(Code::RefusedPutTookEffect, message).wrong(WrongFact::Result(moment(put)))
             }
-            None => Finding::quoting(Code::NotLinearizable, breach.message),
+            None => Finding::quoting(Code::NotLinearizable, breach.message).wrong(WrongFact::Reply(moment(breach.bad))),
         };
         let cited = [Some(breach.bad), concealed.or(breach.other)].into_iter().flatten();
-        self.end_in_any_case(finding.evidence(cited.map(|call| self.clerks.history()[call].moment())));
+        self.end_in_any_case(finding.evidence(cited.map(moment)));
     }
 
     /// Ends the run with a finding about the last call of a clerk, in a test that makes one call at a time.
@@ -145,6 +146,7 @@ impl SingleServer {
         let last = history.last().expect("a clerk has made a call");
         let finding = Finding::quoting(code, format!("{}, {reason}", for_checker(last)));
         let finding = finding.evidence(last_puts(&history, last, 2, may_write).into_iter().chain([last.moment()]));
+        let finding = finding.wrong(WrongFact::Reply(last.moment()));
         drop(history);
         self.end_in_any_case(finding)
     }

@@ -1,0 +1,54 @@
+//! Tests the `flow` events, by which a report follows a value through a program.
+
+use labsim::record::{Value, flow};
+
+use super::*;
+
+fn follow() {
+    flow::start(|bytes| bytes.len() as u64, |_| true);
+}
+
+#[test]
+fn following_values_changes_neither_the_run_nor_its_other_events() {
+    for seed in 0..SEEDS {
+        let [plain, followed] = [false, true].map(|follows| {
+            simulate(Config::seed(seed).record(true), move || {
+                follows.then(follow);
+                busy()
+            })
+        });
+        assert_eq!((plain.hash, plain.steps), (followed.hash, followed.steps));
+        let others = followed.record.events.iter().map(|event| event.kind).filter(|kind| *kind != flow::KIND);
+        assert!(others.eq(plain.record.events.iter().map(|event| event.kind)));
+        assert!(followed.record.events.len() > plain.record.events.len());
+    }
+}
+
+#[test]
+fn a_channel_records_the_variant_of_a_borrowed_message_also_in_a_select() {
+    let record = recorded(0, || {
+        follow();
+        let text = String::from("borrowed");
+        let (tx, rx) = bounded(2);
+        tx.send(Ok(&text)).unwrap();
+        tx.send(Err(())).unwrap();
+        rx.recv().unwrap().unwrap();
+        labsim::select! { recv(rx) -> _ => {} }
+    });
+    let transfers = record.events.iter().filter_map(|event| event.text_of("action").zip(event.number_of("variant")));
+    assert_eq!(Vec::from_iter(transfers), [("put", 0), ("put", 1), ("take", 0), ("take", 1)]);
+}
+
+#[test]
+fn only_a_failed_run_has_stacks() {
+    for fails in [false, true] {
+        let outcome = simulate(Config::seed(0).record(true), move || {
+            follow();
+            thread::spawn("child", || ()).join().unwrap();
+            assert!(!fails);
+        });
+        let spawn = only(&outcome.record, flow::KIND);
+        assert_eq!(format!("{:?}", spawn.field("stack")).contains("value_flow.rs"), fails, "{spawn:?}");
+        assert!(!spawn.fields.iter().any(|(_, value)| matches!(value, Value::Numbers(_))), "addresses are left");
+    }
+}

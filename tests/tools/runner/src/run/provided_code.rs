@@ -1,0 +1,63 @@
+//! Decides which source files a report must not blame, because the course provides them for the part under test.
+//!
+//! This is more than [`layout::is_given`], which is the same for all parts and also decides where threads may stall.
+//! For example, `replica` is part of the solution to lab 3, but is provided in lab 4.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use course_config::layout;
+use labsim::record::{Record, Value};
+
+use super::{Run, sources};
+
+/// The names of the folders in which a lab keeps the crates that it provides.
+const PROVIDED_CRATES: [&str; 2] = ["interface", "config"];
+
+/// Adds two fields to the `fail` event of a record, so that its reader needs no workspace: `provided` lists the provided
+/// files that the record mentions, and `stack` lists the failing thread's source lines, outermost first.
+pub(super) fn annotate(record: &mut Record, run: &Run) {
+    let Some(end) = record.events.iter().rposition(|event| event.kind == "fail") else { return };
+    let backtrace = run.caused_by().and_then(|by| by.backtrace.as_deref()).unwrap_or_default();
+    let lines = backtrace.lines().rev().filter_map(|frame| Some(frame.rsplit_once(" at ")?.1.to_owned().into()));
+    record.events[end].fields.push(("stack", Value::List(lines.collect())));
+
+    let mut places = BTreeSet::from_iter(run.finding().and_then(|finding| finding.place.as_deref()));
+    for (name, value) in record.events.iter().flat_map(|event| &event.fields) {
+        collect_places(name, value, &mut places);
+    }
+    let files = BTreeSet::from_iter(places.into_iter().filter_map(|place| place.split(':').next()));
+    let provided = files.into_iter().filter(|file| is_provided(file, run.job.case.test.part.name));
+    let provided = Value::List(provided.map(|file| file.to_owned().into()).collect());
+    record.events[end].fields.push(("provided", provided));
+}
+
+fn collect_places<'a>(name: &str, value: &'a Value, places: &mut BTreeSet<&'a str>) {
+    match (name, value) {
+        ("place" | "site" | "stack", Value::Text(place)) => _ = places.insert(place),
+        ("place" | "site" | "stack", Value::Shared(place)) => _ = places.insert(place),
+        (_, Value::List(values)) => values.iter().for_each(|value| collect_places(name, value, places)),
+        (_, Value::Fields(fields)) => fields.iter().for_each(|(name, value)| collect_places(name, value, places)),
+        _ => {}
+    }
+}
+
+/// Returns true if a student who works on `part` has not written `file`.
+fn is_provided(file: &str, part: &str) -> bool {
+    if layout::is_given(file) {
+        return true;
+    }
+    let Some((folder, _)) = file.split_once("/src/") else { return false };
+    if PROVIDED_CRATES.iter().any(|name| Path::new(folder).ends_with(name)) {
+        return true;
+    }
+    let manifest = sources::compiled_file(&format!("{folder}/Cargo.toml")).unwrap_or_default();
+    let solved = course_config::solved_parts(&String::from_utf8_lossy(&manifest));
+    // A starter contains a piece of a solution only for other labs to build on.
+    let is_starter = || sources::compiled_file(layout::FILE_LIST).is_some();
+    !solved.is_empty() && (is_starter() || solved.iter().all(|solved| crate_of(solved) != crate_of(part)))
+}
+
+fn crate_of(part: &str) -> Option<&'static str> {
+    grading::suites::course().parts.iter().find(|known| known.name == part).map(|known| &*known.package)
+}

@@ -1,0 +1,308 @@
+//! Infers which code of a service handles each entry and snapshot, and which request each entry and save belongs to.
+//!
+//! A service owns its apply channel and calls Raft directly, so nothing reports these facts. They follow from the `flow`
+//! events: commands arrive in the order of their indexes, and equal digests connect an encoding with its decodings. A
+//! service that does not use labrpc's encoding is followed by its critical sections alone.
+//!
+//! The module [`events`](super) lists the resulting fields. A field is left out if the record does not determine it.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use labsim::record::Field;
+use raft_interface::{Index, ServerId, Term};
+
+use super::RaftEvent::{Append, Applied, Boot, Deliver, Flow, Restart, Send, Snapshot, Sync};
+use super::typed::{is, numbers};
+use super::{Body, Message, Trace, TypedEvent};
+
+type Event<'a> = &'a TypedEvent<'a>;
+
+/// The position of `Snapshot` among the variants of `ApplyMsg`.
+const SNAPSHOT_VARIANT: u64 = 1;
+
+/// Returns the inferred fields, each with the number of its event.
+pub(super) fn fields(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let mut inference = Inference::default();
+    // Counting commands gives wrong indexes if any are missing.
+    if trace.record.dropped == 0 && trace.events.iter().any(is!(Flow(_))) {
+        for event in &trace.events {
+            inference.step(trace, event);
+        }
+    }
+    inference.fields.into_iter().map(|((event, name), value)| (event, (name, value.into()))).collect()
+}
+
+#[derive(Default)]
+struct Inference<'a> {
+    fields: BTreeMap<(u64, &'static str), u64>,
+    servers: BTreeMap<ServerId, Server<'a>>,
+    threads: BTreeMap<u32, Thread<'a>>,
+    /// The digests of all commands in any log.
+    commands: BTreeSet<u64>,
+    /// The service's critical section behind each `spawn` event.
+    spawning_sections: BTreeMap<u64, Event<'a>>,
+}
+
+#[derive(Default)]
+struct Server<'a> {
+    /// The term of each entry that the server has stored or sent, by its index.
+    terms: BTreeMap<Index, Term>,
+    /// The requests whose handlers have encoded a command that no message contains yet, by the command's digest.
+    submitted: BTreeMap<u64, Vec<Event<'a>>>,
+    /// The snapshots that the server may have had, in order. Without a view, any encoding may be one.
+    snapshots: Vec<KnownSnapshot>,
+    /// The index at which the server's snapshot ends, according to its view.
+    base: Index,
+    service: Service,
+}
+
+/// The state of one incarnation of a service.
+#[derive(Default)]
+struct Service {
+    channel: Option<u64>,
+    /// The messages that it has received, as the number of the event and whether it contains a snapshot.
+    received: Vec<(u64, bool)>,
+    /// The indexes of the snapshots that the view has counted as applied, and that the service has yet to receive.
+    offered: VecDeque<Index>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct KnownSnapshot {
+    index: Option<Index>,
+    digest: Option<u64>,
+    made_in: Option<u64>,
+    encoded_in: Option<u64>,
+}
+
+#[derive(Default)]
+struct Thread<'a> {
+    /// The arrival of the request that the thread handles.
+    request: Option<Event<'a>>,
+    /// Its last critical section outside Raft, or else that of its parent at the spawn.
+    section: Option<Event<'a>>,
+    /// Its last encoding since that section began.
+    encoding: Option<Event<'a>>,
+    /// The messages from Raft that it has received since that section began.
+    unhandled: Vec<Event<'a>>,
+    undecoded: VecDeque<Event<'a>>,
+}
+
+impl<'a> Inference<'a> {
+    fn step(&mut self, trace: &'a Trace<'a>, event: Event<'a>) -> Option<()> {
+        let server = self.servers.entry(event.node?).or_default();
+        let thread = self.threads.entry(event.raw.thread).or_default();
+        if thread.section.is_none() {
+            thread.section = event.raw.number_of("waker").and_then(|spawn| self.spawning_sections.remove(&spawn));
+        }
+        match event.what {
+            Restart => {
+                server.service = Service::default();
+                server.submitted.clear();
+            }
+            Boot(ref whole) => {
+                server.base = whole.state.log.base.index;
+                server.service.offered.extend((1..=whole.state.applied).contains(&server.base).then_some(server.base));
+            }
+            Applied { before, .. } if before < server.base => server.service.offered.push_back(server.base),
+            Snapshot(base) => {
+                server.base = base.index;
+                let made_in = thread.section.filter(|_| thread.request.is_none_or(is_from_client)).map(number);
+                let encoding = thread.encoding.take();
+                made_in.or(encoding.map(number))?;
+                server.snapshots.push(KnownSnapshot::made(Some(base.index), made_in, encoding));
+                self.set(event, "made_in", made_in);
+            }
+            Append { from, ref entries } => {
+                server.terms.extend((from..).zip(entries.iter().map(|entry| entry.term)));
+                self.commands.extend(entries.iter().map(|entry| entry.digest));
+                let request = thread.request.filter(|request| is_from_client(request))?;
+                self.assign_entry(request, from, entries.first()?.term);
+            }
+            Deliver(message) if message.is_request => {
+                thread.request = Some(event);
+                let Body::SnapshotRequest { last } = message.body else { return None };
+                // A leader passes on what is known about the making of its snapshot.
+                let sent =
+                    KnownSnapshot { index: Some(last.index), digest: event.digest(), ..KnownSnapshot::default() };
+                let of_leader = self.servers.get(&message.from)?.snapshots.iter();
+                let mut with_data = of_leader.filter(|known| known.digest.is_none() || known.digest == sent.digest);
+                let made = with_data.clone().rfind(|known| known.index == sent.index);
+                let made = *made.or_else(|| with_data.rfind(|known| known.digest.is_some())).unwrap_or(&sent);
+                self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot { index: sent.index, ..made });
+            }
+            Send(Message { body: Body::AppendReply { success: true }, .. }) => {
+                let request = trace.request_for(event)?.arrived()?;
+                server.terms.extend(request.entries());
+            }
+            Send(request) => self.note_sent_entries(event, request),
+            Sync { .. } => {
+                // A background thread saves on behalf of the request that woke it.
+                let waking = || trace.origin(event).filter(|cause| cause.node == event.node);
+                let request = thread.request.or_else(waking).filter(is!(Deliver(message) if message.is_request));
+                self.set(event, "request", request.map(number));
+            }
+            Flow(action) if !event.is_in_raft() => self.note_service_step(event, action)?,
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn note_service_step(&mut self, event: Event<'a>, action: &str) -> Option<()> {
+        let server = self.servers.get_mut(&event.node?)?;
+        let thread = self.threads.get_mut(&event.raw.thread)?;
+        match action {
+            "lock" => {
+                thread.section = Some(event);
+                thread.encoding = None;
+                for received in thread.unhandled.drain(..) {
+                    self.fields.entry((received.number, "handled_in")).or_insert(event.number);
+                }
+            }
+            "spawn" => _ = self.spawning_sections.insert(event.number, thread.section?),
+            "encode" => {
+                thread.encoding = Some(event);
+                server.submitted.entry(event.digest()?).or_default().extend(thread.request);
+                // The state includes the commands that the service had received when it last held its lock.
+                let as_of = thread.section.filter(|_| !is(event.raw, "is_locked")).unwrap_or(event);
+                let last = server.service.received.iter().rfind(|(received, _)| *received < as_of.number);
+                let index = last.and_then(|(received, _)| self.fields.get(&(*received, "index")).copied());
+                server.snapshots.push(KnownSnapshot::made(index, thread.section.map(number), Some(event)));
+            }
+            "take" if event.is_apply_message() => self.note_receipt(event)?,
+            "decode" => self.note_decoding(event)?,
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// Handles the event in which a service takes an `ApplyMsg` from a channel.
+    fn note_receipt(&mut self, event: Event<'a>) -> Option<()> {
+        let server = self.servers.get_mut(&event.node?)?;
+        let thread = self.threads.get_mut(&event.raw.thread)?;
+        // A service may pass the messages on through a channel of its own.
+        let channel = event.raw.number_of("channel")?;
+        if *server.service.channel.get_or_insert(channel) != channel {
+            return None;
+        }
+        let is_snapshot = event.raw.number_of("variant")? == SNAPSHOT_VARIANT;
+        server.service.received.push((event.number, is_snapshot));
+        thread.unhandled.push(event);
+        thread.undecoded.push_back(event);
+        let held = thread.section.filter(|_| is(event.raw, "is_locked"));
+        if is_snapshot {
+            let index = server.service.offered.pop_front();
+            let known = server.snapshots.iter().rfind(|known| index.is_some() && known.index == index).copied();
+            self.describe_snapshot(event, KnownSnapshot { index, ..known.unwrap_or_default() });
+        }
+        self.set(event, "handled_in", held.map(number));
+        self.number_commands_from(event)
+    }
+
+    /// Matches a decoding with the oldest message that its thread has received and not yet decoded.
+    fn note_decoding(&mut self, event: Event<'a>) -> Option<()> {
+        let server = self.servers.get(&event.node?)?;
+        let thread = self.threads.get_mut(&event.raw.thread)?;
+        // A service may skip a message, and may decode other data while it executes a command.
+        let is_command = self.commands.contains(&event.digest()?);
+        let is_snapshot = |received: &Event<'_>| received.raw.number_of("variant") == Some(SNAPSHOT_VARIANT);
+        let position = thread.undecoded.iter().position(|received| is_snapshot(received) != is_command)?;
+        let received = thread.undecoded[position];
+        let index = self.fields.get(&(received.number, "index")).copied();
+        let mut snapshots = server.snapshots.iter().filter(|known| index.is_none() || known.index == index);
+        let snapshot = if is_command { None } else { Some(*snapshots.rfind(|known| known.digest == event.digest())?) };
+        thread.undecoded.drain(..=position);
+
+        // A thread that receives a batch may take its lock again for each message.
+        let held = thread.section.filter(|_| is(event.raw, "is_locked"));
+        self.set(received, "handled_in", held.map(number));
+        self.set(received, "decoded_in", Some(event.number));
+        self.describe_snapshot(received, snapshot?);
+        self.number_commands_from(received)
+    }
+
+    fn describe_snapshot(&mut self, received: Event<'_>, snapshot: KnownSnapshot) {
+        let KnownSnapshot { index, made_in, encoded_in, .. } = snapshot;
+        let fields = [("index", index), ("made_in", made_in), ("encoded_in", encoded_in)];
+        for (name, value) in fields {
+            self.fields.remove(&(received.number, name));
+            self.set(received, name, value);
+        }
+    }
+
+    /// Gives each command that a service has received from `first` on the index after that of the previous message.
+    fn number_commands_from(&mut self, first: Event<'_>) -> Option<()> {
+        let Server { service: Service { received, .. }, terms, .. } = self.servers.get(&first.node?)?;
+        let start = received.partition_point(|(event, _)| *event < first.number);
+        for (position, (event, _)) in
+            received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
+        {
+            let index = match position.checked_sub(1) {
+                Some(previous) => self.fields.get(&(received[previous].0, "index"))? + 1,
+                None => 1,
+            };
+            self.fields.insert((*event, "index"), index);
+            self.fields.extend(terms.get(&index).map(|term| ((*event, "term"), *term)));
+        }
+        Some(())
+    }
+
+    /// Connects a leader's new entries with the requests whose handlers encoded their commands.
+    fn note_sent_entries(&mut self, send: Event<'a>, request: Message<'a>) {
+        for ((index, term), digest) in request.entries().zip(numbers(send.raw, "digests")) {
+            let server = self.servers.entry(request.from).or_default();
+            self.commands.insert(*digest);
+            let is_new = server.terms.insert(index, term) != Some(term) && term == request.term;
+            // Earlier attempts with the same command were usually rejected by `start`.
+            if is_new && let Some(arrival) = server.submitted.get_mut(digest).and_then(Vec::pop) {
+                self.assign_entry(arrival, index, term);
+            }
+        }
+    }
+
+    fn assign_entry(&mut self, request: Event<'_>, index: Index, term: Term) {
+        self.set(request, "entry", Some(index));
+        self.set(request, "entry_term", Some(term));
+    }
+
+    fn set(&mut self, event: Event<'_>, name: &'static str, value: Option<u64>) {
+        self.fields.extend(value.map(|value| ((event.number, name), value)));
+    }
+}
+
+impl KnownSnapshot {
+    fn made(index: Option<Index>, made_in: Option<u64>, encoding: Option<Event<'_>>) -> Self {
+        let digest = encoding.and_then(TypedEvent::digest);
+        Self { index, digest, made_in, encoded_in: encoding.map(number) }
+    }
+}
+
+impl TypedEvent<'_> {
+    /// Returns true if this event moves an `ApplyMsg` through a channel.
+    pub(crate) fn is_apply_message(&self) -> bool {
+        self.raw.text_of("type").is_some_and(|name| name.ends_with("::ApplyMsg"))
+    }
+
+    /// Returns true if a student's service receives a message from Raft whose index could not be inferred.
+    pub(crate) fn is_unnumbered(&self) -> bool {
+        let is_receipt = matches!(self.what, Flow("take")) && self.is_apply_message() && !self.is_in_raft();
+        is_receipt && self.received_index().is_none()
+    }
+
+    /// Returns the index of the command or snapshot that a student's service receives in this event, if it is known.
+    pub(crate) fn received_index(&self) -> Option<Index> {
+        self.raw.number_of("index").filter(|_| matches!(self.what, Flow("take")))
+    }
+
+    /// Returns true if a student's service receives a snapshot in this event.
+    pub(crate) fn receives_snapshot(&self) -> bool {
+        self.received_index().is_some() && self.raw.number_of("variant") == Some(SNAPSHOT_VARIANT)
+    }
+}
+
+fn is_from_client(request: Event<'_>) -> bool {
+    matches!(request.what, Deliver(Message { body: Body::Other(_), .. }))
+}
+
+fn number(event: Event<'_>) -> u64 {
+    event.number
+}

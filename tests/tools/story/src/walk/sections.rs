@@ -1,0 +1,51 @@
+//! Finds the critical section that handled a message, or that produced one.
+
+use std::collections::BTreeSet;
+
+use super::Walk;
+use crate::events::RaftEvent::{Append, Commit, Deadline, Flow, Snapshot, Term, Timer, Truncate, Vote};
+use crate::events::event_descriptions::thread;
+use crate::failed_run::Event;
+
+impl<'a> Walk<'a> {
+    /// Returns the critical section in which a server handled the message that arrives in `arrival`.
+    pub(super) fn section_handling(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        let handler = self.trace.in_thread_after(arrival).take_while(|event| event.sent().is_none());
+        let changes = handler.clone().filter(is!(Term { .. }
+            | Vote { .. }
+            | Append { .. }
+            | Truncate(_)
+            | Snapshot(_)
+            | Commit { .. }
+            | Deadline(_)));
+        if let Some(change) = changes.last() {
+            return Some(change);
+        }
+
+        // Without a view, skip helpers that other threads call too, such as one that only checks for `kill`.
+        let name = thread(self.trace.record, arrival.raw);
+        let of_others = self.trace.events.iter().filter(|event| thread(self.trace.record, event.raw) != name);
+        let shared = BTreeSet::from_iter(of_others.filter(is!(Flow("lock"))).map(|section| section.place()));
+        let mut sections = handler.filter(is!(Flow("lock")));
+        sections.clone().find(|section| !shared.contains(&section.place())).or_else(|| sections.next())
+    }
+
+    /// Returns the last critical section before `event` in its thread, or else in the thread that spawned or woke it.
+    pub(super) fn section_before(&self, event: Event<'a>) -> Option<Event<'a>> {
+        self.trace.in_thread_before(event).find(is!(Flow("lock"))).or_else(|| {
+            let waker = self.trace.linked(event, "waker")?;
+            [waker].into_iter().chain(self.trace.in_thread_before(waker)).find(is!(Flow("lock")))
+        })
+    }
+
+    /// Returns the last step of a service before it replies or returns in `output`: a critical section, or a wait that
+    /// timed out. If the result came through a channel, the step is that of the sender.
+    pub(super) fn step_producing(&self, output: Event<'a>) -> Option<Event<'a>> {
+        let mut steps = self.trace.in_thread_before(output).filter(|event| !event.is_in_raft());
+        let last = steps.find(is!(Flow("lock" | "take") | Timer { .. }))?;
+        let Some(channel) = last.raw.number_of("channel") else { return Some(last) };
+        let mut puts = self.trace.before(last).filter(is!(Flow("put")));
+        let put = puts.find(|put| put.raw.number_of("channel") == Some(channel)).filter(|put| !put.is_in_raft())?;
+        self.trace.in_thread_before(put).find(|event| event.is_service_section()).or(Some(put))
+    }
+}
