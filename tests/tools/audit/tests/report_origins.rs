@@ -146,8 +146,8 @@ fn a_stale_read_is_traced_to_the_handler() {
 fn a_repeated_write_shows_the_line_of_the_clerk_if_its_retry_differs() {
     Report::of("61", "run unreliable_3a --seed 0")
         .says("the two requests differ")
-        .says("number: 1,")
-        .says("number: 2,")
+        .says("number: 2, key")
+        .says("number: 5, key")
         .says("(kvraft/src/clerk.rs:")
         .omits("= help:");
 }
@@ -321,7 +321,7 @@ fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_refusal_that_is_repeated_is_traced_to_the_call() {
-    Report::of("refusal-remembered", "run concurrent_3_4a --seed 0")
+    Report::of("refusal-remembered", "run concurrent_3_4a --seed 0 --no-shrink")
         .marks(".call")
         .says("serves it to other clerks, but has refused this call since before the Install")
         .omits("may have lost");

@@ -127,8 +127,9 @@ const LAYERS: &[(&str, &[&str])] = &[
 ];
 
 /// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
-const UNSAFE_FILES: [&str; 7] = [
+const UNSAFE_FILES: [&str; 8] = [
     "labsim/src/base/loaded_program.rs",
+    "labsim/src/base/stack_traces.rs",
     "labsim/src/sim/current_simulation.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",

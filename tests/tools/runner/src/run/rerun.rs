@@ -50,7 +50,7 @@ impl Pool {
     }
 }
 
-/// True if `rerun` has found unsaved state before the time at which the original run, `first`, failed, and so shows the
+/// True if `rerun` has found unsaved state by the time at which the original run, `first`, failed, and so shows the
 /// likely cause. Only a recorded rerun checks the disk whenever a server acts on state that must be persisted, so it
 /// finds such a bug sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use labsim::record::Field;
-use raft_interface::{Index, ServerId, Term};
+use raft_interface::{Index, ServerId, Shown, Term};
 
 use super::RaftEvent::{Append, Applied, Boot, Deliver, Flow, Restart, Send, Snapshot, Sync};
 use super::typed::{is, numbers};
@@ -45,10 +45,10 @@ struct Inference<'a> {
 
 #[derive(Default)]
 struct Server<'a> {
-    /// The term of each entry that the server has stored or sent, by its index.
-    terms: BTreeMap<Index, Term>,
-    /// The requests whose handlers have encoded a command that no message contains yet, by the command's digest.
-    submitted: BTreeMap<u64, Vec<Event<'a>>>,
+    /// The entries that the server has stored or sent, by their indexes.
+    log: BTreeMap<Index, Shown>,
+    /// The unanswered requests whose handlers have encoded a command that is not in the log yet, with its digest.
+    submitted: Vec<(Event<'a>, u64)>,
     /// The snapshots that the server may have had, in order. Without a view, any encoding may be one.
     snapshots: Vec<KnownSnapshot>,
     /// The index at which the server's snapshot ends, according to its view.
@@ -85,6 +85,8 @@ struct Thread<'a> {
     /// The messages from Raft that it has received since that section began.
     unhandled: Vec<Event<'a>>,
     undecoded: VecDeque<Event<'a>>,
+    /// The number of the event in which it last decoded a message from Raft.
+    last_decoding: u64,
 }
 
 impl<'a> Inference<'a> {
@@ -113,9 +115,12 @@ impl<'a> Inference<'a> {
                 self.set(event, "made_in", made_in);
             }
             Append { from, ref entries } => {
-                server.terms.extend((from..).zip(entries.iter().map(|entry| entry.term)));
+                server.log.extend((from..).zip(entries.iter().copied()));
                 self.commands.extend(entries.iter().map(|entry| entry.digest));
-                let request = thread.request.filter(|request| is_from_client(request))?;
+                let request = thread
+                    .request
+                    .or_else(|| waking_request(trace, event))
+                    .filter(|request| is_from_client(request))?;
                 self.assign_entry(request, from, entries.first()?.term);
             }
             Deliver(message) if message.is_request => {
@@ -131,14 +136,14 @@ impl<'a> Inference<'a> {
                 self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot { index: sent.index, ..made });
             }
             Send(Message { body: Body::AppendReply { success: true }, .. }) => {
-                let request = trace.request_for(event)?.arrived()?;
-                server.terms.extend(request.entries());
+                server.log.extend(entries_in(trace.cause(trace.request_for(event)?)?));
+            }
+            Send(Message { delivery: Some(answered), .. }) => {
+                server.submitted.retain(|(request, _)| request.number != answered)
             }
             Send(request) => self.note_sent_entries(event, request),
             Sync { .. } => {
-                // A background thread saves on behalf of the request that woke it.
-                let waking = || trace.origin(event).filter(|cause| cause.node == event.node);
-                let request = thread.request.or_else(waking).filter(is!(Deliver(message) if message.is_request));
+                let request = thread.request.or_else(|| waking_request(trace, event));
                 self.set(event, "request", request.map(number));
             }
             Flow(action) if !event.is_in_raft() => self.note_service_step(event, action)?,
@@ -161,10 +166,14 @@ impl<'a> Inference<'a> {
             "spawn" => _ = self.spawning_sections.insert(event.number, thread.section?),
             "encode" => {
                 thread.encoding = Some(event);
-                server.submitted.entry(event.digest()?).or_default().extend(thread.request);
+                server.submitted.extend(thread.request.zip(event.digest()));
                 // The state includes the commands that the service had received when it last held its lock.
                 let as_of = thread.section.filter(|_| !is(event.raw, "is_locked")).unwrap_or(event);
-                let last = server.service.received.iter().rfind(|(received, _)| *received < as_of.number);
+                // It does not include the rest of a batch that is still to be decoded.
+                let rest = thread.undecoded.front().filter(|next| next.number < thread.last_decoding);
+                let unreached = rest.map_or(u64::MAX, |next| next.number);
+                let last =
+                    server.service.received.iter().rfind(|(received, _)| *received < as_of.number.min(unreached));
                 let index = last.and_then(|(received, _)| self.fields.get(&(*received, "index")).copied());
                 server.snapshots.push(KnownSnapshot::made(index, thread.section.map(number), Some(event)));
             }
@@ -211,10 +220,19 @@ impl<'a> Inference<'a> {
         let mut snapshots = server.snapshots.iter().filter(|known| index.is_none() || known.index == index);
         let snapshot = if is_command { None } else { Some(*snapshots.rfind(|known| known.digest == event.digest())?) };
         thread.undecoded.drain(..=position);
+        thread.last_decoding = event.number;
+        let logged = index.and_then(|index| server.log.get(&index));
+        if is_command && logged.is_some_and(|entry| Some(entry.digest) != event.digest()) {
+            // The count of commands is off, and no index is better than a wrong one.
+            self.fields.remove(&(received.number, "index"));
+        }
 
-        // A thread that receives a batch may take its lock again for each message.
-        let held = thread.section.filter(|_| is(event.raw, "is_locked"));
-        self.set(received, "handled_in", held.map(number));
+        // A thread that receives a batch may take its lock again for each message, before or after decoding it.
+        self.fields.remove(&(received.number, "handled_in"));
+        match thread.section.filter(|_| is(event.raw, "is_locked")) {
+            Some(held) => self.set(received, "handled_in", Some(held.number)),
+            None => thread.unhandled.push(received),
+        }
         self.set(received, "decoded_in", Some(event.number));
         self.describe_snapshot(received, snapshot?);
         self.number_commands_from(received)
@@ -231,7 +249,7 @@ impl<'a> Inference<'a> {
 
     /// Gives each command that a service has received from `first` on the index after that of the previous message.
     fn number_commands_from(&mut self, first: Event<'_>) -> Option<()> {
-        let Server { service: Service { received, .. }, terms, .. } = self.servers.get(&first.node?)?;
+        let Server { service: Service { received, .. }, log, .. } = self.servers.get(&first.node?)?;
         let start = received.partition_point(|(event, _)| *event < first.number);
         for (position, (event, _)) in
             received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
@@ -241,27 +259,28 @@ impl<'a> Inference<'a> {
                 None => 1,
             };
             self.fields.insert((*event, "index"), index);
-            self.fields.extend(terms.get(&index).map(|term| ((*event, "term"), *term)));
+            self.fields.extend(log.get(&index).map(|entry| ((*event, "term"), entry.term)));
         }
         Some(())
     }
 
     /// Connects a leader's new entries with the requests whose handlers encoded their commands.
     fn note_sent_entries(&mut self, send: Event<'a>, request: Message<'a>) {
-        for ((index, term), digest) in request.entries().zip(numbers(send.raw, "digests")) {
+        for (index, entry) in entries_in(send) {
             let server = self.servers.entry(request.from).or_default();
-            self.commands.insert(*digest);
-            let is_new = server.terms.insert(index, term) != Some(term) && term == request.term;
-            // Earlier attempts with the same command were usually rejected by `start`.
-            if is_new && let Some(arrival) = server.submitted.get_mut(digest).and_then(Vec::pop) {
-                self.assign_entry(arrival, index, term);
+            self.commands.insert(entry.digest);
+            let is_new = server.log.insert(index, entry) != Some(entry) && entry.term == request.term;
+            if is_new && let Some(at) = server.submitted.iter().position(|(_, digest)| *digest == entry.digest) {
+                let (arrival, _) = server.submitted.remove(at);
+                self.assign_entry(arrival, index, entry.term);
             }
         }
     }
 
     fn assign_entry(&mut self, request: Event<'_>, index: Index, term: Term) {
-        self.set(request, "entry", Some(index));
-        self.set(request, "entry_term", Some(term));
+        // A background thread that one request has woken may continue with the commands of others.
+        self.fields.entry((request.number, "entry")).or_insert(index);
+        self.fields.entry((request.number, "entry_term")).or_insert(term);
     }
 
     fn set(&mut self, event: Event<'_>, name: &'static str, value: Option<u64>) {
@@ -297,6 +316,17 @@ impl TypedEvent<'_> {
     pub(crate) fn receives_snapshot(&self) -> bool {
         self.received_index().is_some() && self.raw.number_of("variant") == Some(SNAPSHOT_VARIANT)
     }
+}
+
+/// Returns the arrival of the request that woke the background thread of `event`.
+fn waking_request<'a>(trace: &'a Trace<'a>, event: Event<'_>) -> Option<Event<'a>> {
+    trace.origin(event).filter(is!(Deliver(message) if message.is_request && Some(message.to) == event.node))
+}
+
+/// Returns the entries in the request that is sent in this event, with their indexes.
+fn entries_in(send: Event<'_>) -> impl Iterator<Item = (Index, Shown)> {
+    let entries = send.sent().into_iter().flat_map(|request| request.entries());
+    entries.zip(numbers(send.raw, "digests")).map(|((index, term), digest)| (index, Shown { term, digest: *digest }))
 }
 
 fn is_from_client(request: Event<'_>) -> bool {

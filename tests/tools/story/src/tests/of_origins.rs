@@ -204,6 +204,20 @@ fn a_repeated_entry_is_traced_to_its_own_section_in_a_batch() {
 }
 
 #[test]
+fn a_command_that_is_decoded_before_the_lock_belongs_to_the_next_section() {
+    let mut run = Run::default();
+    run.invoke();
+    let arrivals = [WRITE; 2].map(|digest| run.submit(0, digest));
+    (0..2).for_each(|_| run.take(0, 0));
+    let sections = [WRITE; 2].map(|digest| {
+        run.flow(0, "decode", APPLY, &numbers([("digest", digest)]));
+        run.flow(0, "lock", APPLY, &[])
+    });
+    run.answer(0, arrivals[1], "done");
+    assert_eq!(run.explain(0, Code::ExecutedTwice).1.event, Some(sections[1]));
+}
+
+#[test]
 fn neither_side_is_blamed_if_the_attempts_differ() {
     let mut run = Run::default();
     run.call(0, &[WRITE, OTHER], "done");

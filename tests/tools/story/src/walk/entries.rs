@@ -7,7 +7,7 @@ use grading::check::{Class, Code};
 use raft_interface::{Index, ServerId, Term};
 
 use super::{Fact, Hop, Walk, back, unknown};
-use crate::events::RaftEvent::{Append, Call, Deliver, Flow, Restart, Send, Sync};
+use crate::events::RaftEvent::{Append, Call, Deliver, Flow, Restart, Send, Sync, Timer};
 use crate::events::event_descriptions::{machine, seconds};
 use crate::events::typed::numbers;
 use crate::events::{Body, Message};
@@ -104,7 +104,7 @@ impl<'a> Walk<'a> {
         back(Fact::Commit(shown, index))
     }
 
-    /// A leader advances its commit index when it handles a reply, so the last reply before the commit shows led to it.
+    /// Stops at the section that handled the last reply before a leader revealed its commit in `shown`.
     pub(super) fn behind_commit(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
         let mut own = self.trace.on_node_before(shown).take_while(|event| !matches!(event.what, Restart));
         let applied =
@@ -125,6 +125,15 @@ impl<'a> Walk<'a> {
             Some((arrival, self.section_handling(arrival).filter(|section| section.number < shown.number)?))
         });
         let Some((arrival, section)) = handled else { return unknown(COMMIT_ADVICE) };
+
+        // A separate thread may commit instead. It then polls, or it is the one that wakes the applier.
+        let mut between = self.trace.on_node_before(shown).take_while(|event| event.number > section.number);
+        let waker = between.clone().find(is!(Flow("put"))).and_then(|put| self.trace.linked(put, "waker"));
+        if between.any(is!(Timer { .. }))
+            || waker.is_some_and(|waker| waker.number > section.number && waker.raw.thread != section.raw.thread)
+        {
+            return unknown(COMMIT_ADVICE);
+        }
         self.describe(arrival);
         self.blame(section, format!("the leader handles a reply here, and then treats entry {index} as committed"))
     }

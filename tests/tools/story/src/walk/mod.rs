@@ -26,6 +26,8 @@ mod service_state;
 mod snapshots;
 mod start;
 
+use std::collections::BTreeMap;
+
 use grading::check::{Class, Finding};
 use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
@@ -101,6 +103,8 @@ pub(crate) struct Walk<'a> {
     end: Event<'a>,
     /// The files that the course provides, or `None` for a record without `flow` events.
     provided: Option<Vec<&'a str>>,
+    /// The events in which the students' services receive each index, in order.
+    receipts: BTreeMap<Index, Vec<Event<'a>>>,
     found: Explanation,
 }
 
@@ -111,7 +115,11 @@ impl<'a> Walk<'a> {
         let Some(end) = ends.clone().next().or(trace.events.last()) else { return Explanation::default() };
         let provided = ends.find(|end| end.raw.field("provided").is_some()).map(|end| end.texts("provided"));
         let topology = topology(trace.record, servers);
-        let mut walk = Self { trace, topology, finding, end, provided, found: Explanation::default() };
+        let mut receipts = BTreeMap::<_, Vec<_>>::new();
+        for (index, receipt) in trace.events.iter().filter_map(|event| Some((event.received_index()?, event))) {
+            receipts.entry(index).or_default().push(receipt);
+        }
+        let mut walk = Self { trace, topology, finding, end, provided, receipts, found: Explanation::default() };
         Explanation { origin: walk.find_origin(), ..walk.found }
     }
 

@@ -159,14 +159,19 @@ impl<'a> Walk<'a> {
             Some((entry, false)) => format!("its entry {} of term {} was never committed", entry.index, entry.term),
             None => "no entry for it has been applied".to_owned(),
         };
+        // A handler that another thread has woken may have an entry that the record does not connect with it.
+        let method = answer.reply.sent()?.method;
+        let mut logged = self.trace.events.iter().filter(|event| event.entry().is_some());
+        let was_woken = self.trace.cause(answer.reply)?.raw.thread != self.trace.request_for(answer.reply)?.raw.thread;
+        if last.is_none() && (was_woken || !logged.any(|arrival| arrival.raw.text_of("method") == Some(method))) {
+            return None;
+        }
         if let Some(timer) = self.timeout_before(answer.reply) {
             self.tell(timer, "'s handler stops waiting, because its wait has timed out");
         }
         let step = self.step_producing(answer.reply);
-        step.and_then(|step| self.blame(step, format!("the call is answered here, although {fact}"))).or_else(|| {
-            let method = answer.reply.sent()?.method;
-            unknown(&format!("check the handler of `{method}`, which answers a call although {fact}"))
-        })
+        step.and_then(|step| self.blame(step, format!("the call is answered here, although {fact}")))
+            .or_else(|| unknown(&format!("check the handler of `{method}`, which answers a call although {fact}")))
     }
 
     /// Returns the event in which a handler's last wait before its `reply` timed out.

@@ -104,10 +104,4 @@ impl<'a> Walk<'a> {
         ));
         self.blame(change, "the log has an unexpected length after this critical section")
     }
-
-    pub(super) fn tell_save(&mut self, save: Event<'a>) {
-        if let Some(words) = disk_words(save) {
-            self.tell(save, format!(" {words}"));
-        }
-    }
 }

@@ -42,10 +42,21 @@ impl<'a> Walk<'a> {
     /// timed out. If the result came through a channel, the step is that of the sender.
     pub(super) fn step_producing(&self, output: Event<'a>) -> Option<Event<'a>> {
         let mut steps = self.trace.in_thread_before(output).filter(|event| !event.is_in_raft());
-        let last = steps.find(is!(Flow("lock" | "take") | Timer { .. }))?;
-        let Some(channel) = last.raw.number_of("channel") else { return Some(last) };
-        let mut puts = self.trace.before(last).filter(is!(Flow("put")));
-        let put = puts.find(|put| put.raw.number_of("channel") == Some(channel)).filter(|put| !put.is_in_raft())?;
+        let last = steps.clone().find(is!(Flow("lock" | "take") | Timer { .. }))?;
+        // A section after the result has arrived only cleans up.
+        let wait = steps.find(|event| matches!(event.what, Flow("take") | Timer { .. }) || event.sent().is_some());
+        let Some(take) = wait.filter(|wait| matches!(wait.what, Flow("take")) && !wait.is_apply_message()) else {
+            return Some(last);
+        };
+        // A thread that takes requests from a queue computes their results itself.
+        let request = self.trace.request_for(output);
+        if request.is_some_and(|request| request.raw.thread != output.raw.thread) {
+            return Some(last);
+        }
+        let on_channel =
+            self.trace.before(take).rev().filter(|event| event.raw.field("channel") == take.raw.field("channel"));
+        let position = on_channel.clone().filter(is!(Flow("take"))).count();
+        let put = on_channel.filter(is!(Flow("put"))).nth(position).filter(|put| !put.is_in_raft())?;
         self.trace.in_thread_before(put).find(|event| event.is_service_section()).or(Some(put))
     }
 }

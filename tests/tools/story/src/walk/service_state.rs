@@ -95,11 +95,16 @@ impl<'a> Walk<'a> {
     /// Stops where the group of `repeated` decodes data that the group of `effect` has encoded since that entry.
     fn behind_transfer(&mut self, effect: Event<'a>, repeated: Event<'a>) -> Option<Hop<'a>> {
         let executed = self.first_receipt(repeated)?;
-        let between = self.trace.after(effect).take_while(|event| event.number < executed.number);
+        // Other data may move at the same time. The finding cites the reply that confirms the relevant move.
+        let mut cited = self.finding.moments.iter().filter_map(|at| self.narrated_reply(*at));
+        let moved = cited
+            .find(|reply| self.group_of(reply) == self.group_of(repeated) && reply.number < executed.number)
+            .unwrap_or(executed);
+        let between = self.trace.after(effect).take_while(|event| event.number < moved.number);
         let own = between.filter(|event| event.place().is_some_and(|place| self.is_own(place)) && !event.is_in_raft());
         let encodings = own.clone().filter(is!(Flow("encode")));
         let encodings = Vec::from_iter(encodings.filter(|event| self.group_of(event) == self.group_of(effect)));
-        let decodings = own.filter(|event| event.node == executed.node).filter(is!(Flow("decode")));
+        let decodings = own.filter(|event| event.node == moved.node).filter(is!(Flow("decode")));
         let transfers = decodings.filter_map(|decoding| {
             let mut of_state = encodings.iter().filter(|encoding| encoding.raw.field("is_locked").is_some());
             Some((*of_state.find(|encoding| encoding.digest() == decoding.digest())?, decoding))
@@ -143,7 +148,7 @@ impl<'a> Walk<'a> {
     /// Returns the first event in which any service receives the entry of the request that arrives in `arrival`.
     pub(super) fn first_receipt(&self, arrival: Event<'a>) -> Option<Event<'a>> {
         let entry = arrival.entry()?;
-        let mut receipts = self.trace.after(arrival).filter(|event| event.received_index() == Some(entry.index));
+        let mut receipts = self.receipts.get(&entry.index)?.iter().copied();
         let first = receipts.find(|receipt| self.group_of(receipt) == self.group_of(arrival))?;
         (first.raw.number_of("term") == Some(entry.term)).then_some(first)
     }

@@ -10,7 +10,10 @@ use super::{Fact, Hop, Walk, back, unknown};
 use crate::events::RaftEvent::{Apply, Boot, Crash, Deliver, Flow, Installed, Restart, Sync};
 use crate::events::{Body, Message};
 use crate::failed_run::Event;
-use crate::persistence_failures::crash_words;
+use crate::persistence_failures::{crash_words, disk_words};
+
+/// The most syncs after the arrival of a snapshot that count as part of its save.
+const SYNCS_OF_A_SAVE: usize = 2;
 
 impl<'a> Walk<'a> {
     /// Finds out why a message is not the next one for its service.
@@ -21,28 +24,34 @@ impl<'a> Walk<'a> {
         let previous = earlier.clone().find(is!(Apply { .. } | Installed { .. } | Restart));
         let mut since = earlier.take_while(|event| previous.is_none_or(|previous| previous.number < event.number));
 
-        // Two threads that send on the channel can overtake each other.
+        let snapshot = since.find(is!(Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
+        if let Some(restart) = previous.filter(is!(Restart)) {
+            // Without a view, the applier may instead have skipped a snapshot, if there is one.
+            let has_snapshot = self.trace.on_node_before(delivery).any(|event| incoming_snapshot(event).is_some());
+            if boot.map_or(!has_snapshot, is!(Boot(ref whole) if whole.state.applied > whole.state.log.base.index)) {
+                return back(Fact::Restart(restart));
+            }
+        }
+
+        // Two threads that send on the channel can overtake each other. The constructor finishes first.
         let mut puts =
             incarnation.clone().filter(|event| matches!(event.what, Flow("put")) && event.is_apply_message());
         let put = puts.next()?;
-        let mut after_section =
-            self.trace.in_thread_before(put).take_while(|event| !matches!(event.what, Flow("lock")));
-        if let Some(spawn) = after_section.find(is!(Flow("spawn"))) {
-            return self.blame(spawn, "the applier spawns a thread here, and then delivers a message out of order");
-        }
-        if let Some(other) = puts.take(2).find(|other| other.raw.thread != put.raw.thread) {
+        let is_rival = |other: &Event<'a>| {
+            other.raw.thread != put.raw.thread && !self.trace.in_thread_before(other).any(is!(Flow("load")))
+        };
+        if let Some(other) = puts.take(2).find(is_rival) {
             // The thread with fewer messages is the exception.
             let odd = [put, other]
                 .into_iter()
                 .min_by_key(|put| self.trace.in_thread_before(put).filter(is!(Flow("put"))).count())?;
             return self.blame(odd, "two threads send to the service, and this is one of them");
         }
-
-        let snapshot = since.find(is!(Deliver(Message { body: Body::SnapshotRequest { .. }, .. })));
-        if let Some(restart) = previous.filter(is!(Restart))
-            && boot.map_or(snapshot.is_none(), is!(Boot(ref whole) if whole.state.applied > whole.state.log.base.index))
-        {
-            return back(Fact::Restart(restart));
+        // The rival may not have started yet.
+        let spawn = self.trace.in_thread_before(put).find(is!(Flow("spawn")));
+        if let Some((spawn, _)) = spawn.zip(snapshot).filter(|(spawn, snapshot)| spawn.number > snapshot.number) {
+            return self
+                .blame(spawn, "the applier spawns a thread here, and continues before the snapshot is delivered");
         }
         if boot.is_some() {
             return Some(Hop::AsReported);
@@ -84,7 +93,7 @@ impl<'a> Walk<'a> {
         let crash =
             self.trace.on_node_before(shown).rfind(|event| matches!(event.what, Crash) && event.number > last_input);
         if let Some(crash) = crash {
-            return self.behind_saved_snapshot(crash, source);
+            return self.behind_saved_snapshot(crash, source, last_input);
         }
         for input in source.into_iter().chain(other) {
             let from = if input.arrived().is_some() { "its leader" } else { "its service" };
@@ -109,27 +118,35 @@ impl<'a> Walk<'a> {
         self.blame_line(shown, site, "the snapshot's data and index first disagree in this request")
     }
 
-    /// Examines a snapshot that is wrong after `crash`. `source` is the event in which the server got the right data.
-    fn behind_saved_snapshot(&mut self, crash: Event<'a>, source: Option<Event<'a>>) -> Option<Hop<'a>> {
-        let mut earlier = self.trace.on_node_before(crash);
+    /// Examines a snapshot that is wrong after `crash`. `source` is the event in which the server got the right data, and
+    /// `last_input` is the number of the event after which it saved this snapshot or the one whose data it has.
+    fn behind_saved_snapshot(
+        &mut self,
+        crash: Event<'a>,
+        source: Option<Event<'a>>,
+        last_input: u64,
+    ) -> Option<Hop<'a>> {
+        let earlier = self.trace.on_node_before(crash);
         let unsynced = crash_words(earlier.clone().rev());
-        let sync = earlier.find(is!(Sync { .. }))?;
-        let is_interrupted = unsynced.is_some() || sync.at == crash.at;
-        self.tell_save(sync);
+        let mut syncs = earlier.filter(is!(Sync { .. }));
+        let sync = syncs.clone().next()?;
+        self.tell(sync, format!(" {}", disk_words(sync)?));
         self.tell(crash, format!(" {}", unsynced.as_deref().unwrap_or("crashes")));
-        if is_interrupted {
-            self.found.hint = Some(format!(
-                "{} read this snapshot from its disk after a crash in the middle of a save. A snapshot and its matching \
-                 log must be saved atomically",
-                self.name(crash)
-            ));
-            return self.blame(sync, "after this sync, the snapshot and its index disagree");
-        }
+
         let mut loads = self.trace.after(crash).filter(|event| event.node == crash.node).filter(is!(Flow("load")));
-        match source.and_then(|source| loads.find(|load| load.digest() == source.digest())) {
-            Some(load) => self.blame(load, "the snapshot is read here intact, but other data is later passed on"),
-            None => unknown("check the code that saves and restores snapshots"),
+        if let Some(load) = source.and_then(|source| loads.find(|load| load.digest() == source.digest())) {
+            return self.blame(load, "the snapshot is read here intact, but other data is later passed on");
         }
+        let is_its_save = syncs.nth(SYNCS_OF_A_SAVE).is_none_or(|earlier| earlier.number < last_input);
+        if !is_its_save || unsynced.is_none() && sync.at < crash.at {
+            return unknown("check the code that saves and restores snapshots");
+        }
+        self.found.hint = Some(format!(
+            "{} read this snapshot from its disk after a crash in the middle of a save. A snapshot and its matching log \
+             must be saved atomically",
+            self.name(crash)
+        ));
+        self.blame(sync, "after this sync, the snapshot and its index disagree")
     }
 }
 

@@ -43,7 +43,11 @@ impl Watcher {
         let waits = format!("{caller}'s {} did not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
-            let finding = Finding::quoting(code, format!("{waits}: it {text}")).wrong(WrongFact::StuckCall(call.since));
+            let mut finding = Finding::quoting(code, format!("{waits}: it {text}"));
+            // In the other cases, both the retries and their refusals may be correct.
+            if matches!(code, Code::OwnShardRefused | Code::ClerkStuck | Code::CallsFormerOwner) {
+                finding = finding.wrong(WrongFact::StuckCall(call.since));
+            }
             Diagnosis::Found(Box::new(finding.evidence(moments.into_iter().chain([call.since, now]))))
         };
 
