@@ -78,9 +78,9 @@ impl<'a> Walk<'a> {
         let count = exchanges.iter().filter(|(other, ..)| *other == digest).count();
         served.rev().filter(|(other, ..)| *other == digest).nth(REPEATS_MIN - 1)?;
 
-        let (event, line) = *self.stack_of(send).last()?;
+        let site = send.raw.text_of("site")?;
         self.tell(reply, format!(" answers {} to {}", says(reply), self.name(send)));
-        self.blame_line(event, line, format!("this call repeats the same request, and is answered {count} times"))
+        self.blame_line(send, site, format!("this call repeats the same request, and is answered {count} times"))
     }
 
     /// A worker that sends a request after its last change to a file has left that file unfinished.

@@ -139,14 +139,12 @@ impl Watcher {
                     is_for_shard && rpc.route.group == Some(owner) && rpc.sent_at >= call.since
                 });
                 let mut fact = format!("g{owner} owns shard {shard}");
-                if for_shard
-                    .clone()
-                    .any(|rpc| rpc.was_done && rpc.sent_at > installed_at && &*rpc.route.caller != caller)
-                {
-                    fact += " and serves it to other clerks";
-                }
                 let refused =
                     for_shard.find(|rpc| &*rpc.route.caller == caller && rpc.reply == Some(Reply::WrongGroup));
+                // The iterator continues after the first refusal.
+                if for_shard.any(|rpc| rpc.was_done && &*rpc.route.caller != caller) {
+                    fact += " and has served it to other clerks meanwhile";
+                }
                 if refused.is_some_and(|first| first.sent_at < installed_at) {
                     fact += ", but has refused this call since before the Install";
                 }
