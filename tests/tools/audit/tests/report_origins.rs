@@ -22,7 +22,7 @@ impl Report {
         let _turn = TURN.lock();
         let package = Path::new(env!("CARGO_MANIFEST_DIR"));
         let root = package.ancestors().nth(3).unwrap();
-        let mut catalog = bank::load(root).unwrap().into_iter();
+        let mut catalog = bank::load(root).unwrap().into_iter().chain(bank::load_alternative(root).unwrap());
         let bug = match fs::read_to_string(package.join(format!("tests/planted/{name}.edit"))) {
             Ok(edits) => Bug { name: name.into(), edits: Edit::parse(&edits, 1).unwrap(), ..catalog.next().unwrap() },
             Err(_) => catalog.find(|bug| bug.matches(name)).unwrap(),
@@ -405,4 +405,28 @@ fn a_call_that_is_forgotten_in_a_move_is_traced_to_the_decoding() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn an_unfinished_file_is_traced_to_the_report() {
     Report::of("mr08", "run word_count_mr --seed 0 --strict").marks("REPORT");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_wrong_snapshot_index_is_traced_to_the_compaction_instead_of_the_request() {
+    Report::of("alt03", "run snapshot_install_2d --seed 0 --strict").says("no snapshot ends there");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_commit_by_a_rejected_request_is_traced_to_its_handler() {
+    Report::of("alt08", "run rejoin_2b --seed 0 --strict").says("this request is rejected, but entry");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn an_answer_in_a_minority_is_traced_to_its_handler() {
+    Report::of("alt11", "run one_partition_3a --seed 0 --strict").says("was never committed");
+}
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_reply_after_a_faulty_restart_is_not_blamed_on_its_handler() {
+    Report::of("alt19", "run minority_down_px --seed 0 --strict").says("the server restarted between the replies");
 }

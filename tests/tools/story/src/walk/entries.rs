@@ -43,7 +43,13 @@ impl<'a> Walk<'a> {
         let is_current = |event: &Event<'_>| restart.is_none_or(|restart| restart.number < event.number);
         let mut commits = self.accepted_before(apply).filter(is_current).filter(|arrival| commit_in(arrival) >= index);
         let Some(committing) = commits.clone().rfind(|arrival| end_of(arrival) >= index) else {
-            let Some(arrival) = commits.next_back() else { return self.fault_of_leader(apply, index) };
+            let Some(arrival) = commits.next_back() else {
+                return if self.last_request_as_follower(apply).is_some_and(|last| commit_in(last) >= index) {
+                    back(Fact::Commit(apply, index))
+                } else {
+                    self.fault_of_leader(apply, index)
+                };
+            };
             self.describe(arrival);
             let label = format!(
                 "the request confirms the log only up to entry {}, but entry {index} is then applied",
@@ -107,15 +113,21 @@ impl<'a> Walk<'a> {
     /// Stops at the section that handled the last reply before a leader revealed its commit in `shown`.
     pub(super) fn behind_commit(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
         let mut own = self.trace.on_node_before(shown).take_while(|event| !matches!(event.what, Restart));
-        let applied =
-            own.clone().find(|event| event.raw.kind == "apply" && event.raw.number_of("index") == Some(index));
+        let applied = own.find(|event| event.raw.kind == "apply" && event.raw.number_of("index") == Some(index));
         if let Some(apply) = applied {
             return back(Fact::Commit(apply, index));
         }
-        let last = own.find(|event| event.sent().or(event.arrived()).is_some_and(|message| message.is_of_leader()));
-        if let Some(arrival) = last.filter(|last| shown.sent().is_none() && last.arrived().is_some()) {
+        if let Some(arrival) = self.last_request_as_follower(shown) {
             self.describe(arrival);
-            return unknown("this follower applied more than its leader committed; check how it commits and applies");
+            let is_rejected = self
+                .trace
+                .after(arrival)
+                .any(is!(Send(reply) if reply.delivery == Some(arrival.number) && reply.is_refusal()));
+            if is_rejected && commit_in(arrival) >= index {
+                return self
+                    .blame_handler(arrival, format!("this request is rejected, but entry {index} is then applied"));
+            }
+            return unknown("check how a follower advances its commit index and its applied index");
         }
 
         let started = self.start_of(shown, index).map_or(0, |call| call.number);
@@ -136,6 +148,14 @@ impl<'a> Walk<'a> {
         }
         self.describe(arrival);
         self.blame(section, format!("the leader handles a reply here, and then treats entry {index} as committed"))
+    }
+
+    /// Returns the last request from a leader before the server applied an entry, unless it led a later term itself.
+    fn last_request_as_follower(&self, apply: Event<'a>) -> Option<Event<'a>> {
+        let requests =
+            self.trace.on_node_before(apply).filter(is!(Send(message) | Deliver(message) if message.is_of_leader()));
+        let last = requests.max_by_key(|request| (request.raw.number_of("term"), request.number))?;
+        (apply.sent().is_none() && last.arrived().is_some()).then_some(last)
     }
 
     /// Stops at the section that handled the last message before a server acted as a leader without enough votes.

@@ -93,10 +93,14 @@ impl<'a> Walk<'a> {
                     .blame(write, "the reply is sent before this write is synced, and a crash undoes the write");
             }
         }
-        // If the check has accepted such a reply since the restart, the state went wrong only later.
+        // If the check has accepted such a reply since the restart, the state went wrong only later. A refusal
+        // writes nothing, and proves little.
         let method = reply.sent()?.method;
         let mut incarnation = self.trace.on_node_before(reply).take_while(|event| !matches!(event.what, Crash));
-        let is_restored = incarnation.any(|event| event.sent().is_some_and(|sent| sent.method == method));
+        let is_restored = incarnation.any(|event| {
+            event.sent().is_some_and(|sent| sent.method == method)
+                && self.trace.in_thread_before(event).any(is!(Write { .. }))
+        });
         unknown("the server restarted between the replies, so check what it saves and restores")
             .filter(|_| has_restarted && !is_restored)
     }

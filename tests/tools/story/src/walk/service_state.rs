@@ -66,7 +66,7 @@ impl<'a> Walk<'a> {
             "{} learned of entry {index} only from a snapshot; making and restoring one must preserve {needed}",
             self.name(restore)
         ));
-        let label = format!("the service restores a snapshot here, and then lacks the effect of entry {index}");
+        let label = format!("the service handles a snapshot here, and then lacks the effect of entry {index}");
         self.blame(self.handling_of(restore)?, label)
     }
 
@@ -78,7 +78,7 @@ impl<'a> Walk<'a> {
         let fact = match repeated {
             Some(_) => format!("entry {index}, which has the same request as entry {first}"),
             None if self.finding.rule == Some(Rule::ExactlyOnce) => format!("entry {index}, the call's only entry"),
-            None => format!("entry {index}, which the later reply does not reflect"),
+            None => format!("entry {index}, which the later reply contradicts"),
         };
         if repeated.is_some() {
             self.found.hint =
@@ -88,6 +88,9 @@ impl<'a> Walk<'a> {
         self.tell(handling.unwrap_or(receipt), format!("'s service handles {fact}"));
         match handling {
             Some(handling) => self.blame(handling, format!("the service handles entry {index} here")),
+            None if repeated.is_none() => unknown(&format!(
+                "check the request in entry {index}, and how the service executes commands from there on"
+            )),
             None => unknown(&format!("check how the service executes its commands, starting with entry {index}")),
         }
     }

@@ -7,7 +7,7 @@ use raft_interface::Index;
 
 use super::entries::{commit_in, end_of};
 use super::{Fact, Hop, Walk, back, unknown};
-use crate::events::RaftEvent::{Apply, Boot, Crash, Deliver, Flow, Installed, Restart, Sync};
+use crate::events::RaftEvent::{Apply, Boot, Crash, Deliver, Flow, Installed, Restart, Snapshot, Sync};
 use crate::events::{Body, Message};
 use crate::failed_run::Event;
 use crate::persistence_failures::{crash_words, disk_words};
@@ -104,6 +104,17 @@ impl<'a> Walk<'a> {
             let label =
                 format!("the snapshot up to entry {index} arrives here intact, but other data is later passed on");
             return self.blame(self.section_handling(source)?, label);
+        }
+        // The index may already be wrong in the server's state, which only a view shows.
+        if source.is_none() {
+            let mut earlier = self.trace.on_node_before(shown);
+            if let Some(change) = earlier.clone().find(is!(Snapshot(base) if base.index == index)) {
+                return self
+                    .blame(change, format!("the log is trimmed up to entry {index} here, but no snapshot ends there"));
+            }
+            if !earlier.any(is!(Boot(_))) {
+                return unknown("check the index with which a snapshot is stored and passed on");
+            }
         }
         self.found.hint = Some(match source {
             Some(_) => "read a snapshot's index, term and data in one critical section".to_owned(),

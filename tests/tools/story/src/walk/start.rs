@@ -32,6 +32,11 @@ impl<'a> Walk<'a> {
         if let Some(fact) = &finding.wrong_fact {
             return back(self.named_fact(**fact)?);
         }
+        // This check counts the calls that return while only a minority can be reached.
+        if finding.code == Code::MinorityAnswers {
+            let result = self.trace.before(self.end).find(|event| event.raw.kind == "result")?;
+            return back(Fact::Answer(self.trace.linked(result, "invoke")?));
+        }
         if let Some(send) = self.misplaced_entry() {
             return back(Fact::Request(send));
         }
