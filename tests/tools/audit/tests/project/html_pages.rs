@@ -37,8 +37,10 @@ fn life(life: &Life) -> Value {
 fn expected(record: &Record, servers: usize) -> Value {
     let mut fold = Fold::new(servers);
     let mut states = Vec::new();
-    let every = (record.events.len() / MOMENTS).max(1);
-    for (place, event) in record.events.iter().enumerate() {
+    // A page omits `flow` events, and a run may begin with many of them.
+    let events = record.events.iter().filter(|event| event.kind != "flow");
+    let every = (events.clone().count() / MOMENTS).max(1);
+    for (place, event) in events.enumerate() {
         fold.step(event);
         if place % every == every - 1 {
             let lives: Vec<_> = fold.servers.iter().map(|server| server.as_ref().map(life)).collect();
