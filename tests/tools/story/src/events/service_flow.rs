@@ -133,7 +133,11 @@ impl<'a> Inference<'a> {
                 let mut with_data = of_leader.filter(|known| known.digest.is_none() || known.digest == sent.digest);
                 let made = with_data.clone().rfind(|known| known.index == sent.index);
                 let made = *made.or_else(|| with_data.rfind(|known| known.digest.is_some())).unwrap_or(&sent);
-                self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot { index: sent.index, ..made });
+                self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot {
+                    index: sent.index,
+                    digest: sent.digest,
+                    ..made
+                });
             }
             Send(Message { body: Body::AppendReply { success: true }, .. }) => {
                 server.log.extend(entries_in(trace.cause(trace.request_for(event)?)?));
