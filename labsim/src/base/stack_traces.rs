@@ -17,7 +17,8 @@ const FRAMES_SHOWN: usize = 12;
 static IS_PROVIDED: OnceLock<fn(&str) -> bool> = OnceLock::new();
 
 /// Registers a function that recognizes the source locations of a test framework and its libraries. A report of the CPU
-/// limit skips such a location in favor of its caller. Only the first call in a process has an effect.
+/// limit skips such a location in favor of its caller, and a record has no `flow` events for it. Only the first call in
+/// a process has an effect.
 pub fn set_provided_code(is_provided: fn(&str) -> bool) {
     IS_PROVIDED.get_or_init(|| is_provided);
 }

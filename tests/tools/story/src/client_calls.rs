@@ -1,6 +1,6 @@
 //! Explains how the servers handled a client's call: who appended it, what became of its log entry, and the reply.
 //!
-//! A service is the student's own, so only its messages and its log are known. An entry belongs to
+//! It uses the service's messages and its log, and leaves the service's state to `walk`. An entry belongs to
 //! a request if that request has caused it.
 
 use std::cmp::Reverse;

@@ -16,7 +16,7 @@
 //! | `wrong_replies.rs` | a request that was answered wrongly |
 //! | `timed_out_waits.rs` | a test that has waited in vain |
 //! | `blocked_calls.rs` | calls of unknown methods, and handlers that never answer |
-//! | `walk/`, `origin.rs` | the way of a wrong value, back to the source line that produced it |
+//! | `walk/`, `origin.rs` | the path of a wrong value, back to the source line that produced it |
 //! | `client_calls.rs` | how the servers handled a client's call |
 //! | `disputed_writes.rs` | the write whose value a wrong answer has |
 //! | `stuck_clerks.rs` | a clerk that does not ask the leader |

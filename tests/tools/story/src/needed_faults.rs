@@ -75,7 +75,7 @@ struct Run<'a> {
 }
 
 /// Inserts into `steps`, the explanation of `finding`, the faults that it lacks. `servers` is the number of servers that
-/// the test starts with. `is_traced` means that the steps already show the way of the wrong value.
+/// the test starts with. `is_traced` means that the steps already show the path of the wrong value.
 pub(super) fn add(steps: &mut Vec<Step>, trace: &Trace<'_>, servers: usize, finding: &Finding, is_traced: bool) {
     let record = trace.record;
     let Some(run) = Run::new(trace, steps, servers, finding) else { return };
@@ -141,7 +141,7 @@ impl<'a> Run<'a> {
 
     /// Leaves out what only Raft notices: its lost replies, and the snapshots of other servers. If many faults remain, the
     /// run could hardly be shrunk, and does not need them all. Then only the story's own servers and callers count, from its
-    /// first call or step on. The same holds if the story already shows the way of the wrong value.
+    /// first call or step on. The same holds if the story already shows the path of the wrong value.
     fn keep_those_of_the_service(
         &self,
         faults: &mut Vec<Fault<'a>>,
