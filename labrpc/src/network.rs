@@ -33,7 +33,7 @@ impl Network {
     /// A restarted node serves no calls until this is called again. A handler that needs the
     /// network should hold ends: the network itself would never be dropped.
     pub fn serve(&self, node: Node, service: Service) {
-        let server = Server { node, life: node.life(), service, requests: AtomicU64::new(0) };
+        let server = Server { node, incarnation: node.incarnation(), service, requests: AtomicU64::new(0) };
         let former = self.state.servers.lock().insert(node.id(), Arc::new(server));
         // Its handlers may own anything, so it is dropped with nothing locked.
         drop(former);

@@ -132,7 +132,7 @@ impl Traffic {
 #[derive(Debug)]
 pub(crate) struct Server {
     pub(crate) node: Node,
-    pub(crate) life: u32,
+    pub(crate) incarnation: u32,
     pub(crate) service: Service,
     /// The number of requests that were passed to a handler.
     pub(crate) requests: AtomicU64,
@@ -142,6 +142,6 @@ impl Server {
     /// Returns true if this service is still running, which means that its node has not crashed since the service was
     /// registered.
     pub(crate) fn is_alive(&self) -> bool {
-        self.node.is_in_life(self.life)
+        self.node.is_in_incarnation(self.incarnation)
     }
 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use self::folder_storage::{Content, Directory};
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 use crate::world::disk_contents::DiskEntry;
 use crate::world::watchers::DiskObserver;
 use crate::{decision, dispatch, real, record, sim};
@@ -148,7 +148,7 @@ pub struct Disk {
 
 #[derive(Clone, Debug)]
 enum Backing {
-    Node(Life),
+    Node(Incarnation),
     Directory(Arc<Directory>),
 }
 
@@ -181,8 +181,8 @@ pub enum Activity {
 }
 
 impl Disk {
-    pub(crate) fn of(life: Life) -> Self {
-        Self { backing: Backing::Node(life) }
+    pub(crate) fn of(incarnation: Incarnation) -> Self {
+        Self { backing: Backing::Node(incarnation) }
     }
 
     /// Opens a disk that is stored in a real folder, and creates it if there is none. Only the owner can use the files
@@ -209,7 +209,7 @@ impl Disk {
     /// Returns a number that identifies the disk: its node's number, or a random number that is stored in its folder.
     pub fn id(&self) -> u32 {
         match &self.backing {
-            Backing::Node(life) => life.node.0,
+            Backing::Node(incarnation) => incarnation.node.0,
             Backing::Directory(directory) => directory.id,
         }
     }
@@ -322,7 +322,7 @@ impl Disk {
         let place = Location::caller();
         let observer =
             |at| dispatch::with_world(|world| world.watchers.lock().sync_starts.get(at).map(Arc::clone)).flatten();
-        (0..).map_while(observer).for_each(|observer| observer(self.life().node));
+        (0..).map_while(observer).for_each(|observer| observer(self.incarnation().node));
         self.wait_for_platter(place);
         if dispatch::is_dying() {
             return;
@@ -369,7 +369,7 @@ impl Disk {
         if mode() == Mode::Simulated {
             sim::with(sim::Core::announce_disk_write);
         }
-        dispatch::step(place);
+        dispatch::begin_operation(place);
         if dispatch::is_dying() {
             return;
         }
@@ -393,13 +393,13 @@ impl Disk {
     fn show(&self, event: u64, change: Change<'_>) {
         let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
         for observer in (0..).map_while(observer) {
-            observer(&Written { node: self.life().node, event, change });
+            observer(&Written { node: self.incarnation().node, event, change });
         }
     }
 
     fn wait_for_platter(&self, place: &'static Location<'static>) {
         let seed = dispatch::seed().unwrap_or_default();
-        let node = self.life().node;
+        let node = self.incarnation().node;
         let text = |delay| format!("a sync of {} takes {delay}", dispatch::on_world(|world| world.name_if_free(node)));
         let drawn = self.with(|disk| disk.draw_sync_delay(seed, node)).flatten();
         let delay = drawn.map_or(Duration::ZERO, |drawn| decision::delay(drawn, text));
@@ -416,26 +416,26 @@ impl Disk {
     }
 
     #[track_caller]
-    fn life(&self) -> Life {
-        let Backing::Node(life) = self.backing else {
+    fn incarnation(&self) -> Incarnation {
+        let Backing::Node(incarnation) = self.backing else {
             panic!("only a simulated node's disk supports images and delays")
         };
-        life
+        incarnation
     }
 
     /// Runs `f` on the in-memory state of a node's disk. Returns None instead if the node has crashed since this handle
     /// was made.
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
-        let life = self.life();
+        let incarnation = self.incarnation();
         dispatch::on_world(|world| {
             let mut disks = world.disks.lock();
             // Checked with the disks locked: a crash that comes later loses what is
             // written now.
-            if !world.is_current(life) {
+            if !world.is_current(incarnation) {
                 return None;
             }
-            Some(f(disks.entry(life.node).or_default()))
+            Some(f(disks.entry(incarnation.node).or_default()))
         })
     }
 }

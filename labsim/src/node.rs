@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::{Down, Life};
+use crate::base::ids::{Down, Incarnation};
 use crate::base::load;
 use crate::base::node_clock::NodeClock;
 use crate::disk::Disk;
@@ -72,7 +72,10 @@ impl Node {
 
     /// The machine that the calling thread belongs to, if any.
     pub fn current() -> Option<Self> {
-        dispatch::direct_node_calls::acting_life().ok().flatten().map(|life| Self { id: life.node })
+        dispatch::direct_node_calls::acting_incarnation()
+            .ok()
+            .flatten()
+            .map(|incarnation| Self { id: incarnation.node })
     }
 
     /// Runs `call` on the calling thread as if that thread belonged to this node, so a test can call a server's code
@@ -95,7 +98,7 @@ impl Node {
     /// If the node is down, and in the cases of [`visit`].
     #[track_caller]
     pub fn visit<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
-        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, false, call)
+        dispatch::direct_node_calls::visit_host(self.current_incarnation().ok().flatten().ok_or(Crashed)?, false, call)
     }
 
     /// Runs `call` as [`visit`](Self::visit) does, for code that may need the node's other threads, such as a method that
@@ -119,7 +122,7 @@ impl Node {
     /// If `call` has ended in this way, and in the cases of [`visit`](Self::visit).
     #[track_caller]
     pub fn visit_while_up<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
-        dispatch::direct_node_calls::visit_host(self.present_life().ok().flatten().ok_or(Crashed)?, true, call)
+        dispatch::direct_node_calls::visit_host(self.current_incarnation().ok().flatten().ok_or(Crashed)?, true, call)
     }
 
     /// The node's number.
@@ -143,7 +146,7 @@ impl Node {
     /// True until the node crashes, and again once it is restarted.
     #[track_caller]
     pub fn is_up(self) -> bool {
-        dispatch::step(std::panic::Location::caller());
+        dispatch::begin_operation(std::panic::Location::caller());
         dispatch::on_world(|world| world.nodes.lock().get(self.id).up)
     }
 
@@ -151,16 +154,30 @@ impl Node {
     ///
     /// Two readings that agree prove that it did not restart between them.
     #[track_caller]
-    pub fn life(self) -> u32 {
-        dispatch::step(std::panic::Location::caller());
-        dispatch::on_world(|world| world.nodes.lock().get(self.id).life)
+    pub fn incarnation(self) -> u32 {
+        dispatch::begin_operation(std::panic::Location::caller());
+        dispatch::on_world(|world| world.nodes.lock().get(self.id).incarnation)
     }
 
-    /// True if the node is up and has been restarted exactly `life` times. The call never switches threads, so a loop
+    /// True if the node is up and has been restarted exactly `incarnation` times. The call never switches threads, so a loop
     /// that polls only this never ends.
     #[track_caller]
-    pub fn is_in_life(self, life: u32) -> bool {
-        dispatch::on_world(|world| world.is_current(Life { node: self.id, number: life }))
+    pub fn is_in_incarnation(self, incarnation: u32) -> bool {
+        dispatch::on_world(|world| world.is_current(Incarnation { node: self.id, number: incarnation }))
+    }
+
+    /// The former name of [`incarnation`](Self::incarnation).
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn life(self) -> u32 {
+        self.incarnation()
+    }
+
+    /// The former name of [`is_in_incarnation`](Self::is_in_incarnation).
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn is_in_life(self, incarnation: u32) -> bool {
+        self.is_in_incarnation(incarnation)
     }
 
     /// Starts a thread on the node. The thread dies when the node crashes.
@@ -185,7 +202,7 @@ impl Node {
         body: impl FnOnce() -> T + Send + 'static,
     ) -> JoinHandle<T> {
         thread::Builder::named(name)
-            .start(self.present_life(), delay, std::panic::Location::caller(), thread::boxed(body))
+            .start(self.current_incarnation(), delay, std::panic::Location::caller(), thread::boxed(body))
             .expect(load::REFUSED)
     }
 
@@ -208,11 +225,11 @@ impl Node {
     pub fn crash(self) {
         let take_down = |world: &World| {
             // Down first: a write that comes too late finds its life over.
-            let life = world.nodes.lock().take_down(self.id);
+            let incarnation = world.nodes.lock().take_down(self.id);
             if let Some(disk) = world.disks.lock().get_mut(&self.id) {
                 disk.lose_unsynced();
             }
-            life
+            incarnation
         };
         self.change("crash", take_down, Core::crash, real::crash);
     }
@@ -224,19 +241,19 @@ impl Node {
     fn change(
         self,
         kind: &'static str,
-        change: impl FnOnce(&World) -> Option<Life>,
-        simulated: impl FnOnce(&Core, Life),
-        real: fn(Life),
+        change: impl FnOnce(&World) -> Option<Incarnation>,
+        simulated: impl FnOnce(&Core, Incarnation),
+        real: fn(Incarnation),
     ) {
         dispatch::check();
         if dispatch::is_dying() {
             return; // A dying thread has no effect on others.
         }
-        let Some(life) = dispatch::on_world(change) else { return };
+        let Some(incarnation) = dispatch::on_world(change) else { return };
         record::machine(kind, self.id);
         match mode() {
-            Mode::Simulated => sim::with(|core| simulated(core, life)),
-            Mode::Real | Mode::Outside => real(life),
+            Mode::Simulated => sim::with(|core| simulated(core, incarnation)),
+            Mode::Real | Mode::Outside => real(incarnation),
         }
     }
 
@@ -251,7 +268,7 @@ impl Node {
         if dispatch::is_dying() {
             return; // A dying thread has no effect on others.
         }
-        let was_up = dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).begin_life());
+        let was_up = dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).begin_incarnation());
         assert!(!was_up, "cannot restart {self} while it is up; crash it first");
         record::machine("restart", self.id);
     }
@@ -289,7 +306,7 @@ impl Node {
     pub fn pause(self) {
         let place = std::panic::Location::caller();
         let pause = |world: &World| world.nodes.lock().change_paused(self.id, true);
-        self.change("pause", pause, |core, life| core.pause(life, place), real::pause);
+        self.change("pause", pause, |core, incarnation| core.pause(incarnation, place), real::pause);
     }
 
     /// Lets the threads of a paused node go on. Does nothing if it is not
@@ -303,7 +320,7 @@ impl Node {
     /// True from [`pause`](Self::pause) until [`resume`](Self::resume) or a crash.
     #[track_caller]
     pub fn is_paused(self) -> bool {
-        dispatch::step(std::panic::Location::caller());
+        dispatch::begin_operation(std::panic::Location::caller());
         dispatch::on_world(|world| world.nodes.lock().get(self.id).paused)
     }
 
@@ -395,14 +412,15 @@ impl Node {
         if mode() == Mode::Real {
             real::check(); // A thread that died with the node has no disk to ask for.
         }
-        let life = self.present_life();
-        let life = life.unwrap_or_else(|_| panic!("cannot access the disk of a node that is down; restart it first"));
-        Disk::of(life.expect("a node has lives"))
+        let incarnation = self.current_incarnation();
+        let incarnation =
+            incarnation.unwrap_or_else(|_| panic!("cannot access the disk of a node that is down; restart it first"));
+        Disk::of(incarnation.expect("a node has lives"))
     }
 
     #[track_caller]
-    fn present_life(self) -> Result<Option<Life>, Down> {
-        dispatch::on_world(|world| world.nodes.lock().life(self.id)).map(Some).ok_or(Down)
+    fn current_incarnation(self) -> Result<Option<Incarnation>, Down> {
+        dispatch::on_world(|world| world.nodes.lock().incarnation(self.id)).map(Some).ok_or(Down)
     }
 }
 

@@ -168,7 +168,7 @@ pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
 /// Records a crash, restart, pause or resume of a node.
 pub(crate) fn machine(kind: &'static str, node: NodeId) {
     let target = || {
-        let is_own = dispatch::life().is_some_and(|life| life.node == node);
+        let is_own = dispatch::incarnation().is_some_and(|incarnation| incarnation.node == node);
         if is_own { Vec::new() } else { vec![("target", node.into())] }
     };
     emit_as(Class::Milestone, kind, target);

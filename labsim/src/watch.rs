@@ -111,7 +111,9 @@ pub struct Watch {
 
 impl Watch {
     pub(crate) fn of_current_node() -> Self {
-        Self { owner: dispatch::direct_node_calls::acting_life().ok().flatten().map(|life| life.node) }
+        Self {
+            owner: dispatch::direct_node_calls::acting_incarnation().ok().flatten().map(|incarnation| incarnation.node),
+        }
     }
 
     /// Publishes a value to all listeners that have subscribed to the type `V`. The closure `view` builds the value,
@@ -126,7 +128,8 @@ impl Watch {
     fn show(&self, first: FoundListener, value: &dyn Any) {
         let mut found = Some(first);
         while let Some(FoundListener { listener, next }) = found {
-            let seen = Seen { at: dispatch::elapsed(), node: dispatch::life().map(|life| life.node) };
+            let seen =
+                Seen { at: dispatch::elapsed(), node: dispatch::incarnation().map(|incarnation| incarnation.node) };
             // In a simulation no other thread runs while an observer does. So a locked listener
             // means that it has published itself.
             let mut listener = match mode() {

@@ -27,7 +27,7 @@ fn a_closure_may_own_more_than_a_kilobyte() {
 }
 
 #[test]
-fn nothing_starts_in_a_life_that_is_over() {
+fn nothing_starts_in_a_incarnation_that_is_over() {
     for seed in 0..200 {
         let outcome = simulate(every_step(seed), || {
             let node = Node::new("n");
@@ -35,14 +35,14 @@ fn nothing_starts_in_a_life_that_is_over() {
             thread::spawn("starter", move || {
                 node.spawn("late", move || {
                     thread::sleep(MS);
-                    let _ = tx.send(node.life());
+                    let _ = tx.send(node.incarnation());
                 });
             });
             thread::yield_now();
-            let before = node.life();
+            let before = node.incarnation();
             node.crash();
             node.restart();
-            rx.iter().all(|life| life > before)
+            rx.iter().all(|incarnation| incarnation > before)
         });
         assert!(outcome.result.unwrap(), "seed {seed}: a thread outlived its node");
     }

@@ -167,7 +167,7 @@ fn a_running_handler_survives_its_caller() {
 // The receiver crashes while a request travels.
 
 #[test]
-fn a_travelling_request_lands_in_the_next_life_of_its_receiver() {
+fn a_travelling_request_lands_in_the_next_incarnation_of_its_receiver() {
     scenario(|pair| {
         let former_runs = pair.serve_echo();
         pair.change_there(|link| link.delay = ms(1000)..ms(1001));
@@ -213,7 +213,10 @@ fn a_request_never_reaches_the_service_of_an_earlier_incarnation() {
             let pair = Pair::new();
             let node = pair.server;
             let echo = move |n: u64| {
-                assert!(node.is_in_life(0), "the handler runs after a restart, with the state from before the crash");
+                assert!(
+                    node.is_in_incarnation(0),
+                    "the handler runs after a restart, with the state from before the crash"
+                );
                 n
             };
             pair.network.serve(node, Service::new().method("echo", echo));

@@ -223,7 +223,7 @@ fn a_held_request_survives_a_cut() {
 }
 
 #[test]
-fn a_held_request_lands_in_the_next_life_of_its_receiver() {
+fn a_held_request_lands_in_the_next_incarnation_of_its_receiver() {
     scenario(|pair| {
         let former_runs = pair.serve_echo();
         pair.change_there(|link| link.held = true);

@@ -10,7 +10,7 @@ pub struct NodeId(pub u32);
 
 /// One incarnation of a node, from a start to the next crash. A restart begins the next incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Life {
+pub(crate) struct Incarnation {
     pub(crate) node: NodeId,
     pub(crate) number: u32,
 }

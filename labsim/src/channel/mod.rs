@@ -218,7 +218,7 @@ impl<T> Sender<T> {
     /// How many messages wait to be received.
     #[track_caller]
     pub fn len(&self) -> usize {
-        dispatch::step(Location::caller());
+        dispatch::begin_operation(Location::caller());
         match &self.0 {
             SenderKind::Simulated(channel) => channel.len(Location::caller()),
             SenderKind::Real(tx, _) => tx.len(),
@@ -306,7 +306,7 @@ impl<T> Receiver<T> {
     /// How many messages wait to be received.
     #[track_caller]
     pub fn len(&self) -> usize {
-        dispatch::step(Location::caller());
+        dispatch::begin_operation(Location::caller());
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.len(Location::caller()),
             ReceiverKind::Real(rx, _) => rx.len(),

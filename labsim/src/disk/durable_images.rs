@@ -43,13 +43,13 @@ impl Disk {
     /// Returns the files of this disk that would survive a crash now. See [`image_of`].
     #[track_caller]
     pub fn image(&self) -> Image {
-        image_of(self.life().node)
+        image_of(self.incarnation().node)
     }
 
     /// Returns the number of this disk's syncs that made something durable. See [`version_of`].
     #[track_caller]
     pub fn version(&self) -> u64 {
-        version_of(self.life().node)
+        version_of(self.incarnation().node)
     }
 
     /// Replaces the disk's files by those of `image`, durably, so that a node can start from another node's state. This

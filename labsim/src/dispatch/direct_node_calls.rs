@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use crate::base::ids::{Down, Life};
+use crate::base::ids::{Down, Incarnation};
 use crate::base::unwinding::{Crashed, Dying, OnDrop};
 use crate::sim::Core;
 
@@ -51,7 +51,7 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
 /// change.
 ///
 /// If `ends_with_host` is true, a crash of the node also ends a wait in `call`, and excuses a later panic.
-pub(crate) fn visit_host<T>(host: Life, ends_with_host: bool, call: impl FnOnce() -> T) -> Result<T, Crashed> {
+pub(crate) fn visit_host<T>(host: Incarnation, ends_with_host: bool, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer_host = set_host(Some(host));
     let outer_ends = set_ends_with_host(ends_with_host);
     let _restore = OnDrop(|| {
@@ -69,7 +69,7 @@ pub(crate) fn visit_host<T>(host: Life, ends_with_host: bool, call: impl FnOnce(
 /// True if the calling thread is inside `Node::visit_while_up`, and that node has crashed. The code that it runs then
 /// belongs to a dead machine, so a panic in it is no failure.
 pub(crate) fn is_stranded() -> bool {
-    super::in_simulation(Core::ends_with_host).unwrap_or_else(|| ENDS_WITH_HOST.get()) && acting_life().is_err()
+    super::in_simulation(Core::ends_with_host).unwrap_or_else(|| ENDS_WITH_HOST.get()) && acting_incarnation().is_err()
 }
 
 fn set_ends_with_host(ends: bool) -> bool {
@@ -79,20 +79,20 @@ fn set_ends_with_host(ends: bool) -> bool {
 /// Returns the node incarnation to which the calling thread counts as belonging. Inside `Node::visit` that is the node
 /// whose code it calls, and the result is `Err(Down)` if that node has crashed since. Otherwise it is the thread's own
 /// node, if any.
-pub(crate) fn acting_life() -> Result<Option<Life>, Down> {
+pub(crate) fn acting_incarnation() -> Result<Option<Incarnation>, Down> {
     match host() {
         Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
         Some(_) => Err(Down),
-        None => Ok(super::life()),
+        None => Ok(super::incarnation()),
     }
 }
 
 /// Returns the node incarnation whose code the calling thread calls, if it is inside `Node::visit`.
-pub(crate) fn host() -> Option<Life> {
+pub(crate) fn host() -> Option<Incarnation> {
     super::in_simulation(Core::host).unwrap_or_else(|| HOST.get())
 }
 
-fn set_host(host: Option<Life>) -> Option<Life> {
+fn set_host(host: Option<Incarnation>) -> Option<Incarnation> {
     super::in_simulation(|core| core.set_host(host)).unwrap_or_else(|| HOST.replace(host))
 }
 
@@ -101,7 +101,7 @@ thread_local! {
     /// stores this flag instead.
     static VISITS: Cell<bool> = const { Cell::new(false) };
     /// The node incarnation that this OS thread acts for, while it is inside `Node::visit`.
-    static HOST: Cell<Option<Life>> = const { Cell::new(None) };
+    static HOST: Cell<Option<Incarnation>> = const { Cell::new(None) };
     /// True while this OS thread is inside `Node::visit_while_up`.
     static ENDS_WITH_HOST: Cell<bool> = const { Cell::new(false) };
 }

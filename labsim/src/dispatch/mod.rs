@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::real;
 use crate::sim::{self, Core};
 use crate::world::World;
@@ -18,7 +18,7 @@ pub(crate) mod panic_hook;
 /// Lets the scheduler act before a non-blocking operation. In a simulation, another thread may be scheduled here. In a
 /// real-time run, the thread stops here if its node is paused or has crashed.
 #[inline]
-pub(crate) fn step(place: CallSite) {
+pub(crate) fn begin_operation(place: CallSite) {
     match mode() {
         Mode::Simulated => sim::with(|core| core.point(place)),
         Mode::Real => real::check(),
@@ -66,10 +66,10 @@ pub(crate) fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
 
 /// Returns the incarnation of the node that the calling thread belongs to, if it belongs to a node.
 #[inline]
-pub(crate) fn life() -> Option<Life> {
+pub(crate) fn incarnation() -> Option<Incarnation> {
     match mode() {
-        Mode::Simulated => sim::with(sim::Core::life),
-        Mode::Real => real::with(|thread| thread.life).flatten(),
+        Mode::Simulated => sim::with(sim::Core::incarnation),
+        Mode::Real => real::with(|thread| thread.incarnation).flatten(),
         Mode::Outside => None,
     }
 }
@@ -94,8 +94,8 @@ pub fn elapsed() -> Duration {
 
 /// Draws 64 random bits from the stream of the calling thread's node, in its current incarnation.
 pub(crate) fn draw() -> u64 {
-    let life = life();
-    match with_world(|world| world.draw(life)) {
+    let incarnation = incarnation();
+    match with_world(|world| world.draw(incarnation)) {
         Some(bits) => {
             in_simulation(|core| core.mix(bits));
             bits
@@ -119,7 +119,7 @@ pub fn is_dying() -> bool {
 
 /// Returns the name of the calling thread's node, if it has one.
 pub(crate) fn node_name() -> Option<String> {
-    life().and_then(|life| with_world(|world| world.name_if_free(life.node)))
+    incarnation().and_then(|incarnation| with_world(|world| world.name_if_free(incarnation.node)))
 }
 
 /// Creates a `Failure` with the calling thread's name and node, and the current time.

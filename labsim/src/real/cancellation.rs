@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::wait::Parker;
 use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::failure::Failure;
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 use crate::base::node_clock::NodeClock;
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::world::World;
@@ -35,7 +35,7 @@ thread_local! {
 #[derive(Clone)]
 pub(crate) struct RealThread {
     pub(crate) world: Arc<World>,
-    pub(crate) life: Option<Life>,
+    pub(crate) incarnation: Option<Incarnation>,
     pub(super) shared: Arc<Shared>,
     pub(super) control: Arc<ThreadControl>,
     pub(super) parker: Parker,
@@ -46,7 +46,7 @@ pub(crate) struct RealThread {
 pub(super) struct Shared {
     /// The controls that cancel or pause threads, by node incarnation. The key None is for threads without a node. The
     /// whole map is None once the run is over.
-    control: Mutex<Option<BTreeMap<Option<Life>, Arc<ThreadControl>>>>,
+    control: Mutex<Option<BTreeMap<Option<Incarnation>, Arc<ThreadControl>>>>,
     pub(super) threads: AtomicUsize,
 }
 
@@ -113,7 +113,7 @@ impl RealThread {
         if !self.world.own_clocks.load(Ordering::SeqCst) {
             return None;
         }
-        self.life.map(|life| self.world.nodes.lock().clock(life.node))
+        self.incarnation.map(|incarnation| self.world.nodes.lock().clock(incarnation.node))
     }
 }
 
@@ -232,14 +232,14 @@ impl Shared {
         Self { control: Mutex::new(Some(BTreeMap::new())), threads: AtomicUsize::default() }
     }
 
-    pub(super) fn reins_of(&self, life: Option<Life>) -> Arc<ThreadControl> {
+    pub(super) fn reins_of(&self, incarnation: Option<Incarnation>) -> Arc<ThreadControl> {
         let mut control = self.control.lock();
         let Some(all) = &mut *control else {
             let control = ThreadControl::new();
             control.cancel(); // The run is over.
             return Arc::new(control);
         };
-        Arc::clone(all.entry(life).or_insert_with(|| Arc::new(ThreadControl::new())))
+        Arc::clone(all.entry(incarnation).or_insert_with(|| Arc::new(ThreadControl::new())))
     }
 
     pub(super) fn cancel_all(&self) {
@@ -248,25 +248,25 @@ impl Shared {
     }
 }
 
-/// Kills the threads of the node incarnation `life`. Does not return if the caller is one of them.
-pub(crate) fn crash(life: Life) {
-    reins_of(life).cancel();
+/// Kills the threads of the node incarnation `incarnation`. Does not return if the caller is one of them.
+pub(crate) fn crash(incarnation: Incarnation) {
+    reins_of(incarnation).cancel();
     check();
 }
 
-/// Pauses the threads of the node incarnation `life` at their next call into labsim. If the caller is one of them,
+/// Pauses the threads of the node incarnation `incarnation` at their next call into labsim. If the caller is one of them,
 /// returns when they are resumed.
-pub(crate) fn pause(life: Life) {
-    reins_of(life).shut_gate();
+pub(crate) fn pause(incarnation: Incarnation) {
+    reins_of(incarnation).shut_gate();
     check();
 }
 
-pub(crate) fn resume(life: Life) {
-    reins_of(life).open_gate();
+pub(crate) fn resume(incarnation: Incarnation) {
+    reins_of(incarnation).open_gate();
 }
 
-fn reins_of(life: Life) -> Arc<ThreadControl> {
-    with(|thread| thread.shared.reins_of(Some(life))).expect("a world has threads")
+fn reins_of(incarnation: Incarnation) -> Arc<ThreadControl> {
+    with(|thread| thread.shared.reins_of(Some(incarnation))).expect("a world has threads")
 }
 
 pub(super) fn enter(thread: RealThread) {

@@ -16,7 +16,7 @@ use crossbeam_channel::RecvTimeoutError;
 use self::cancellation::{RealThread, Shared, enter, leave};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::{self, Dying};
 use crate::world::World;
@@ -33,17 +33,17 @@ pub(crate) use self::wait::{Ended, Parker, Waiters, parker, sleep};
 /// How long a real run waits at its end for threads that have not ended yet.
 const STRAGGLERS_WAIT: Duration = Duration::from_secs(2);
 
-/// Starts an OS thread that belongs to the node incarnation `life`, or to no node.
+/// Starts an OS thread that belongs to the node incarnation `incarnation`, or to no node.
 ///
 /// `body` begins with [`begin`] and does not unwind.
 pub(crate) fn spawn(
-    life: Option<Life>,
+    incarnation: Option<Incarnation>,
     builder: Builder,
     body: Box<dyn FnOnce() + Send>,
 ) -> (Ended, Parker, Option<ThreadId>) {
     let me = with(Clone::clone).expect("the caller runs in a real world");
     let (ended_tx, ended_rx) = crossbeam_channel::bounded::<()>(0);
-    let thread = RealThread { control: me.shared.reins_of(life), life, parker: Parker::default(), ..me };
+    let thread = RealThread { control: me.shared.reins_of(incarnation), incarnation, parker: Parker::default(), ..me };
     let shared = Arc::clone(&thread.shared);
     shared.threads.fetch_add(1, Ordering::SeqCst);
     let parker = thread.parker.clone();
@@ -76,7 +76,8 @@ pub(crate) fn begin(delay: Duration) {
 /// Creates a failure of the calling thread at the current time.
 fn failure(kind: FailureKind, message: String) -> Failure {
     let at = with(|thread| thread.world.wall_start.elapsed()).unwrap_or_default();
-    let node = with(|thread| thread.life.map(|life| thread.world.name_if_free(life.node))).flatten();
+    let node =
+        with(|thread| thread.incarnation.map(|incarnation| thread.world.name_if_free(incarnation.node))).flatten();
     Failure { node, ..Failure::new(kind, message, at, std::thread::current().name().unwrap_or("unnamed")) }
 }
 
@@ -110,7 +111,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     // spawned like any other.
     enter(RealThread {
         world: Arc::clone(&world),
-        life: None,
+        incarnation: None,
         shared: Arc::clone(&shared),
         control: shared.reins_of(None),
         parker: Parker::default(),

@@ -25,7 +25,7 @@ use super::watchdog::{Ended, Pulse};
 use crate::base::config::Config;
 use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind, RawStack};
-use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::{NodeClock, nanos};
 use crate::base::outcome::Trace;
 use crate::base::random_stream::scramble;
@@ -300,8 +300,8 @@ impl Core {
     }
 
     #[inline]
-    pub(crate) fn life(&self) -> Option<Life> {
-        self.schedule.try_borrow().ok()?.life(self.current.get())
+    pub(crate) fn incarnation(&self) -> Option<Incarnation> {
+        self.schedule.try_borrow().ok()?.incarnation(self.current.get())
     }
 
     /// True if the running thread is being unwound, or is about to be because its node is down.
@@ -312,7 +312,7 @@ impl Core {
     /// Creates a `Failure` with the running thread's name and node, and the current time.
     #[track_caller]
     pub(super) fn failure(&self, kind: FailureKind, message: String) -> Failure {
-        let node = self.life().map(|life| self.world.name_if_free(life.node));
+        let node = self.incarnation().map(|incarnation| self.world.name_if_free(incarnation.node));
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now.get()), self.current_name()) }
     }
 

@@ -19,7 +19,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use super::core::Core;
 use super::slot::{Status, ThreadKey, WaitKind};
 use super::thread_table::Schedule;
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::base::unwinding::{Dying, OnDrop};
 
 /// The most calls into labsim that destructors may make while their thread unwinds.
@@ -38,25 +38,25 @@ fn while_panicking(f: impl FnMut()) {
 }
 
 impl Core {
-    /// Kills the threads of the node incarnation `life`. Does not return if the caller is one of them.
-    pub(crate) fn crash(&self, life: Life) {
+    /// Kills the threads of the node incarnation `incarnation`. Does not return if the caller is one of them.
+    pub(crate) fn crash(&self, incarnation: Incarnation) {
         {
             let mut schedule = self.schedule.borrow_mut();
             let Schedule { slots, ready, paused, .. } = &mut *schedule;
-            paused.retain(|paused| *paused != life);
+            paused.retain(|paused| *paused != incarnation);
             for slot in slots.iter_mut() {
-                if slot.status != Status::Free && slot.life == Some(life) {
+                if slot.status != Status::Free && slot.incarnation == Some(incarnation) {
                     slot.status = Status::Dying;
                     self.kills_pending.set(true);
                 }
             }
             ready.retain(|slot| slots[slot as usize].status == Status::Ready);
             if self.config.record {
-                schedule.pass_cause_to_dying(self.current.get(), life);
+                schedule.pass_cause_to_dying(self.current.get(), incarnation);
             }
         }
-        self.wake_visitors_of(life);
-        self.mix(u64::from(life.number));
+        self.wake_visitors_of(incarnation);
+        self.mix(u64::from(incarnation.number));
         self.countdown.set(1);
         if self.kills_pending.get() && !self.must_not_switch() {
             self.suspend();
@@ -189,13 +189,13 @@ impl Core {
 
     /// Returns the node incarnation whose code the running thread is calling directly, inside `Node::visit`. Returns
     /// None outside of such a call.
-    pub(crate) fn host(&self) -> Option<Life> {
+    pub(crate) fn host(&self) -> Option<Incarnation> {
         self.schedule.try_borrow().ok()?.slots.get(self.current.get() as usize)?.host
     }
 
     /// Sets the node incarnation whose code the running thread is calling directly (`Node::visit`), so that the threads
     /// it spawns belong to that node. Returns the previous value.
-    pub(crate) fn set_host(&self, host: Option<Life>) -> Option<Life> {
+    pub(crate) fn set_host(&self, host: Option<Incarnation>) -> Option<Incarnation> {
         self.record_printed();
         std::mem::replace(&mut self.schedule.borrow_mut().slots[self.current.get() as usize].host, host)
     }

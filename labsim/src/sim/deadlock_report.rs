@@ -7,7 +7,7 @@ use super::core::Core;
 use super::fiber::Fiber;
 use super::slot::{Slot, Status, WaitKind};
 use crate::base::failure::{Failure, FailureKind, RawStack};
-use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::Seconds;
 use crate::base::stack_traces;
 use crate::base::thread_hazards::{WaitReason, WaitingThread};
@@ -100,13 +100,13 @@ impl Core {
 
     /// A thread's name and node, as reports print them.
     pub(super) fn full_name(&self, slot: u32) -> String {
-        let (name, life) = self.name_and_life(slot);
-        self.name_with_node(&name, life)
+        let (name, incarnation) = self.name_and_incarnation(slot);
+        self.name_with_node(&name, incarnation)
     }
 
-    pub(super) fn name_with_node(&self, name: &str, life: Option<Life>) -> String {
-        match life {
-            Some(life) => format!("`{name}` of {}", self.world.name_if_free(life.node)),
+    pub(super) fn name_with_node(&self, name: &str, incarnation: Option<Incarnation>) -> String {
+        match incarnation {
+            Some(incarnation) => format!("`{name}` of {}", self.world.name_if_free(incarnation.node)),
             None => format!("`{name}`"),
         }
     }
@@ -179,7 +179,9 @@ impl Core {
         let waits: Vec<u32> = {
             let schedule = self.schedule.borrow();
             let is_meant = |(_, slot): &(u32, &Slot)| {
-                slot.status == Status::Waiting && slot.life.is_some_and(|life| life.node == node) && slot.waits_for_ever
+                slot.status == Status::Waiting
+                    && slot.incarnation.is_some_and(|incarnation| incarnation.node == node)
+                    && slot.waits_for_ever
             };
             (0..).zip(&schedule.slots).filter(is_meant).map(|(slot, _)| slot).collect()
         };

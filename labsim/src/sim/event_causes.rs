@@ -12,7 +12,7 @@ use super::moments::Moment;
 use super::slot::{Notified, WaitKind, Waiter};
 use super::thread_table::Schedule;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
@@ -41,7 +41,7 @@ impl Core {
     pub(super) fn add_event(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
         let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
-        let node = thread.life.map(|life| life.node);
+        let node = thread.incarnation.map(|incarnation| incarnation.node);
         let mut record = self.world.record.lock();
         let name = || ThreadName { name: thread.name.clone(), node };
         let event = Event {
@@ -114,9 +114,9 @@ impl Core {
         {
             let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
             if let Some((holder, taken)) = self.holder(serial) {
-                let (name, life) = self.name_and_life(holder);
+                let (name, incarnation) = self.name_and_incarnation(holder);
                 fields.push(("holder", name.into()));
-                fields.push(("holder_node", life.map(|life| life.node).into()));
+                fields.push(("holder_node", incarnation.map(|incarnation| incarnation.node).into()));
                 fields.push(("holder_place", self.recorded_place(taken)));
             }
             return self.emit(Class::Detail, "lock_wait", Causes::Aside, fields);
@@ -134,7 +134,7 @@ impl Core {
     /// the virtual time `since`, at the source location `place`.
     #[cold]
     pub(super) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
-        if why != WaitKind::World && self.life().is_some() && !self.is_quiet() {
+        if why != WaitKind::World && self.incarnation().is_some() && !self.is_quiet() {
             let waited_us = (self.now.get() - since) / 1000;
             let fields = vec![("waited_us", waited_us.into()), ("place", self.recorded_place(place))];
             self.emit(Class::Detail, "timer", Causes::Last, fields);
@@ -152,9 +152,9 @@ impl Core {
         self.schedule.borrow().slots[self.current.get() as usize].quiet
     }
 
-    pub(super) fn name_and_life(&self, slot: u32) -> (std::borrow::Cow<'static, str>, Option<Life>) {
+    pub(super) fn name_and_incarnation(&self, slot: u32) -> (std::borrow::Cow<'static, str>, Option<Incarnation>) {
         let schedule = self.schedule.borrow();
-        (schedule.name(slot), schedule.life(slot))
+        (schedule.name(slot), schedule.incarnation(slot))
     }
 
     // How a thread takes over another one's last event.
@@ -218,10 +218,10 @@ impl Schedule {
         }
     }
 
-    /// Makes a node's crash the recorded cause of what its killed threads still do in their destructors. `life` is the
+    /// Makes a node's crash the recorded cause of what its killed threads still do in their destructors. `incarnation` is the
     /// crashed incarnation. `from` is the index of the thread that has crashed it, whose latest event is that crash.
-    pub(super) fn pass_cause_to_dying(&mut self, from: u32, life: Life) {
+    pub(super) fn pass_cause_to_dying(&mut self, from: u32, incarnation: Incarnation) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
-        self.slots.iter_mut().filter(|slot| slot.life == Some(life)).for_each(|slot| slot.cause = cause);
+        self.slots.iter_mut().filter(|slot| slot.incarnation == Some(incarnation)).for_each(|slot| slot.cause = cause);
     }
 }

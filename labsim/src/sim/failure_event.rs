@@ -5,7 +5,7 @@ use super::event_causes::Causes;
 use super::slot::{Held, Slot, Status, WaitKind};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 use crate::base::shared_sort;
 use crate::world::recorder::fields_of;
 
@@ -24,11 +24,17 @@ impl Core {
 
     /// Describes one thread for the run's `fail` event. Returns the event fields with its name, its node, the time
     /// `nanos`, and the locks that it held then.
-    pub(super) fn recorded_thread(&self, name: &str, life: Option<Life>, nanos: u64, held: &[Held]) -> Vec<Field> {
+    pub(super) fn recorded_thread(
+        &self,
+        name: &str,
+        incarnation: Option<Incarnation>,
+        nanos: u64,
+        held: &[Held],
+    ) -> Vec<Field> {
         let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
         vec![
             ("name", name.to_owned().into()),
-            ("node", life.map(|life| life.node).into()),
+            ("node", incarnation.map(|incarnation| incarnation.node).into()),
             ("at_us", Value::Fraction(nanos as f64 / 1000.0)),
             ("holds", Value::List(held.iter().map(lock).collect())),
         ]
@@ -51,9 +57,9 @@ impl Core {
 
     fn recorded_slot(&self, thread: &Slot) -> Vec<Field> {
         if thread.status != Status::Waiting {
-            return self.recorded_thread(&thread.name, thread.life, self.now.get(), &thread.held);
+            return self.recorded_thread(&thread.name, thread.incarnation, self.now.get(), &thread.held);
         }
-        let mut fields = self.recorded_thread(&thread.name, thread.life, thread.since, &thread.held);
+        let mut fields = self.recorded_thread(&thread.name, thread.incarnation, thread.since, &thread.held);
         let waits_for = match thread.why {
             WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
                 fields.push(("lock", serial.into()));

@@ -74,8 +74,10 @@ impl Core {
         let schedule = self.schedule.borrow();
         let mut holders = schedule.lock_holders.iter().map(|slot| &schedule.slots[*slot as usize]);
         // A thread that leaked a guard stays in the list after it has ended.
-        holders
-            .any(|thread| !thread.held.is_empty() && thread.host.or(thread.life).is_some_and(|life| life.node == node))
+        holders.any(|thread| {
+            !thread.held.is_empty()
+                && thread.host.or(thread.incarnation).is_some_and(|incarnation| incarnation.node == node)
+        })
     }
 
     /// Sets whether the running thread is exempt from the rule against waiting while it holds a lock, as it is inside
@@ -126,7 +128,7 @@ impl Core {
 
     /// Describes a risky operation of the running thread, such as a wait under a lock.
     pub(super) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
-        let node = self.host().or_else(|| self.life()).map(|life| life.node);
+        let node = self.host().or_else(|| self.incarnation()).map(|incarnation| incarnation.node);
         Hazard { kind, thread: self.current_name().into_owned(), node, place, message, is_ready: false }
     }
 

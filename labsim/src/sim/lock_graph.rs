@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
 use super::slot::Held;
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 
 /// The most acquisitions that the lock-order graph stores for one pair of locks (one held, the other taken). A thread's
 /// identical repeats are stored once. The oldest acquisition is dropped to make room, and is stored again when it next
@@ -22,7 +22,7 @@ pub(super) struct Acquisition {
     /// The thread's serial number.
     pub(super) thread: u32,
     pub(super) name: Cow<'static, str>,
-    pub(super) life: Option<Life>,
+    pub(super) incarnation: Option<Incarnation>,
     /// How many threads had been spawned when the lock was taken. A thread that was spawned later cannot deadlock with
     /// this acquisition.
     pub(super) threads_made: u32,

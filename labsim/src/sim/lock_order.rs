@@ -61,7 +61,7 @@ impl Core {
         let acquisition = |held: &Held| Acquisition {
             thread: thread.serial,
             name: thread.name.clone(),
-            life: thread.life,
+            incarnation: thread.incarnation,
             threads_made: schedule.threads_made,
             nanos: self.now.get(),
             held: *held,
@@ -76,7 +76,7 @@ impl Core {
     fn report_order(&self, cycle: &[Acquisition], place: CallSite) {
         const LOCKS: [&str; 3] = ["the first lock", "the second lock", "the third lock"];
         let names: Vec<String> =
-            cycle.iter().map(|acquisition| self.name_with_node(&acquisition.name, acquisition.life)).collect();
+            cycle.iter().map(|acquisition| self.name_with_node(&acquisition.name, acquisition.incarnation)).collect();
         let mut text = match &names[..] {
             [one, other] => format!("deadlock: {one} and {other} take two locks in opposite orders"),
             names => format!("deadlock: {} take three locks in a cycle", names.join(" and ")),
@@ -90,8 +90,9 @@ impl Core {
         }
         let waits = cycle.iter().flat_map(|one| [one.held.place, one.taken.place]).collect();
         let failure = Failure { place: Some(place.to_string()), waits, ..self.failure(FailureKind::Deadlock, text) };
-        let thread =
-            |one: &Acquisition| self.recorded_thread(&one.name, one.life, one.nanos, &[one.held, one.taken]).into();
+        let thread = |one: &Acquisition| {
+            self.recorded_thread(&one.name, one.incarnation, one.nanos, &[one.held, one.taken]).into()
+        };
         self.fail_with_fields(failure, || vec![("cycle", Value::List(cycle.iter().map(thread).collect()))]);
         self.stop_here(place);
     }

@@ -10,7 +10,7 @@ use super::core::Core;
 use super::slot::{Status, WaitKind, Waiter};
 use super::thread_table::Schedule;
 use super::timers::Timer;
-use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::NodeClock;
 
 /// A marker that is mixed into the run's hash when a node is paused. The hash is a fingerprint of the schedule, so it
@@ -19,21 +19,21 @@ const PAUSED: u64 = 1 << 32;
 const RESUMED: u64 = 2 << 32;
 
 impl Core {
-    /// Freezes the threads of `life`, one incarnation of a node. If the caller is one of them, returns once they
+    /// Freezes the threads of `incarnation`, one incarnation of a node. If the caller is one of them, returns once they
     /// resume.
-    pub(crate) fn pause(&self, life: Life, place: CallSite) {
-        let is_own = self.life() == Some(life);
-        self.schedule.borrow_mut().freeze(life);
-        self.mix(PAUSED | u64::from(life.number));
+    pub(crate) fn pause(&self, incarnation: Incarnation, place: CallSite) {
+        let is_own = self.incarnation() == Some(incarnation);
+        self.schedule.borrow_mut().freeze(incarnation);
+        self.mix(PAUSED | u64::from(incarnation.number));
         // An observer is paused once its lock is released.
         if is_own && !self.must_not_switch() {
             self.stay_while_paused(place);
         }
     }
 
-    pub(crate) fn resume(&self, life: Life) {
-        self.schedule.borrow_mut().thaw(life, self.now.get());
-        self.mix(RESUMED | u64::from(life.number));
+    pub(crate) fn resume(&self, incarnation: Incarnation) {
+        self.schedule.borrow_mut().thaw(incarnation, self.now.get());
+        self.mix(RESUMED | u64::from(incarnation.number));
     }
 
     /// Suspends the running thread for as long as its node is paused.
@@ -47,7 +47,9 @@ impl Core {
 
     #[cold]
     pub(super) fn own_clock(&self) -> NodeClock {
-        self.life().and_then(|life| self.changed_clocks.borrow().get(&life.node).copied()).unwrap_or_default()
+        self.incarnation()
+            .and_then(|incarnation| self.changed_clocks.borrow().get(&incarnation.node).copied())
+            .unwrap_or_default()
     }
 
     /// Records a node's new clock and moves its timers, so that each fires when the new clock shows its deadline.
@@ -60,19 +62,21 @@ impl Core {
 }
 
 impl Schedule {
-    fn freeze(&mut self, life: Life) {
-        self.paused.push(life);
+    fn freeze(&mut self, incarnation: Incarnation) {
+        self.paused.push(incarnation);
         let Schedule { slots, ready, .. } = self;
-        for slot in slots.iter_mut().filter(|slot| slot.life == Some(life) && slot.status == Status::Ready) {
+        for slot in
+            slots.iter_mut().filter(|slot| slot.incarnation == Some(incarnation) && slot.status == Status::Ready)
+        {
             slot.status = Status::Paused;
         }
         ready.retain(|slot| slots[slot as usize].status == Status::Ready);
     }
 
-    fn thaw(&mut self, life: Life, now: u64) {
-        self.paused.retain(|paused| *paused != life);
+    fn thaw(&mut self, incarnation: Incarnation, now: u64) {
+        self.paused.retain(|paused| *paused != incarnation);
         let Schedule { slots, ready, .. } = self;
-        for (number, slot) in (0..).zip(slots).filter(|(_, slot)| slot.life == Some(life)) {
+        for (number, slot) in (0..).zip(slots).filter(|(_, slot)| slot.incarnation == Some(incarnation)) {
             slot.resumed_at = now;
             if slot.status == Status::Paused {
                 slot.status = Status::Ready;
@@ -84,7 +88,7 @@ impl Schedule {
     /// True if the thread's node is paused.
     #[inline]
     pub(super) fn is_frozen(&self, slot: u32) -> bool {
-        self.slots[slot as usize].life.is_some_and(|life| self.paused.contains(&life))
+        self.slots[slot as usize].incarnation.is_some_and(|incarnation| self.paused.contains(&incarnation))
     }
 
     /// Returns true if some node is paused, and all pending timers belong to threads of paused nodes. Then no timer can
@@ -104,7 +108,7 @@ impl Schedule {
             let thread = &slots[waiter.slot as usize];
             // A thread that has not begun represents a message on its way.
             Self::is_waiting(slots, waiter)
-                && thread.life.is_some_and(|life| life.node == node)
+                && thread.incarnation.is_some_and(|incarnation| incarnation.node == node)
                 && !matches!(thread.why, WaitKind::Ready | WaitKind::World)
         };
         self.timers = self

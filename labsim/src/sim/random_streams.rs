@@ -7,7 +7,7 @@
 //!
 //! `ready_queue.rs` and `preemption.rs` base their choices on these numbers.
 
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 use crate::base::random_stream::{fnv1a, scramble};
 
 /// The most counters that a thread keeps of the threads it has spawned, one for each combination of thread name and
@@ -59,8 +59,9 @@ pub(super) struct Children(Vec<(u64, u64)>);
 impl Children {
     /// Creates the stream of random numbers for a thread that `parent` spawns. The stream depends only on the parent,
     /// the child's name and node, and how many such children came before.
-    pub(super) fn add(&mut self, parent: Draws, name: &str, life: Option<Life>) -> Draws {
-        let kind = fnv1a(name.as_bytes()) ^ life.map_or(0, |life| (u64::from(life.node.0) + 1) << 32);
+    pub(super) fn add(&mut self, parent: Draws, name: &str, incarnation: Option<Incarnation>) -> Draws {
+        let kind =
+            fnv1a(name.as_bytes()) ^ incarnation.map_or(0, |incarnation| (u64::from(incarnation.node.0) + 1) << 32);
         let at = self.0.iter().position(|(known, _)| *known == kind).unwrap_or_else(|| {
             if self.0.len() < KINDS_MAX {
                 self.0.push((kind, 0));

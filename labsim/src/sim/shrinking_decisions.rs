@@ -24,7 +24,7 @@ impl Core {
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.draws.get();
         self.decide(Name(kind, draws.key, 2 * draws.points + u64::from(after)), || {
-            format!("{} {}", self.name_with_node(&self.current_name(), self.life()), text())
+            format!("{} {}", self.name_with_node(&self.current_name(), self.incarnation()), text())
         })
     }
 

@@ -168,7 +168,7 @@ fn note(caught: Caught, interrupted_at: Option<usize>) {
         if let Ok(schedule) = core.schedule.try_borrow()
             && let Some(thread) = schedule.slots.get(core.current.get() as usize)
         {
-            trap.set_thread(&thread.name, thread.life.map(|life| life.node.0));
+            trap.set_thread(&thread.name, thread.incarnation.map(|incarnation| incarnation.node.0));
         }
         // SAFETY: the crate allows no other use at the same time, because on some
         // systems its unwinder is not safe for threads. On Unix it is

@@ -15,7 +15,7 @@ use super::random_streams::{Children, Draws};
 use super::ready_queue::SchedulingState;
 use crate::base::event::Field;
 use crate::base::failure::Failure;
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 
 /// Why a thread waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,7 +115,7 @@ pub(super) struct Slot {
     pub(super) epoch: u32,
     pub(super) serial: u32,
     pub(super) name: Cow<'static, str>,
-    pub(super) life: Option<Life>,
+    pub(super) incarnation: Option<Incarnation>,
     pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
@@ -133,7 +133,7 @@ pub(super) struct Slot {
     pub(super) visits: bool,
     /// The node whose data the thread works with while it is inside `Node::visit`, in that node's incarnation (one
     /// period from a start to a crash).
-    pub(super) host: Option<Life>,
+    pub(super) host: Option<Incarnation>,
     /// Whether the thread's visit ends when `host` crashes, as it does inside `Node::visit_while_up`.
     pub(super) ends_with_host: bool,
     /// Whether the thread is inside `sync::brief_wait`, which exempts it from the rule against waiting while it holds a
@@ -213,7 +213,7 @@ impl Slot {
             epoch: 0,
             serial: 0,
             name: Cow::Borrowed(""),
-            life: None,
+            incarnation: None,
             why: WaitKind::Ready,
             place,
             since: 0,

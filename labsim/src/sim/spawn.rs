@@ -14,13 +14,13 @@ use super::fiber::Fiber;
 use super::random_streams::Draws;
 use super::slot::{Slot, Status, ThreadKey, Waiter};
 use crate::base::failure::FailureKind;
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 
 /// The arguments of `Core::spawn`, except the body.
 pub(crate) struct NewThread {
     /// The thread's name. If it is empty, the thread is named by its number.
     pub(crate) name: Cow<'static, str>,
-    pub(crate) life: Option<Life>,
+    pub(crate) incarnation: Option<Incarnation>,
     /// The virtual nanoseconds until the new thread may start to run.
     pub(crate) delay_nanos: u64,
     /// The minimum size of the new thread's stack, in bytes.
@@ -35,7 +35,7 @@ impl NewThread {
     pub(super) fn of_the_world(name: &'static str) -> Self {
         Self {
             name: Cow::Borrowed(name),
-            life: None,
+            incarnation: None,
             delay_nanos: 0,
             stack_bytes: 0,
             place: std::panic::Location::caller(),
@@ -98,8 +98,8 @@ impl Core {
             let limit = self.config.thread_limit;
             let crowd = schedule.most_common_name();
             drop(schedule); // Failing reads names.
-            let crowd = crowd.map_or(String::new(), |(count, name, life)| {
-                format!(", {count} of them {}", self.name_with_node(&name, life))
+            let crowd = crowd.map_or(String::new(), |(count, name, incarnation)| {
+                format!(", {count} of them {}", self.name_with_node(&name, incarnation))
             });
             let message =
                 format!("more than {limit} threads at once{crowd}; are threads being spawned in an endless loop?");
@@ -116,10 +116,10 @@ impl Core {
     }
 
     fn add_thread(&self, new: NewThread, fiber: Fiber) -> ThreadKey {
-        let event = if self.config.record { self.record_spawn(new.life, new.place) } else { 0 };
+        let event = if self.config.record { self.record_spawn(new.incarnation, new.place) } else { 0 };
         let mut schedule = self.schedule.borrow_mut();
         let (cause, draws) = match schedule.slots.get_mut(self.current.get() as usize) {
-            Some(parent) => (parent.cause, parent.children.add(self.draws.get(), &new.name, new.life)),
+            Some(parent) => (parent.cause, parent.children.add(self.draws.get(), &new.name, new.incarnation)),
             None => (0, Draws::new(self.draw(Draws::next))),
         };
         let slot = schedule.free.pop().unwrap_or_else(|| {
@@ -131,7 +131,8 @@ impl Core {
             schedule.slots.len() as u32 - 1
         });
         if self.config.record {
-            let parent = schedule.slots.get(self.current.get() as usize).filter(|parent| parent.life == new.life);
+            let parent =
+                schedule.slots.get(self.current.get() as usize).filter(|parent| parent.incarnation == new.incarnation);
             let section = parent.and_then(Slot::section);
             let thread = &mut schedule.slots[slot as usize];
             thread.waker_section = section;
@@ -144,7 +145,7 @@ impl Core {
         let thread = &mut schedule.slots[slot as usize];
         thread.name = if new.name.is_empty() { name_by_number(serial).into() } else { new.name };
         (thread.fiber, thread.has_own_stack) = (Some(fiber), new.stack_bytes > self.config.stack_bytes);
-        (thread.serial, thread.life, thread.place, thread.since) = (serial, new.life, new.place, now);
+        (thread.serial, thread.incarnation, thread.place, thread.since) = (serial, new.incarnation, new.place, now);
         (thread.cause, thread.draws, thread.last_section) = (cause, draws, new.place);
         thread.returns_if_killed = true;
         if new.delay_nanos == 0 {

@@ -60,7 +60,7 @@ impl Core {
         let (name, host) = (self.current_name(), self.host());
         let unlock = Unlock {
             thread: &name,
-            node: host.or_else(|| self.life()).map(|life| life.node),
+            node: host.or_else(|| self.incarnation()).map(|incarnation| incarnation.node),
             is_visit: host.is_some(),
             section,
             stall: Stall { simulation: self.id, waiter: self.next_wait() },

@@ -7,7 +7,7 @@ use std::panic::resume_unwind;
 
 use super::core::Core;
 use super::slot::{Slot, Status, Waiter};
-use crate::base::ids::Life;
+use crate::base::ids::Incarnation;
 use crate::base::unwinding::Crashed;
 
 impl Core {
@@ -26,14 +26,14 @@ impl Core {
     /// Unwinds the running thread to its visit, if that visit is stranded.
     #[inline]
     pub(super) fn end_stranded_visit(&self) {
-        let has_crashed = |host: Life| !self.world.is_current(host);
+        let has_crashed = |host: Incarnation| !self.world.is_current(host);
         if self.ends_with_host() && self.may_end_visit() && self.host().is_some_and(has_crashed) {
             resume_unwind(Box::new(Crashed));
         }
     }
 
     /// Wakes the threads that the crash of `host` has stranded in a wait.
-    pub(super) fn wake_visitors_of(&self, host: Life) {
+    pub(super) fn wake_visitors_of(&self, host: Incarnation) {
         let is_stranded = |thread: &Slot| {
             let is_waiting = thread.status == Status::Waiting && thread.why.may_outlast_a_crash();
             is_waiting && thread.ends_with_host && thread.host == Some(host)

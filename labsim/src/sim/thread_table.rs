@@ -11,7 +11,7 @@ use super::ready_queue::Ready;
 use super::slot::{Held, Slot, Status, Waiter};
 use super::timers::{Timer, Timers};
 use crate::base::config::Config;
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::base::shared_sort;
 
 /// Sets when the timer queue is cleared of obsolete timers, whose threads were woken before the time-out. That happens
@@ -27,7 +27,7 @@ pub(super) struct Schedule {
     pub(super) ready: Ready,
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
-    pub(super) paused: Vec<Life>,
+    pub(super) paused: Vec<Incarnation>,
     /// The length of the timer queue after it was last cleared of obsolete timers. It determines when the next clearing
     /// happens.
     timers_kept: usize,
@@ -56,18 +56,21 @@ impl Schedule {
 
     /// Finds the most common thread name, counted per node, for the message about too many threads. Returns how many
     /// threads have it, the name, and their node.
-    pub(super) fn most_common_name(&self) -> Option<(usize, Cow<'static, str>, Option<Life>)> {
-        let mut crowds: BTreeMap<_, (usize, Option<Life>)> = BTreeMap::new();
+    pub(super) fn most_common_name(&self) -> Option<(usize, Cow<'static, str>, Option<Incarnation>)> {
+        let mut crowds: BTreeMap<_, (usize, Option<Incarnation>)> = BTreeMap::new();
         for slot in self.slots.iter().filter(|slot| slot.status != Status::Free) {
-            crowds.entry((&slot.name, slot.life.map(|life| life.node))).or_insert((0, slot.life)).0 += 1;
+            crowds
+                .entry((&slot.name, slot.incarnation.map(|incarnation| incarnation.node)))
+                .or_insert((0, slot.incarnation))
+                .0 += 1;
         }
         let most = crowds.into_iter().max_by_key(|(_, (count, _))| *count);
-        most.map(|((name, _), (count, life))| (count, name.clone(), life))
+        most.map(|((name, _), (count, incarnation))| (count, name.clone(), incarnation))
     }
 
     #[inline]
-    pub(super) fn life(&self, slot: u32) -> Option<Life> {
-        self.slots.get(slot as usize).and_then(|slot| slot.life)
+    pub(super) fn incarnation(&self, slot: u32) -> Option<Incarnation> {
+        self.slots.get(slot as usize).and_then(|slot| slot.incarnation)
     }
 
     #[inline]

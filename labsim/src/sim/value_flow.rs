@@ -28,7 +28,7 @@ use super::core::Core;
 use super::event_causes::Causes;
 use crate::base::event::{Class, Field};
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::base::stack_traces;
 use crate::world::recorder::ADDRESSES;
 
@@ -91,10 +91,10 @@ impl ValueFlow {
 }
 
 impl Core {
-    /// Records that the running thread spawns a thread in `life`. Returns the event's number, or 0 if there is none.
+    /// Records that the running thread spawns a thread in `incarnation`. Returns the event's number, or 0 if there is none.
     #[cold]
-    pub(super) fn record_spawn(&self, life: Option<Life>, place: CallSite) -> u64 {
-        let is_on_own_node = self.value_flow.borrow().is_some() && self.host().or(self.life()) == life;
+    pub(super) fn record_spawn(&self, incarnation: Option<Incarnation>, place: CallSite) -> u64 {
+        let is_on_own_node = self.value_flow.borrow().is_some() && self.host().or(self.incarnation()) == incarnation;
         if !is_on_own_node {
             return 0;
         }

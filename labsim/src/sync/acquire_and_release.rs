@@ -115,7 +115,7 @@ impl<'a> LockRequest<'a> {
     pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
         let place = Location::caller();
         dispatch::in_simulation(Core::tries_lock);
-        dispatch::step(place);
+        dispatch::begin_operation(place);
         let simulated = |core: &Core| {
             self.parts().0.is_in(core)
                 && match self {

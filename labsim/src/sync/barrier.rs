@@ -99,7 +99,7 @@ impl Barrier {
             self.round.wait_until(place, |round| if round.number == number { Err(WaitKind::Barrier) } else { Ok(()) });
         } else {
             self.round.wake_all();
-            dispatch::step(place); // The others may go on now.
+            dispatch::begin_operation(place); // The others may go on now.
         }
         BarrierWaitResult { is_leader: waits_in.is_none() }
     }

@@ -254,7 +254,7 @@ impl Condvar {
     /// panics if the `Condvar` belongs to another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
-        dispatch::step(place);
+        dispatch::begin_operation(place);
         match mode() {
             Mode::Simulated => _ = sim::with(|core| self.owner.enter(core, place, || self.waiters.clear())),
             Mode::Real | Mode::Outside => self.owner.outside(),

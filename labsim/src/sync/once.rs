@@ -94,7 +94,7 @@ impl Initialisation {
         initialise(found);
         unwound.cancel();
         end(OnceState::Done);
-        dispatch::step(place); // Others may go on now.
+        dispatch::begin_operation(place); // Others may go on now.
     }
 }
 

@@ -153,7 +153,7 @@ impl<'a, T: ?Sized, D> RwLockGuard<'a, T, D> {
         let MappedGuard { data, mut hold } = guard.held.expect(HELD);
         hold.downgrade(to);
         let guard = RwLockGuard { lock: guard.lock, held: Some(MappedGuard { data: downgrade(data), hold }) };
-        dispatch::step(Location::caller());
+        dispatch::begin_operation(Location::caller());
         guard
     }
 }

@@ -51,7 +51,7 @@ pub fn spawn<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     Builder::named(name)
-        .start(dispatch::direct_node_calls::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
+        .start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), boxed(body))
         .expect(load::REFUSED)
 }
 

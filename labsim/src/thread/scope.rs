@@ -24,7 +24,7 @@ use parking_lot::{Condvar, Mutex};
 use super::identity::{Handle, Named, Thread, Unnamed};
 use super::start::{Builder, JoinHandle, Result, run_body};
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::{CallSite, Life};
+use crate::base::ids::{CallSite, Incarnation};
 use crate::base::load;
 use crate::base::unwinding::{Dying, OnDrop};
 use crate::sim::{self, Owner, ThreadKey};
@@ -75,7 +75,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
         naming: PhantomData,
         owner: Owner::new(),
         mode: mode(),
-        life: dispatch::life(),
+        incarnation: dispatch::incarnation(),
         opened_while_dying: dispatch::is_dying(),
         children: Mutex::new(Vec::new()),
         data: Arc::new(Data::default()),
@@ -117,7 +117,7 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     owner: Owner,
     mode: Mode,
     /// The node incarnation of the thread that opened the scope. The scope's threads die with it.
-    life: Option<Life>,
+    incarnation: Option<Incarnation>,
     /// Whether the scope was opened by a destructor while its killed thread was being unwound. Threads spawned in such
     /// a scope never start.
     opened_while_dying: bool,
@@ -186,7 +186,7 @@ impl<N> Builder<N> {
         let theirs = Arc::clone(&packet);
         let running = Running::new(&scope.data);
         let child = Child { body: erase_lifetime(Box::new(move || run_into(theirs, place, body))), running };
-        let handle = self.start(Ok(scope.life), Duration::ZERO, place, Box::new(move || child.run()))?;
+        let handle = self.start(Ok(scope.incarnation), Duration::ZERO, place, Box::new(move || child.run()))?;
         if let Handle::Simulated(key) = &handle.thread().handle {
             scope.add_child(*key);
         }
@@ -205,7 +205,7 @@ impl<N> Scope<'_, '_, N> {
             Mode::Simulated => sim::inside(place, |core| _ = self.owner.in_simulation(core, place)),
             Mode::Real | Mode::Outside => self.owner.outside(),
         }
-        let is_at_home = mode() == self.mode && dispatch::life() == self.life;
+        let is_at_home = mode() == self.mode && dispatch::incarnation() == self.incarnation;
         assert!(is_at_home, "a thread of another world or node tried to spawn a thread in this scope, at {place}");
     }
 

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use super::identity::{Handle, Named, Thread, assert_outside};
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::ids::{CallSite, Down, Life};
+use crate::base::ids::{CallSite, Down, Incarnation};
 use crate::base::node_clock::nanos;
 use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
@@ -75,21 +75,23 @@ impl<N> Builder<N> {
         T: Send + 'static,
     {
         assert!(!self.name.contains('\0'), "thread name may not contain interior null bytes");
-        self.start(dispatch::direct_node_calls::acting_life(), Duration::ZERO, Location::caller(), boxed(body))
+        self.start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
-    /// Starts the thread after at least `delay`, on the node incarnation `life` (one period from a start to a crash),
+    /// Starts the thread after at least `delay`, on the node incarnation `incarnation` (one period from a start to a crash),
     /// or on no node if that is `Ok(None)`. If the node is down, the returned handle belongs to a thread that never
     /// runs.
     pub(crate) fn start<T: Send + 'static>(
         self,
-        life: std::result::Result<Option<Life>, Down>,
+        incarnation: std::result::Result<Option<Incarnation>, Down>,
         delay: Duration,
         place: CallSite,
         body: Box<dyn FnOnce() -> T + Send>,
     ) -> io::Result<JoinHandle<T, N>> {
         let result = Slot::default();
-        let Some((life, delay)) = life.ok().and_then(|life| Some((life, delay + prepare(&self.name, life, place)?)))
+        let Some((incarnation, delay)) = incarnation
+            .ok()
+            .and_then(|incarnation| Some((incarnation, delay + prepare(&self.name, incarnation, place)?)))
         else {
             return Ok(JoinHandle { thread: Thread::new(Handle::Never, self.name), end: End::Never, result });
         };
@@ -109,13 +111,13 @@ impl<N> Builder<N> {
         let started = match mode() {
             Mode::Simulated => sim::with(|core| {
                 let (name, stack_bytes, delay_nanos) = (self.name.clone(), self.stack_bytes, nanos(delay.as_nanos()));
-                let key = core.spawn(NewThread { name, life, delay_nanos, stack_bytes, place }, body);
+                let key = core.spawn(NewThread { name, incarnation, delay_nanos, stack_bytes, place }, body);
                 if key.is_none() {
                     core.stop_here(place);
                 }
                 key.map(|key| (Handle::Simulated(key), End::Simulated(key)))
             }),
-            Mode::Real | Mode::Outside => start_os_thread(&self.name, self.stack_bytes, life, Box::new(body))?,
+            Mode::Real | Mode::Outside => start_os_thread(&self.name, self.stack_bytes, incarnation, Box::new(body))?,
         };
         let (handle, end) = started.unwrap_or((Handle::Never, End::Never));
         Ok(JoinHandle { thread: Thread::new(handle, self.name), end, result })
@@ -125,7 +127,7 @@ impl<N> Builder<N> {
 fn start_os_thread(
     name: &str,
     stack_bytes: usize,
-    life: Option<Life>,
+    incarnation: Option<Incarnation>,
     body: Box<dyn FnOnce() + Send>,
 ) -> io::Result<Option<(Handle, End)>> {
     let mut builder = std::thread::Builder::new();
@@ -136,7 +138,7 @@ fn start_os_thread(
         builder = builder.stack_size(stack_bytes);
     }
     if mode() == Mode::Real {
-        let (ended, parker, id) = real::spawn(life, builder, body);
+        let (ended, parker, id) = real::spawn(incarnation, builder, body);
         return Ok(id.map(|id| (Handle::Real(parker, id), End::Real(ended))));
     }
     builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
@@ -153,18 +155,18 @@ pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnO
 
 /// Prepares a spawn: takes a simulation step, and returns the random delay before the new thread may start. Returns
 /// `None` if the thread must not start, because its node has crashed or the caller was killed.
-fn prepare(name: &str, life: Option<Life>, place: CallSite) -> Option<Duration> {
-    dispatch::step(place);
+fn prepare(name: &str, incarnation: Option<Incarnation>, place: CallSite) -> Option<Duration> {
+    dispatch::begin_operation(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
         return None;
     }
-    let Some(life) = life else { return Some(Duration::ZERO) };
+    let Some(incarnation) = incarnation else { return Some(Duration::ZERO) };
     dispatch::on_world(|world| {
         // Other threads have run since the life was looked up.
         let mut nodes = world.nodes.lock();
-        let drawn = nodes.is_current(life).then(|| nodes.draw_start_delay(world.seed, life.node))?;
+        let drawn = nodes.is_current(incarnation).then(|| nodes.draw_start_delay(world.seed, incarnation.node))?;
         drop(nodes); // The text reads the node's name.
-        let text = |delay| format!("`{name}` of {} starts {delay} late", world.name_if_free(life.node));
+        let text = |delay| format!("`{name}` of {} starts {delay} late", world.name_if_free(incarnation.node));
         Some(drawn.map_or(Duration::ZERO, |drawn| decision::delay(drawn, text)))
     })
 }
@@ -242,7 +244,7 @@ impl<T, N> JoinHandle<T, N> {
     #[track_caller]
     pub fn is_finished(&self) -> bool {
         let place = Location::caller();
-        dispatch::step(place);
+        dispatch::begin_operation(place);
         match &self.end {
             End::Simulated(key) => sim::inside(place, |core| core.is_finished(*key)),
             End::Real(ended) => ended.is_over(),

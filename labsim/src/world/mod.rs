@@ -22,7 +22,7 @@ use self::recorder::Recorder;
 use self::watchers::WatchTable;
 use crate::base::decision::{Kept, Taken};
 use crate::base::failure::{Failure, FailureKind};
-use crate::base::ids::{CallSite, Life, NodeId};
+use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::note::Note;
 use crate::base::outcome::{Outcome, Trace};
 use crate::base::random_stream::{Stream, scramble};
@@ -121,9 +121,9 @@ impl World {
         }
     }
 
-    pub(crate) fn draw(&self, life: Option<Life>) -> u64 {
-        match life {
-            Some(life) => self.nodes.lock().draw(self.seed_of_nodes(), life),
+    pub(crate) fn draw(&self, incarnation: Option<Incarnation>) -> u64 {
+        match incarnation {
+            Some(incarnation) => self.nodes.lock().draw(self.seed_of_nodes(), incarnation),
             None => self.draws.lock().next_u64(),
         }
     }
@@ -137,9 +137,9 @@ impl World {
         }
     }
 
-    /// Returns true if `life` is its node's running incarnation: the node has not crashed or restarted since.
-    pub(crate) fn is_current(&self, life: Life) -> bool {
-        self.nodes.lock().is_current(life)
+    /// Returns true if `incarnation` is its node's running incarnation: the node has not crashed or restarted since.
+    pub(crate) fn is_current(&self, incarnation: Incarnation) -> bool {
+        self.nodes.lock().is_current(incarnation)
     }
 
     /// Records `failure` if it is the run's first. Later ones are only consequences, and are dropped.

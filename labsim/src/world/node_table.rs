@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::decision::{Drawn, Kind, Name};
-use crate::base::ids::{Life, NodeId};
+use crate::base::ids::{Incarnation, NodeId};
 use crate::base::node_clock::NodeClock;
 use crate::base::random_stream::{Stream, between_once};
 
@@ -21,7 +21,7 @@ pub(crate) struct NodeEntry {
     pub(crate) paused: bool,
     /// A simulation keeps a copy, so call `Core::clock_changed` after every change.
     pub(crate) clock: NodeClock,
-    pub(crate) life: u32,
+    pub(crate) incarnation: u32,
     pub(crate) start_delay: Range<Duration>,
     pub(crate) threads_delayed: u64,
     /// The seeded random numbers that labsim's `rand` gives to this node's threads. The stream is created at first use,
@@ -31,10 +31,10 @@ pub(crate) struct NodeEntry {
 
 impl NodeEntry {
     /// Starts the node's next incarnation if it is down. Returns true if it was up already.
-    pub(crate) fn begin_life(&mut self) -> bool {
+    pub(crate) fn begin_incarnation(&mut self) -> bool {
         if !self.up {
             self.up = true;
-            self.life += 1;
+            self.incarnation += 1;
             self.draws = None;
             return false;
         }
@@ -70,28 +70,28 @@ impl NodeTable {
 
     /// Returns the node's current incarnation, or `None` if it is down.
     #[track_caller]
-    pub(crate) fn life(&self, id: NodeId) -> Option<Life> {
+    pub(crate) fn incarnation(&self, id: NodeId) -> Option<Incarnation> {
         let node = self.get(id);
-        node.up.then_some(Life { node: id, number: node.life })
+        node.up.then_some(Incarnation { node: id, number: node.incarnation })
     }
 
-    pub(crate) fn is_current(&self, life: Life) -> bool {
-        self.life(life.node) == Some(life)
+    pub(crate) fn is_current(&self, incarnation: Incarnation) -> bool {
+        self.incarnation(incarnation.node) == Some(incarnation)
     }
 
-    pub(crate) fn take_down(&mut self, id: NodeId) -> Option<Life> {
-        let life = self.life(id);
+    pub(crate) fn take_down(&mut self, id: NodeId) -> Option<Incarnation> {
+        let incarnation = self.incarnation(id);
         let node = self.get_mut(id);
         node.up = false;
         node.paused = false;
-        life
+        incarnation
     }
 
     /// Marks a node as paused or resumed. Returns its incarnation, or `None` if it is down or already in that state.
-    pub(crate) fn change_paused(&mut self, id: NodeId, paused: bool) -> Option<Life> {
-        let life = self.life(id)?;
+    pub(crate) fn change_paused(&mut self, id: NodeId, paused: bool) -> Option<Incarnation> {
+        let incarnation = self.incarnation(id)?;
         let former = std::mem::replace(&mut self.get_mut(id).paused, paused);
-        (former != paused).then_some(life)
+        (former != paused).then_some(incarnation)
     }
 
     pub(crate) fn clock(&self, id: NodeId) -> NodeClock {
@@ -111,10 +111,10 @@ impl NodeTable {
         Some(Drawn { name: Name(Kind::LateStart, owner, index), delay, least: node.start_delay.start })
     }
 
-    pub(crate) fn draw(&mut self, seed: u64, life: Life) -> u64 {
-        let node = self.get_mut(life.node);
-        let fresh = || Stream::new(seed, "node", u64::from(life.node.0), u64::from(life.number));
-        if node.life != life.number {
+    pub(crate) fn draw(&mut self, seed: u64, incarnation: Incarnation) -> u64 {
+        let node = self.get_mut(incarnation.node);
+        let fresh = || Stream::new(seed, "node", u64::from(incarnation.node.0), u64::from(incarnation.number));
+        if node.incarnation != incarnation.number {
             return fresh().next_u64(); // From a dying thread: must not advance the stream of the present life.
         }
         node.draws.get_or_insert_with(fresh).next_u64()

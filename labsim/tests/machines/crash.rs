@@ -132,40 +132,40 @@ fn crashing_a_node_that_is_down_does_nothing() {
         let node = Node::new("down");
         node.crash();
         node.crash();
-        assert_eq!((node.is_up(), node.life()), (false, 0));
+        assert_eq!((node.is_up(), node.incarnation()), (false, 0));
     });
 }
 
 // Lives.
 
 #[test]
-fn a_restart_begins_a_new_life_without_threads() {
+fn a_restart_begins_a_new_incarnation_without_threads() {
     run_seeds(|| {
         let node = Node::new("phoenix");
         let old = node.spawn("old", thread::park);
-        assert!(node.is_in_life(0));
+        assert!(node.is_in_incarnation(0));
         node.crash();
-        assert!(!node.is_in_life(0));
+        assert!(!node.is_in_incarnation(0));
 
         node.restart();
-        assert!(node.is_up() && node.is_in_life(1) && !node.is_in_life(0));
+        assert!(node.is_up() && node.is_in_incarnation(1) && !node.is_in_incarnation(0));
         assert!(old.is_finished());
-        let new = node.spawn("new", || Node::current().map(|node| node.life()));
+        let new = node.spawn("new", || Node::current().map(|node| node.incarnation()));
         assert_eq!(new.join().unwrap(), Some(1));
     });
 }
 
 #[test]
-fn a_second_crash_kills_only_the_second_life() {
+fn a_second_crash_kills_only_the_second_incarnation() {
     run_seeds(|| {
         let node = Node::new("phoenix");
-        for life in 1..4 {
+        for incarnation in 1..4 {
             node.crash();
             node.restart();
             let ended = node.spawn("of this life", thread::park);
             thread::sleep(MS);
-            assert!(!ended.is_finished(), "a thread of life {life} died of an earlier crash");
-            assert_eq!(node.life(), life);
+            assert!(!ended.is_finished(), "a thread of incarnation {incarnation} died of an earlier crash");
+            assert_eq!(node.incarnation(), incarnation);
         }
     });
 }

@@ -109,7 +109,7 @@ fn another_draw_is_another_hash() {
 }
 
 #[test]
-fn every_node_and_every_life_draws_from_a_stream_of_its_own() {
+fn every_node_and_every_incarnation_draws_from_a_stream_of_its_own() {
     let drawn = |others: usize| {
         run(3, move || {
             let nodes = ["a", "b", "c"].map(Node::new);
@@ -126,9 +126,9 @@ fn every_node_and_every_life_draws_from_a_stream_of_its_own() {
             (first, more, draw(nodes[0], 3), draw(nodes[2], 3))
         })
     };
-    let (first, more, second_life, other_node) = drawn(0);
-    assert_eq!(drawn(17), (first.clone(), more.clone(), second_life.clone(), other_node.clone()));
-    let all: BTreeSet<u64> = [first, more, second_life, other_node].concat().into_iter().collect();
+    let (first, more, second_incarnation, other_node) = drawn(0);
+    assert_eq!(drawn(17), (first.clone(), more.clone(), second_incarnation.clone(), other_node.clone()));
+    let all: BTreeSet<u64> = [first, more, second_incarnation, other_node].concat().into_iter().collect();
     assert_eq!(all.len(), 12, "two streams yield the same");
 }
 

@@ -183,7 +183,7 @@ fn sync_delays_depend_on_seed_node_and_number_only() {
 }
 
 #[test]
-fn a_disk_of_a_dead_life_writes_nothing_and_reads_nothing() {
+fn a_disk_of_a_dead_incarnation_writes_nothing_and_reads_nothing() {
     run(1, || {
         let node = Node::new("server");
         let old = node.disk();
@@ -202,7 +202,7 @@ fn a_disk_of_a_dead_life_writes_nothing_and_reads_nothing() {
 }
 
 #[test]
-fn a_sync_of_a_dead_life_does_not_sync_for_the_next_one() {
+fn a_sync_of_a_dead_incarnation_does_not_sync_for_the_next_one() {
     run(1, || {
         let node = Node::new("server");
         let old = node.disk();

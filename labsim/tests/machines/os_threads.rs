@@ -301,14 +301,14 @@ fn a_restarted_node_runs_and_a_node_that_is_down_does_not() {
         node.crash();
         assert!(node.spawn("never", || panic!("it started")).join().is_err());
         node.restart();
-        assert_eq!(node.spawn("again", || Node::current().unwrap().life()).join().unwrap(), 1);
+        assert_eq!(node.spawn("again", || Node::current().unwrap().incarnation()).join().unwrap(), 1);
         let other = Node::new("other");
         assert_eq!(other.spawn("unharmed", || 7).join().unwrap(), 7);
     });
 }
 
 #[test]
-fn a_dead_life_cannot_change_its_disk() {
+fn a_dead_incarnation_cannot_change_its_disk() {
     run(|| {
         let node = Node::new("server");
         let (released, died) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));

@@ -58,7 +58,7 @@ impl Raft {
         assert!((me.0 as usize) < ends.len(), "{me} is not among the {} servers (requires part 2E)", ends.len());
         assert!(settings.batch_entries >= 1, "batch_entries must be at least 1");
         let servers = (0..ends.len() as u32).map(ServerId).collect();
-        if Node::current().is_some_and(|node| node.life() > 0) {
+        if Node::current().is_some_and(|node| node.incarnation() > 0) {
             // This server is restarting after a crash. Restore its state from the disk.
             panic!("2C: not implemented yet: raft/docs/2c.md");
         }

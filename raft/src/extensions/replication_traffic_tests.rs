@@ -114,7 +114,7 @@ fn a_snapshot_is_sent_once_and_again_only_after_a_restart_2d() {
         assert_eq!(pieces(), 1, "while it is down");
 
         away.node.restart();
-        let _first_life = start(network, away.node);
+        let _first_incarnation = start(network, away.node);
         thread::sleep(1000 * MS);
         away.node.crash();
         away.node.restart();

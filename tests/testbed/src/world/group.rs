@@ -64,8 +64,8 @@ struct Constructor(Box<dyn Fn(&Host) -> Service + Send + Sync>);
 
 impl Program for Constructor {
     fn start(self: Arc<Self>, group: &Group, server: usize) -> bool {
-        let (host, life) = (group.host(server), group.node(server).life());
-        let Some(service) = group.construct(server, life, move || (self.0)(&host)) else { return false };
+        let (host, incarnation) = (group.host(server), group.node(server).incarnation());
+        let Some(service) = group.construct(server, incarnation, move || (self.0)(&host)) else { return false };
         group.network().serve(group.node(server), service);
         true
     }
@@ -314,17 +314,17 @@ impl Group {
     }
 
     /// Runs `constructor` on a thread of a server's node, and returns its result. Returns `None` if the node crashes
-    /// meanwhile, which is detected by comparing with `life`, the node's restart count before the call.
+    /// meanwhile, which is detected by comparing with `incarnation`, the node's restart count before the call.
     #[doc(hidden)]
     pub fn construct<T: Send + 'static>(
         &self,
         server: usize,
-        life: u32,
+        incarnation: u32,
         constructor: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let node = self.node(server);
         let started = node.spawn("start", constructor).join();
-        node.is_in_life(life).then(|| {
+        node.is_in_incarnation(incarnation).then(|| {
             started
                 .unwrap_or_else(|_| self.end(Finding::quoting(Code::HarnessFault, format!("S{server} did not start"))))
         })

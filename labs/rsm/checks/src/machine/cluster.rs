@@ -52,7 +52,7 @@ struct State {
 struct Submission {
     server: usize,
     /// The incarnation of the server's node.
-    life: u32,
+    incarnation: u32,
     /// `None` until the submitting thread has started.
     call: Option<Call>,
     /// Whether `submit` returned a result, once it has returned.
@@ -118,7 +118,7 @@ impl Cluster {
     /// Calls `submit` on a new thread of `server`, and returns the number of the call.
     pub(super) fn start_call(&self, server: usize, label: Label) -> usize {
         let node = self.node(server);
-        let submission = Submission { server, life: node.life(), call: None, has_result: None };
+        let submission = Submission { server, incarnation: node.incarnation(), call: None, has_result: None };
         let number = {
             let mut state = self.state.lock();
             state.submissions.push(submission);
@@ -181,7 +181,7 @@ impl Cluster {
 
     /// Returns true if a call has returned or its server has crashed.
     fn is_over(&self, submission: &Submission) -> bool {
-        submission.has_result.is_some() || !self.node(submission.server).is_in_life(submission.life)
+        submission.has_result.is_some() || !self.node(submission.server).is_in_incarnation(submission.incarnation)
     }
 
     /// Submits new commands to the connected servers' leader until one call returns a result.

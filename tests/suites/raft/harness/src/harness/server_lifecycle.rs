@@ -75,7 +75,7 @@ impl RaftGroup {
         let start = Start { ends, me, disk: node.disk(), settings: self.shared.settings };
         self.shared.applies.lock().begin_life(me);
         self.shared.watchers.lock().begin_life(labsim::elapsed(), me);
-        let life = node.life();
+        let incarnation = node.incarnation();
         let (unstarted, applied): (Unstarted, _) = match (self.shared.constructor.clone(), self.shared.service) {
             (Some(constructor), _) => {
                 let host = self.host(server);
@@ -90,7 +90,9 @@ impl RaftGroup {
                 (unstarted, Some(applied))
             }
         };
-        let Some(raft) = self.construct(server, life, self.with_startup_views(me, unstarted)) else { return false };
+        let Some(raft) = self.construct(server, incarnation, self.with_startup_views(me, unstarted)) else {
+            return false;
+        };
         if let Some(applied) = applied {
             let (lab, served) = (self.clone(), Arc::clone(&raft));
             node.spawn(threads::SERVICE, move || {
@@ -101,7 +103,7 @@ impl RaftGroup {
             });
         }
         self.network().serve(node, raft.service());
-        let is_up = node.is_in_life(life);
+        let is_up = node.is_in_incarnation(incarnation);
         if is_up {
             self.shared.servers.lock()[server] = Some(raft);
         }
@@ -144,7 +146,7 @@ impl RaftGroup {
         let index = match (shown, before) {
             (Some((base, _)), Some(before)) if before == base => base,
             (Some((base, applied)), None) if applied == base => base,
-            (None, Some(before)) if before > 0 && self.node(me.0 as usize).life() > 0 => before,
+            (None, Some(before)) if before > 0 && self.node(me.0 as usize).incarnation() > 0 => before,
             _ => return,
         };
         if self.shared.applies.lock().restore(me, index) {

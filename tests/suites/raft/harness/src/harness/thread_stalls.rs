@@ -49,7 +49,7 @@ pub(super) struct ThreadStalls {
 struct Order {
     server: usize,
     /// The life of the server's node. A crash ends the order.
-    life: u32,
+    incarnation: u32,
     threads: Threads,
     until: Option<StateField>,
     end: Duration,
@@ -112,7 +112,7 @@ impl RaftGroup {
     fn new_order(&self, server: usize, threads: Threads, duration: Duration, owner: u64) -> Order {
         Order {
             server,
-            life: self.node(server).life(),
+            incarnation: self.node(server).incarnation(),
             threads,
             until: None,
             end: labsim::elapsed() + duration,
@@ -186,9 +186,9 @@ impl RaftGroup {
             return None;
         }
         let (now, mut stalls) = (labsim::elapsed(), self.shared.thread_stalls.lock());
-        stalls
-            .orders
-            .retain(|order| !order.is_done && now < order.end && self.node(order.server).is_in_life(order.life));
+        stalls.orders.retain(|order| {
+            !order.is_done && now < order.end && self.node(order.server).is_in_incarnation(order.incarnation)
+        });
         if !stalls.wanted_names.is_empty() {
             stalls.seen_names.insert(first_word(unlock.thread).to_owned());
         }
