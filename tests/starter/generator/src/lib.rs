@@ -21,6 +21,7 @@ mod optional_crates;
 mod package;
 mod package_command;
 mod page_index;
+mod path_dependencies;
 mod prerequisites;
 mod sources;
 mod test_list_codegen;

@@ -13,6 +13,7 @@ use course_config::{Course, Metadata, Part};
 
 use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
 use crate::git::git;
+use crate::path_dependencies::CrateChanges;
 use crate::prerequisites::MissingParts;
 use crate::sources::with_lf;
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
@@ -89,6 +90,7 @@ impl Update {
             let is_kept = folder.join(path).exists() && !removed.iter().any(|removed| removed == path);
             is_kept || starter.files().contains_key(path)
         };
+        let crate_changes = CrateChanges { removed: &removed, current: starter.files() };
         let mut written = Files::new();
         for (path, newer) in starter.files().iter().filter(|(path, _)| !is_students(path)) {
             let in_file = |error: &str| format!("{}: {error}", folder.join(path).display());
@@ -111,7 +113,9 @@ impl Update {
                 keys.is_some_and(|keys| keys.contains(key)) && !may_be_used
             };
             let has = |file: &Path| stays(&manifest_trimming::within(package, file));
-            let now = joined(path, newer, &older, &is_ours, &has).map_err(|error| in_file(&error))?;
+            let repaired = if path.ends_with("Cargo.toml") { crate_changes.apply(package, &older) } else { None };
+            let own = repaired.as_ref().unwrap_or(&older);
+            let now = joined(path, newer, own, &is_ours, &has).map_err(|error| in_file(&error))?;
             if now != older {
                 written.insert(path.clone(), now);
             }

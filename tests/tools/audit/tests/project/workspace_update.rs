@@ -145,6 +145,24 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
 }
 
 #[test]
+fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
+    let workspace = Workspace::new();
+    for manifest in ["tests/retired/Cargo.toml", "tests/story/Cargo.toml"] {
+        workspace.write(manifest, "");
+        workspace.write(FILE_LIST, &format!("{}{manifest}\n", workspace.read(FILE_LIST)));
+    }
+    workspace.replace("tests/Cargo.toml", "[dependencies]\n", "[dependencies]\nretired = { path = \"retired\" }\n");
+    let own = "story = { path = \"../tests/story\" } # mine\nunfetched = { path = \"../submodule\" }\n";
+    workspace.replace("raft/Cargo.toml", "[dev-dependencies]\n", &format!("[dev-dependencies]\n{own}"));
+    workspace.commit();
+
+    succeeds(&mut workspace.update());
+    assert!(!workspace.read("tests/Cargo.toml").contains("retired"));
+    let manifest = workspace.read("raft/Cargo.toml");
+    assert!(manifest.contains(&own.replace("tests/story", "tests/tools/story")), "{manifest}");
+}
+
+#[test]
 fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
     let workspace = Workspace::empty();
     succeeds(workspace.command().args(["--parts", "2a,2b,2c,2d,2e,3a,3b"]));
