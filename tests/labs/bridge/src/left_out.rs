@@ -1,6 +1,6 @@
 //! Finds the parts that a workspace has, and those among them whose tests run only when they are named.
 //!
-//! `tests/suites/raft/harness/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
+//! `tests/framework/grading/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
 //! build script of `labs`. Cargo would compile each dependency of that script a second time, so the file uses only std,
 //! and picks its few keys out of the TOML files itself. The tests report a mistake in those files when they run.
 

@@ -11,7 +11,7 @@ use course_config::{Course, Part};
 use crate::{Files, collect};
 
 /// The folder that defines the generated tests of all labs on Raft.
-const GENERATED_TESTS: &str = "tests/suites/raft/harness/src/suites";
+const GENERATED_TESTS: &str = "tests/framework/grading/src/suites";
 
 /// Returns an error that names the file and the key, if `course` names something that the workspace at `root` lacks.
 pub(crate) fn check(root: &Path, course: &Course) -> Result<(), String> {

@@ -19,9 +19,16 @@ use crate::sources::with_lf;
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
 /// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
-/// `Cargo.toml` has no such list. These paths must not change. The last file is today's, and lists no parts.
-const FORMER_PARTS_FILES: [&str; 3] =
-    ["tests/grading/src/suites/mod.rs", "tests/src/suites/mod.rs", "tests/suites/raft/harness/src/suites/mod.rs"];
+/// `Cargo.toml` has no such list. These paths must not change. The last two files list no parts.
+const FORMER_PARTS_FILES: [&str; 4] = [
+    "tests/grading/src/suites/mod.rs",
+    "tests/src/suites/mod.rs",
+    "tests/suites/raft/harness/src/suites/mod.rs",
+    REGISTRY_FILE,
+];
+
+/// A file that every workspace of the current release contains.
+const REGISTRY_FILE: &str = "tests/framework/grading/src/suites/mod.rs";
 
 /// The changes that bring a student's workspace up to the current release.
 #[derive(Debug)]
@@ -228,8 +235,7 @@ fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
         return Ok(parts);
     }
     let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
-    let text =
-        text.ok_or_else(|| format!("{shown} is not a Raftlab workspace: {} is missing", FORMER_PARTS_FILES[2]))?;
+    let text = text.ok_or_else(|| format!("{shown} is not a Raftlab workspace: {REGISTRY_FILE} is missing"))?;
     // Without such a line the workspace has all parts, as it has for its tests. It is older than the other kinds of parts.
     let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
     let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));

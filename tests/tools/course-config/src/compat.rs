@@ -2,20 +2,22 @@
 
 use crate::{Lab, Part};
 
-/// The folders that have moved, each with its former path.
-const MOVED: [(&str, &str); 19] = [
+/// The former and current paths of the folders that have moved. The first match applies.
+const MOVED: &[(&str, &str)] = &[
     ("tests/course", "tests/tools/audit"),
     ("tests/course-config", "tests/tools/course-config"),
     ("tests/features", "tests/tools/features"),
     ("tests/grader", "tests/tools/grader"),
-    ("tests/grading", "tests/suites/raft/harness"),
+    ("tests/grading", "tests/framework/grading"),
     ("tests/guide", "tests/tools/guide"),
-    ("tests/history-reader", "tests/linear/history-reader"),
+    ("tests/history-reader", "tests/framework/history-reader"),
+    ("tests/linear/history-reader", "tests/framework/history-reader"),
+    ("tests/linear", "tests/framework/linear"),
     ("tests/page", "tests/tools/page"),
-    ("tests/raft-interface", "tests/suites/raft/interface"),
+    ("tests/raft-interface", "tests/framework/raft-interface"),
     ("tests/rafts", "tests/suites/raft/solutions"),
     ("tests/runner", "tests/tools/runner"),
-    ("tests/scenario-file", "tests/suites/raft/scenario-file"),
+    ("tests/scenario-file", "tests/framework/scenario-file"),
     ("tests/services/handout", "tests/suites/kv/solutions/handout"),
     ("tests/services/shards", "tests/suites/shards/solutions/handout"),
     ("tests/services/single", "tests/suites/single/solutions/handout"),
@@ -23,6 +25,11 @@ const MOVED: [(&str, &str); 19] = [
     ("tests/std-uses", "tests/tools/std-uses"),
     ("tests/story", "tests/tools/story"),
     ("tests/submit", "tests/tools/submit"),
+    ("tests/suites/raft/harness", "tests/framework/grading"),
+    ("tests/suites/raft/interface", "tests/framework/raft-interface"),
+    ("tests/suites/raft/scenario-file", "tests/framework/scenario-file"),
+    ("tests/suites/raft/watchers", "tests/framework/watchers"),
+    ("tests/testbed", "tests/framework/testbed"),
 ];
 
 /// The folders that had the mistakes, the habits and the other solutions of all labs. An instructor's own files may still

@@ -33,7 +33,7 @@ pub(super) struct Workspace {
 pub(super) fn workspace() -> &'static Workspace {
     static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
         let around = workspace_around(&std::env::current_dir().unwrap_or_default());
-        let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../..");
+        let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
         let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|mistake| {
             let course = Course::default();
             Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter(), None) }

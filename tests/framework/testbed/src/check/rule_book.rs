@@ -13,7 +13,7 @@ use super::{CodeDefinition, Rule};
 use crate::events::value_formatting::intern;
 
 /// The page with the rules that hold in every lab, such as `Deadlock`, and with the rules of the paper.
-const COMMON_PAGE: &str = include_str!("../../../docs/rules.md");
+const COMMON_PAGE: &str = include_str!("../../../../docs/rules.md");
 
 /// The rules and the codes of the labs that are linked into this program.
 #[linkme::distributed_slice]

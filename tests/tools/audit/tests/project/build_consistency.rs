@@ -27,10 +27,10 @@ fn every_crate_wants_what_all_of_them_want() {
     // The tests of these crates build a few small packages again, which no crate of ours depends on.
     for (name, _) in CRATES.iter().filter(|(name, _)| {
         ![
-            "tests/linear",
-            "tests/linear/history-reader",
+            "tests/framework/linear",
+            "tests/framework/history-reader",
             "tests/tools/course-config",
-            "tests/suites/raft/scenario-file",
+            "tests/framework/scenario-file",
             "tests/tools/plumbing",
             "tests/tools/std-uses",
         ]
@@ -56,7 +56,9 @@ fn a_program_knows_its_own_sources() {
         let crates = lab.parts.iter().map(|part| part.package.as_str()).chain([checks.as_str()]);
         crates.for_each(|folder| assert!(names.contains(&folder), "{folder} is not among {names:?}"));
     }
-    for folder in ["labsim", "tests/testbed", "tests/suites/raft/watchers", "tests/tools/story", "kvraft/replica"] {
+    for folder in
+        ["labsim", "tests/framework/testbed", "tests/framework/watchers", "tests/tools/story", "kvraft/replica"]
+    {
         assert!(sources::is_listed(&format!("{folder}/src/lib.rs")), "{folder} is in no list");
     }
     let count: usize = packages.iter().map(|(_, files)| files).sum();

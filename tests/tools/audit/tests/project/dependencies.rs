@@ -21,20 +21,20 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
     ("kvraft/shards/config", &[]),
     ("kvraft/shards", &["labsim", "labrpc", "raft", "replica", "shard-config", "versioned"]),
     ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
-    ("tests/linear", &[]),
-    ("tests/linear/history-reader", &["linear"]),
-    ("tests/suites/raft/interface", &["labsim"]),
+    ("tests/framework/linear", &[]),
+    ("tests/framework/history-reader", &["linear"]),
+    ("tests/framework/raft-interface", &["labsim"]),
     ("tests/tools/course-config", &[]),
-    ("tests/suites/raft/scenario-file", &[]),
+    ("tests/framework/scenario-file", &[]),
     ("tests/tools/std-uses", &[]),
     ("tests/tools/plumbing", &[]),
-    ("tests/testbed", &["labsim", "labrpc", "course-config"]),
+    ("tests/framework/testbed", &["labsim", "labrpc", "course-config"]),
     (
-        "tests/suites/raft/watchers",
+        "tests/framework/watchers",
         &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file", "testbed"],
     ),
     (
-        "tests/suites/raft/harness",
+        "tests/framework/grading",
         &[
             "labsim",
             "labrpc",
@@ -108,8 +108,8 @@ pub(crate) const CRATES: &[(&str, &[&str])] = &[
 
 /// The top-level modules of the larger crates of the tests, in layer order. Each may use only those before it.
 const MODULES: &[(&str, &[&str])] = &[
-    ("tests/suites/raft/harness/src", &["harness", "adversary", "suites"]),
-    ("tests/suites/raft/watchers/src", &["model", "events", "watch"]),
+    ("tests/framework/grading/src", &["harness", "adversary", "suites"]),
+    ("tests/framework/watchers/src", &["model", "events", "watch"]),
     ("tests/tools/runner/src", &["run", "report", "cargo_test", "cli"]),
 ];
 
@@ -191,7 +191,11 @@ fn crates_know_only_those_to_their_left() {
             let knows = known.contains(&other);
             assert!(!knows || may_know.contains(&other), "{name} depends on {other}");
         }
-        assert_eq!(known.is_empty(), *name == "tests/linear", "{name} depends on {known:?}: was its manifest read?");
+        assert_eq!(
+            known.is_empty(),
+            *name == "tests/framework/linear",
+            "{name} depends on {known:?}: was its manifest read?"
+        );
     }
 }
 
@@ -301,8 +305,9 @@ fn files_of_labrpc_know_only_those_before_them_in_its_table() {
 #[test]
 fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
     let course = course_config::Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    let given = ["labsim", "labrpc", "raft/config", "tests", "tests/testbed"].map(String::from);
-    let of_raft = ["harness", "interface", "scenario-file", "watchers"].map(|name| format!("tests/suites/raft/{name}"));
+    let given = ["labsim", "labrpc", "raft/config", "tests", "tests/framework/testbed"].map(String::from);
+    let of_raft =
+        ["grading", "raft-interface", "scenario-file", "watchers"].map(|name| format!("tests/framework/{name}"));
     let checks = course.labs.iter().map(|lab| format!("{}/checks", lab.folder));
     for name in
         given.into_iter().chain(of_raft).chain(checks).chain(course.parts.iter().map(|part| part.package.clone()))

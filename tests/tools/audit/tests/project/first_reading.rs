@@ -73,7 +73,9 @@ fn searches_and_diffs_skip_the_framework() {
     let skipped = workspace.git(&["ls-files", "--cached", "--ignored", "--exclude-from=.ignore"]);
     assert_eq!(skipped, workspace.git(&["ls-files", ":(attr:linguist-generated)"]));
     let skips = |folder: &str| skipped.lines().any(|file| file.starts_with(folder));
-    for folder in ["tests/tools/runner/", "tests/testbed/", "tests/suites/raft/watchers/", "kvraft/cluster/src/"] {
+    for folder in
+        ["tests/tools/runner/", "tests/framework/testbed/", "tests/framework/watchers/", "kvraft/cluster/src/"]
+    {
         assert!(skips(folder), "{folder}");
     }
     for folder in ["raft/", "kvraft/src/", "kvraft/single/", "labs/", "labrpc/", "labsim/", "tests/docs/"] {

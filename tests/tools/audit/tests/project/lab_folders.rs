@@ -38,7 +38,7 @@ fn the_testbed_and_the_tools_name_no_lab_but_raft() {
     let names = ["kvraft", "sharded", "shard_config", "shard_tests", "singleserver", "single_server", "tickets"];
     let parts = ["1a", "1b", "3a", "3b", "4a", "4b", "4c"];
     let folders = [
-        "tests/testbed",
+        "tests/framework/testbed",
         "tests/tools",
         "tests/starter/generator",
         "tests/starter/src",

@@ -64,7 +64,7 @@ fn the_page_quotes_what_is_printed() {
 #[test]
 fn the_harness_has_the_verbs_of_the_page() {
     let folder = |name| fs::read_dir(package().join(name)).expect("the folder has sources");
-    let files = folder("suites/raft/harness/src/harness").chain(folder("testbed/src/world"));
+    let files = folder("framework/grading/src/harness").chain(folder("framework/testbed/src/world"));
     let harness: String = files.map(|file| text(file.expect("it can be read").path())).collect();
     let page = text("README.md");
     let rows = page.lines().filter(|line| line.starts_with("| ") && line.contains("(`"));

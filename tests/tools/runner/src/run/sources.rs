@@ -441,7 +441,7 @@ mod tests {
     #[test]
     fn the_version_follows_the_checks_of_every_lab_and_nothing_else() {
         let names = [
-            "tests/suites/raft/harness",
+            "tests/framework/grading",
             "tests/suites/shards/checks",
             "labs/paxos/checks",
             "labs/paxos",

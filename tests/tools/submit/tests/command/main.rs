@@ -24,7 +24,7 @@ labsim/src/lib.rs\tcbf29ce484222325
 raft/Cargo.toml\tpackage.name\tdependencies.labsim
 raft/docs/2a.md
 raft/src/lib.rs\tcbf29ce484222325
-tests/suites/raft/harness/src/lib.rs\taf63dc4c8601ec8c
+tests/framework/grading/src/lib.rs\taf63dc4c8601ec8c
 ";
 const LIBRARY: &str = r#"
 #![doc = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/2a.md"))]
@@ -44,7 +44,7 @@ impl Workspace {
             ("tests/course.toml", "seeds = { default = 3, adversary = 13 }"),
             ("tests/handed-out.txt", FILE_LIST),
             ("tests/src/bin/lab.rs", include_str!("mock_lab.rs")),
-            ("tests/suites/raft/harness/src/lib.rs", "a"),
+            ("tests/framework/grading/src/lib.rs", "a"),
             ("raft/docs/2a.md", "A page."),
             ("raft/src/a b/é.rs", "// Mine."),
             ("raft/src/.lib.rs.swp", ""),
@@ -131,8 +131,8 @@ fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
     let first = fs::read(workspace.path("target/hand-in.zip")).unwrap();
     let library = File::options().write(true).open(workspace.path("raft/src/lib.rs")).unwrap();
     library.set_modified(std::time::UNIX_EPOCH).unwrap();
-    workspace.write("tests/suites/raft/harness/src/lib.rs", "b");
-    workspace.submit("--time 0", 0, &["warning: tests/suites/raft/harness/src/lib.rs has been modified"]);
+    workspace.write("tests/framework/grading/src/lib.rs", "b");
+    workspace.submit("--time 0", 0, &["warning: tests/framework/grading/src/lib.rs has been modified"]);
     assert_eq!(fs::read(workspace.path("target/hand-in.zip")).unwrap(), first);
     workspace.submit("3a", 2, &["no part `3a`; choose from 2a, 2b, 2c"]);
 }
