@@ -7,15 +7,15 @@ use crate::peer::Raft;
 use crate::state::State;
 
 impl Raft {
-    /// Sends each committed entry to the service, once and in order. Ends when this server is killed, or when the
+    /// Sends each committed entry to the service, once and in order. Returns when this server is killed, or when the
     /// service has dropped its receiver.
     ///
-    /// No other thread moves `last_applied`. So the order is kept, although the lock is released while this sends.
+    /// No other thread advances `last_applied`, so entries stay in order even though they are sent without the lock.
     pub(crate) fn run_applier(&self, apply: &Sender<ApplyMsg>) {
         while let Some(messages) = self.wait_for_commits() {
             for message in messages {
-                self.backlog.note_sending(message.index()); // Extension: only counts, and never waits.
-                // Without the lock: the service may call `start` before it receives.
+                self.backlog.note_sending(message.index()); // Extension: bookkeeping only; never blocks.
+                // Send without holding the lock, because the service may call `start` before it receives.
                 if apply.send(message).is_err() {
                     return;
                 }
@@ -39,12 +39,12 @@ impl Raft {
 }
 
 impl State {
-    /// Returns the committed entries that are not applied yet, and advances `last_applied`.
+    /// Returns the committed entries that have not been applied yet, and advances `last_applied`.
     pub(crate) fn take_unapplied(&mut self) -> Vec<ApplyMsg> {
         let base = self.log.base();
         let mut messages = Vec::new();
         if self.last_applied < base.index {
-            // The log no longer has these entries, so the service gets the snapshot in their place.
+            // These entries have been compacted, so send the snapshot instead.
             messages.push(ApplyMsg::Snapshot { index: base.index, term: base.term, data: self.snapshot.data.clone() });
             self.last_applied = base.index;
         }

@@ -1,13 +1,13 @@
 //! Leader election (§5.2), with the restriction that a candidate's log must be up to date (§5.4.1).
 //!
-//! A follower that hears from no leader for an election timeout becomes a candidate: it raises its term, votes for
-//! itself and asks all other servers for their votes. The candidate that gets the votes of a majority is the leader.
-//! A term has at most one leader, since each server has one vote in a term and two majorities share a server.
+//! A follower that does not hear from a leader for an election timeout becomes a candidate: it increments its term,
+//! votes for itself and requests votes from all other servers. A candidate that wins a majority becomes the leader.
+//! Each term has at most one leader, because a server votes only once per term and any two majorities overlap.
 //!
-//! Read from [`Raft::run_elections`] on: the timer fires, an election begins, the other servers handle its requests,
-//! and the candidate counts their replies.
+//! Start reading at [`Raft::run_elections`]: the timer expires, the server becomes a candidate, the other servers
+//! handle its vote requests, and the candidate counts their replies.
 //!
-//! `replication.rs` holds what a leader does after the election.
+//! See `replication.rs` for what a leader does once it is elected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -54,10 +54,10 @@ impl Raft {
     /// Becomes a candidate in a new term, and asks every peer for its vote. Does nothing unless `is_still_due`
     /// confirms, under the lock, that an election is still needed.
     ///
-    /// The lock was released since the caller decided on an election, and a leader may have been heard meanwhile. So
-    /// `is_still_due` is asked again under the lock.
+    /// The check is necessary because the caller released the lock after deciding to start an election, and this server
+    /// may have heard from a leader since then.
     pub(crate) fn campaign(self: &Arc<Self>, is_still_due: impl FnOnce(&State) -> bool) {
-        // The new term and this server's own vote are on disk before any other server hears of them.
+        // Persist the new term and this server's own vote before sending any requests.
         let decided = self.persist(|state| {
             if !is_still_due(state) {
                 return None;
@@ -72,11 +72,11 @@ impl Raft {
         let Some((args, peers)) = decided else { return };
         self.with_state(|state| state.count_own_vote(&args));
 
-        // Candidates.1, its last part: requests to all other servers.
+        // Candidates.1 (last step): send RequestVote RPCs to all other servers.
         for (peer, end) in peers {
             let raft = Arc::clone(self);
             end.call_then(format_args!("ask {peer} for a vote"), "RequestVote", args.clone(), move |args, reply| {
-                // A lost request is not repeated: the next election asks again.
+                // Lost requests are not retried. If this election fails, the next one sends new requests.
                 if let Ok(reply) = reply {
                     raft.with_state(|state| state.handle_vote_reply(peer, args, &reply));
                 }
@@ -91,8 +91,8 @@ impl Raft {
 }
 
 impl State {
-    /// Returns true if the election timer has expired. For a whole timeout this server has then heard from no leader,
-    /// granted no vote and won no election.
+    /// Returns true if the election timer has expired, which means that a full timeout has passed without this server
+    /// hearing from a leader, granting a vote or winning an election.
     pub(crate) fn is_election_due(&self) -> bool {
         // Followers.2, Candidates.4.
         !self.killed && self.election_deadline.is_some_and(|deadline| Instant::now() >= deadline)
@@ -101,8 +101,8 @@ impl State {
     /// Begins an election with this server as its candidate.
     pub(crate) fn begin_election(&mut self) {
         assert!(!self.is_leader(), "{} started an election while leading term {}", self.me, self.current_term);
-        // Candidates.1: a new term, a vote for itself, a new timeout (after which
-        // the next election begins: Candidates.4).
+        // Candidates.1: increment the term, vote for self and reset the election timer. If the timer expires again,
+        // another election begins (Candidates.4).
         self.current_term += 1;
         self.voted_for = Some(self.me);
         self.unsaved.hard_state = true;
@@ -127,10 +127,10 @@ impl State {
         }
         self.observe_term(args.term); // AllServers.2
 
-        // RequestVote.1: a candidate of an earlier term is refused, and learns the current term.
+        // RequestVote.1: reject a candidate from an earlier term. The reply tells it the current term.
         let is_current = args.term == self.current_term;
-        // RequestVote.2: one vote in each term, and only for a log that is at least as up-to-date as this server's.
-        // So the winner's log has every committed entry (§5.4.1).
+        // RequestVote.2: vote for at most one candidate per term, and only if its log is at least as up-to-date as this
+        // server's. This guarantees that the winner's log contains every committed entry (§5.4.1).
         let is_free = self.voted_for.is_none_or(|candidate| candidate == args.candidate);
         let is_up_to_date = args.last >= self.log.last();
 
@@ -145,27 +145,27 @@ impl State {
         RequestVoteReply { term: self.current_term, granted }
     }
 
-    /// Handles a RequestVote reply. Counts the vote if its election is still going on, and becomes leader on a
-    /// majority.
+    /// Handles a RequestVote reply. Counts the vote if the election is still in progress, and makes this server the
+    /// leader once it has a majority.
     ///
-    /// The lock was released while the request `asked` was on its way. The reply counts only if this server is still
-    /// a candidate in the term of that request (StaleReply).
+    /// The lock was released while the request `asked` was in flight. The reply counts only if this server is still a
+    /// candidate in the term of that request (StaleReply).
     pub(crate) fn handle_vote_reply(&mut self, from: ServerId, asked: &RequestVoteArgs, reply: &RequestVoteReply) {
         self.observe_term(reply.term); // AllServers.2
         if asked.term != self.current_term || !reply.granted {
-            return; // The election is over, or the vote was refused.
+            return; // The election is over, or the vote was denied.
         }
         let Role::Candidate { votes } = &mut self.role else {
-            return; // The election is decided already, by other votes or for another candidate.
+            return; // This server has already won or lost the election.
         };
-        votes.insert(from); // A set: a vote that arrives twice is one vote.
+        votes.insert(from); // `votes` is a set, so a duplicate reply counts only once.
         let votes = votes.clone();
         if self.is_majority(|server| votes.contains(&server)) {
             self.become_leader(); // Candidates.2
         }
     }
 
-    /// Becomes the leader. The replicator sends the first heartbeats at once (`replication.rs`).
+    /// Makes this server the leader. The replicator then sends the first heartbeats immediately (`replication.rs`).
     fn become_leader(&mut self) {
         note!("election", "{} leads term {}", self.me, self.current_term);
         self.role = Role::Leader { progress: BTreeMap::new() };
@@ -196,13 +196,13 @@ mod tests {
     /// A server grants at most one vote per term, and none to a candidate of an older term (RequestVote.1 and .2).
     #[test]
     fn the_vote_rule_2a() {
-        //   own term, own vote, asked term, by  -> granted, term, vote
+        // Columns: initial term and vote, request's term and candidate -> granted, resulting term and vote.
         let rows = [
             (3, None, 3, A, true, 3, Some(A)),
-            (3, Some(A), 3, A, true, 3, Some(A)),  // Asked again: granted again.
-            (3, Some(B), 3, A, false, 3, Some(B)), // One vote a term.
-            (3, Some(B), 4, A, true, 4, Some(A)),  // A new term, a new vote.
-            (3, None, 2, A, false, 3, None),       // A term that is over.
+            (3, Some(A), 3, A, true, 3, Some(A)), // A repeated request is granted again.
+            (3, Some(B), 3, A, false, 3, Some(B)), // Only one vote per term.
+            (3, Some(B), 4, A, true, 4, Some(A)), // A new term allows a new vote.
+            (3, None, 2, A, false, 3, None),      // The request's term is stale.
             (3, Some(A), 2, A, false, 3, Some(A)),
             (0, None, 1, A, true, 1, Some(A)),
         ];
@@ -220,7 +220,7 @@ mod tests {
 
     /// A server votes only for a candidate whose log is at least as up to date as its own (RequestVote.2, §5.4.1).
     #[test]
-    fn a_vote_is_for_a_log_that_lacks_nothing_2b() {
+    fn a_vote_requires_an_up_to_date_log_2b() {
         let rows = [(3, 5, true), (3, 6, true), (4, 1, true), (3, 4, false), (2, 9, false), (0, 0, false)];
         for (last_term, last_index, granted) in rows {
             let mut state = server(4, None);
@@ -232,9 +232,9 @@ mod tests {
         }
     }
 
-    /// Refusing a vote does not restart the election timer. Only granting one does (Followers.2).
+    /// Denying a vote does not restart the election timer. Only granting one does (Followers.2).
     #[test]
-    fn a_refusal_does_not_restart_the_timer_2a() {
+    fn denying_a_vote_does_not_restart_the_timer_2a() {
         let mut state = server(3, Some(B));
         let before = state.election_deadline;
         state.handle_request_vote(&ask(3, A));
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_leads_and_half_does_not_2a() {
+    fn winning_requires_more_than_half_of_the_votes_2a() {
         for (servers, needed) in [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (7, 4)] {
             let mut state = server_of(servers);
             state.begin_election();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_vote_is_one_vote_2a() {
+    fn a_duplicate_vote_counts_once_2a() {
         let mut state = server_of(5);
         state.begin_election();
         let asked = state.request_vote_args();
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_no_vote_2a() {
+    fn a_denied_vote_does_not_count_2a() {
         let mut state = server_of(3);
         state.begin_election();
         let asked = state.request_vote_args();
@@ -292,7 +292,7 @@ mod tests {
         assert!(!state.is_leader());
     }
 
-    /// Election timeouts are random within their range, so that servers do not all start elections at once (§5.2).
+    /// Election timeouts are random within their range, so that servers do not start elections simultaneously (§5.2).
     #[test]
     fn timeouts_are_in_their_range_and_differ_2a() {
         let mut state = server_of(3);
@@ -309,7 +309,7 @@ mod tests {
 
     /// A vote from an earlier election does not count in the current one (StaleReply).
     #[test]
-    fn a_vote_of_an_earlier_election_is_no_vote_2a() {
+    fn a_vote_from_an_earlier_election_does_not_count_2a() {
         let mut state = server_of(3);
         state.begin_election();
         let first = state.request_vote_args();
@@ -326,7 +326,7 @@ mod tests {
 
     /// A leader becomes a follower when a message carries a higher term (AllServers.2).
     #[test]
-    fn a_higher_term_deposes_2a() {
+    fn a_higher_term_deposes_the_leader_2a() {
         let mut state = server_of(3);
         state.begin_election();
         let asked = state.request_vote_args();

@@ -1,14 +1,14 @@
 //! The in-memory Raft log (§5.3), whose prefix may have been replaced by a snapshot (§7).
 //!
-//! Indexes are 1-based, as in the paper. Index 0, of term 0, stands for the empty beginning that all logs have in
-//! common. Once a prefix of the log is in a snapshot, its entries are dropped. The last dropped entry becomes the log's
-//! *base*: the log knows the base's index and term, and nothing of the entries before it.
+//! Indexes are 1-based, as in the paper. Index 0, with term 0, represents the empty prefix that all logs share. Once a
+//! snapshot covers a prefix of the log, those entries are discarded. The last discarded entry becomes the log's *base*.
+//! The log remembers the base's index and term, but nothing about earlier entries.
 
 use crate::message::{Entry, EntryId, Index, Term};
 
 /// A server's log, which holds the entries that follow its snapshot.
 ///
-/// Invariant: terms never fall from one entry to the next, `base` included.
+/// Invariant: terms never decrease from one entry to the next, starting from `base`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Log {
     /// The last entry that the snapshot includes. Its index and term are 0 if there is no snapshot.
@@ -51,8 +51,8 @@ impl Log {
     /// Returns true if the log has an entry with this index and term. If so, it matches every other log with that entry
     /// up to that index (Log Matching Property, Figure 3).
     ///
-    /// The entries in the snapshot are committed, so every later leader has them (Leader Completeness). An entry before
-    /// `base` that a leader asks for is therefore an entry that this log has had.
+    /// An index before `base` always counts as a match. The entries in the snapshot are committed, so every later
+    /// leader has the same entries at those indexes (Leader Completeness).
     pub(crate) fn contains(&self, id: EntryId) -> bool {
         id.index < self.base.index || self.term_at(id.index) == Some(id.term)
     }
@@ -68,7 +68,7 @@ impl Log {
     pub(crate) fn merge(&mut self, prev: Index, entries: &[Entry]) -> Option<Index> {
         let end = self.last().index;
         assert!(prev <= end, "cannot append after index {prev}: the log ends at {end}");
-        // The entries that are in the snapshot or in the log already are skipped.
+        // Skip the entries that are already in the snapshot or the log.
         let is_here =
             |(index, entry): &(Index, &Entry)| *index <= self.base.index || self.term_at(*index) == Some(entry.term);
         let known = (prev + 1..).zip(entries).take_while(is_here).count();
@@ -77,10 +77,10 @@ impl Log {
             return None;
         }
         let first = prev + 1 + known as Index;
-        // AppendEntries.3: a conflicting entry is deleted, with all that follow it. Without a conflict the log ends
-        // before `first`, and nothing is deleted.
+        // AppendEntries.3: delete the conflicting entry and all that follow it. If there is no conflict, the log ends
+        // before `first`, so nothing is deleted.
         self.entries.truncate(self.slot(first)?);
-        // AppendEntries.4: the entries that are not in the log yet are appended.
+        // AppendEntries.4: append the entries that are not already in the log.
         self.entries.extend_from_slice(new);
         Some(first)
     }
@@ -99,7 +99,8 @@ impl Log {
     /// Returns up to `max` entries starting at index `first`, whose commands total at most `bytes_max`. A command that
     /// is larger than that is returned alone.
     pub(crate) fn batch_from(&self, first: Index, max: usize, bytes_max: usize) -> &[Entry] {
-        let (entries, mut bytes) = (self.entries_from(first, max), 0);
+        let entries = self.entries_from(first, max);
+        let mut bytes = 0;
         let too_much = entries.iter().position(|entry| {
             bytes += entry.command.len();
             bytes > bytes_max
@@ -107,19 +108,19 @@ impl Log {
         &entries[..too_much.map_or(entries.len(), |slot| slot.max(1))]
     }
 
-    /// Returns the index at which the term of the entry at `index` begins, counting only entries after the snapshot.
+    /// Returns the index of the first entry after the snapshot that has the same term as the entry at `index`.
     pub(crate) fn first_of_term_at(&self, index: Index) -> Index {
         let Some(term) = self.term_at(index) else { return index };
         let before = self.entries.partition_point(|entry| entry.term < term);
         self.base.index + 1 + before as Index
     }
 
-    /// Drops and returns the entries up to `last_included`, which a snapshot replaces. If the log has another entry at
-    /// that index, or ends before it, all entries are dropped (InstallSnapshot.6, InstallSnapshot.7).
+    /// Removes and returns the entries up to `last_included`, which a snapshot replaces. If the log has a different
+    /// entry at that index, or is too short, all entries are removed (InstallSnapshot.6, InstallSnapshot.7).
     pub(crate) fn compact(&mut self, last_included: EntryId) -> Vec<Entry> {
         let kept = match self.slot(last_included.index) {
             Some(slot) if self.term_at(last_included.index) == Some(last_included.term) => {
-                // The kept entries move to new memory, so that the dropped entries are freed.
+                // Move the remaining entries to a new allocation, so that the old one can be freed.
                 self.entries.split_off(slot + 1)
             }
             None if last_included == self.base => return Vec::new(),
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn every_log_contains_the_empty_beginning_2a() {
+    fn every_log_contains_index_zero_2a() {
         for terms in [&[][..], &[1], &[1, 1, 4]] {
             assert!(log(terms).contains(EntryId::default()));
         }
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_is_its_index_and_its_term_2b() {
+    fn an_entry_is_identified_by_index_and_term_2b() {
         let log = log(&[1, 1, 4]);
         assert!(log.contains(id(4, 3)));
         assert!(!log.contains(id(1, 3)), "another term wrote index 3");
@@ -171,14 +172,14 @@ mod tests {
 
     /// Compacting the log keeps the entries after the snapshot, but only if the log has the snapshot's last entry.
     #[test]
-    fn what_follows_a_snapshot_stays_2d() {
+    fn compaction_keeps_the_entries_after_the_snapshot_2d() {
         let whole = [1, 1, 4, 4, 5];
         for (last, left) in [
             (id(1, 1), &[1, 4, 4, 5][..]),
             (id(4, 3), &[4, 5]),
             (id(5, 5), &[]),
-            (id(5, 4), &[]), // Another entry is there: none of ours follows it.
-            (id(5, 9), &[]), // The log ends before.
+            (id(5, 4), &[]), // The entry at that index has a different term, so nothing is kept.
+            (id(5, 9), &[]), // The log ends before that index.
         ] {
             let mut log = log(&whole);
             log.compact(last);
@@ -192,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_is_found_back_to_its_first_entry_2c() {
+    fn finds_the_first_entry_of_a_term_2c() {
         let mut log = log(&[1, 1, 4, 4, 5]);
         let first = |log: &Log| (1..=6).map(|index| log.first_of_term_at(index)).collect::<Vec<_>>();
         assert_eq!(first(&log), [1, 1, 3, 3, 5, 6]);
@@ -200,8 +201,8 @@ mod tests {
         assert_eq!(first(&log)[2..], [4, 4, 5, 6], "as far back as the log goes");
     }
 
-    /// One random operation of the log's property test. The test applies it both to a `Log` and to a plain `Vec` of
-    /// entries, and compares the two.
+    /// A random operation in the property test, which applies it to both a `Log` and a plain `Vec` of entries and
+    /// compares the results.
     #[derive(Clone, Debug)]
     enum Step {
         /// Merges entries with these `terms` into the log, starting `back` entries before its end.
@@ -220,15 +221,15 @@ mod tests {
     proptest! {
         /// After any sequence of merges and compactions, a `Log` agrees with a plain list of all entries.
         #[test]
-        fn a_log_is_a_list_that_forgets_its_beginning_2d(steps in prop::collection::vec(step(), 0..40)) {
+        fn the_log_agrees_with_a_vec_model_2d(steps in prop::collection::vec(step(), 0..40)) {
             let mut log = Log::default();
-            let mut model: Vec<Entry> = Vec::new(); // Its first entry has index 1.
+            let mut model: Vec<Entry> = Vec::new(); // `model[0]` is the entry at log index 1.
             let mut forgotten = 0;
             for step in steps {
                 match step {
                     Step::Merge { back, terms } => {
                         let prev = model.len().saturating_sub(back).max(forgotten);
-                        // Terms do not fall; what differs may conflict with the model's tail.
+                        // Generate nondecreasing terms. The new entries may conflict with the model's tail.
                         let mut term = prev.checked_sub(1).map_or(1, |slot| model[slot].term);
                         let terms: Vec<Term> = terms.iter().map(|more| { term += more; term }).collect();
                         let new = entries_of(&terms);
@@ -249,6 +250,7 @@ mod tests {
                         }
                     }
                 }
+                // After every step, the log must agree with the model at each index, and just past the end.
                 let at = |index: usize| index.checked_sub(1).map_or(0, |slot| model[slot].term);
                 prop_assert_eq!(log.last(), id(at(model.len()), model.len() as Index));
                 for index in 0..model.len() + 2 {

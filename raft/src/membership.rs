@@ -1,17 +1,17 @@
-//! Changes the cluster's members by joint consensus (§6). This is lab part 2E; parts 2A to 2D never change the first
-//! configuration.
+//! Changes the cluster's membership using joint consensus (§6). This is lab part 2E; parts 2A to 2D always use the
+//! initial configuration.
 //!
-//! The servers cannot all switch to new members at the same moment. While they differ, a majority of the old servers
-//! and a majority of the new servers could each elect a leader. So there is a step in between, in which each decision
-//! needs both majorities:
+//! Servers cannot all switch to a new configuration at the same moment. During a direct switch, a majority of the old
+//! servers and a majority of the new servers could each elect a leader. To prevent this, a change goes through an
+//! intermediate phase in which every decision needs both majorities:
 //!
 //! | entry | is appended | a decision needs a majority of |
 //! |---|---|---|
-//! | `CatchingUp` | when it is offered to [`Raft::start`](crate::Raft::start) | the old servers |
-//! | `Joint` | when `CatchingUp` is committed, and the new servers have caught up | the old servers, and the new servers |
+//! | `CatchingUp` | when it is passed to [`Raft::start`](crate::Raft::start) | the old servers |
+//! | `Joint` | when `CatchingUp` is committed and the new servers have caught up | both the old and the new servers |
 //! | `Stable` | when `Joint` is committed | the new servers |
 //!
-//! The paper does not number the rules of this section; `tests/docs/rules.md` does.
+//! The paper does not number the rules in §6. The numbers used here come from `tests/docs/rules.md`.
 
 use labsim::note;
 use labsim::time::{Duration, Instant};
@@ -22,12 +22,11 @@ use crate::message::{Index, ServerId};
 use crate::quorum::majority;
 use crate::state::{Role, State};
 
-/// The cluster configurations (sets of members) that one server knows.
+/// The cluster configurations (sets of members) that a server knows about.
 pub(crate) struct Members {
     /// The cluster's initial configuration. It is not in the log, but is given to each server when it starts.
     first: Configuration,
-    /// The cluster configuration stored with the snapshot, followed by every configuration that a later log entry
-    /// holds.
+    /// The configuration stored with the snapshot, followed by the configurations in later log entries.
     history: Configurations,
 }
 
@@ -37,23 +36,22 @@ impl Members {
     }
 }
 
-/// The cluster's members as of a snapshot's last entry, which are either the initial ones or a changed configuration.
-/// It is stored and sent with the snapshot.
+/// The cluster's configuration as of a snapshot's last entry. It is stored and sent with the snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) enum SnapshotConfiguration {
-    /// The configuration with which the cluster began.
+    /// The cluster's initial configuration.
     #[default]
     Initial,
     Changed(Configuration),
 }
 
 impl State {
-    /// Returns the configuration in force, which is the latest one in the log, committed or not (Membership.1).
+    /// Returns the configuration in effect, which is the latest one in the log, committed or not (Membership.1).
     pub(crate) fn configuration(&self) -> &Configuration {
         self.members.history.latest().1
     }
 
-    /// Returns all other members, including those that are still catching up, since they get entries too
+    /// Returns all other members, including those that are still catching up, since they receive entries too
     /// (Membership.2).
     pub(crate) fn peers(&self) -> Vec<ServerId> {
         self.configuration().members().map(|(id, _)| ServerId(id)).filter(|server| *server != self.me).collect()
@@ -61,15 +59,15 @@ impl State {
 
     /// Returns the sets of voters. An election or a commit needs a majority in each set.
     ///
-    /// Membership.3: a joint configuration has two sets. Membership.2, Membership.5: a server that is no voter does
-    /// not count, even if it is the leader itself.
+    /// A joint configuration has two sets (Membership.3). A non-voting server never counts toward a majority, even if
+    /// it is the leader (Membership.2, Membership.5).
     pub(crate) fn voter_sets(&self) -> impl Iterator<Item = &Servers> {
         self.configuration().voters()
     }
 
-    /// Updates the known configurations after the log has changed from index `first` on.
+    /// Updates the configuration history after a change to the log that starts at index `first`.
     pub(crate) fn read_configurations(&mut self, first: Index) {
-        self.members.history.truncate(first); // Membership.1: a configuration that is overwritten no longer holds.
+        self.members.history.truncate(first); // Membership.1: an overwritten configuration no longer applies.
         let mut is_new = false;
         for (index, entry) in (first..).zip(self.log.entries_from(first, usize::MAX)) {
             is_new |= self.members.history.append(index, &entry.command);
@@ -100,30 +98,32 @@ impl State {
     }
 
     /// Returns true if a leader may append this command. Only a command that changes the cluster's members can be
-    /// refused.
+    /// rejected.
     ///
-    /// Membership.4: a change has to begin with the present voters, so none begins during a joint configuration. A new
-    /// change may replace a change whose servers are still catching up, since those servers may never catch up.
+    /// Membership.4: a change must start from the current voters, so it cannot start during joint consensus. It may
+    /// replace a change that is still in the `CatchingUp` phase, since that change's servers may never catch up.
     pub(crate) fn may_append(&self, command: &[u8]) -> bool {
         let Some(offered) = Configuration::from_command(command) else { return true };
-        let (Configuration::CatchingUp { old, new }, present) = (&offered, self.configuration()) else { return false };
-        // A leader keeps a follower's progress by the follower's number, so a number has to keep its address.
-        let is_same = |(id, address): (&u32, &String)| present.address(*id).is_none_or(|known| known == address);
-        present.voters().eq([old]) && !new.is_empty() && new.iter().all(is_same)
+        let Configuration::CatchingUp { old, new } = &offered else { return false };
+        let present = self.configuration();
+        // The leader tracks each follower's progress by id, so an existing id must keep its address.
+        let keeps_address = |(id, address): (&u32, &String)| present.address(*id).is_none_or(|known| known == address);
+        present.voters().eq([old]) && !new.is_empty() && new.iter().all(keeps_address)
     }
 
-    /// Moves a membership change on to its next configuration, by appending that to the leader's log once the current
-    /// one is committed and the new servers have caught up. A leader whose own removal is committed steps down.
+    /// Advances a membership change to its next phase. The leader appends the next configuration once the current one
+    /// is committed and the new servers have caught up. A leader steps down once its own removal is committed.
     pub(crate) fn advance_membership(&mut self) {
         let (index, configuration) = self.members.history.latest();
-        let (is_member, next) = (configuration.is_member(self.me.0), configuration.next());
+        let is_member = configuration.is_member(self.me.0);
+        let next = configuration.next();
         if is_member && next.is_none() {
             return;
         }
-        // Membership.4: each step waits until the step before is committed.
+        // Membership.4: a phase cannot start until the previous phase's entry is committed.
         if index > self.commit_index {
-            // An earlier leader's configuration commits only with an entry of this term (Leaders.4). Clients may be
-            // idle, so the leader appends an entry itself.
+            // A configuration from an earlier term can only be committed along with an entry from the current term
+            // (Leaders.4). Clients may be idle, so the leader appends such an entry itself.
             if self.log.last().term < self.current_term {
                 self.append_own(configuration.to_command().into());
             }
@@ -136,8 +136,8 @@ impl State {
     }
 
     /// Returns true if the new members' logs are close enough to the leader's to enter joint consensus (Membership.2).
-    /// Every added server, and a majority of the new configuration, may lack at most the entries of one AppendEntries.
-    /// Otherwise the joint configuration could commit nothing for a long time.
+    /// Every added server, and a majority of the new configuration, must be within one AppendEntries batch of the
+    /// commit index. Otherwise, commits could stall for a long time under the joint configuration.
     fn have_caught_up(&self) -> bool {
         let (index, Configuration::CatchingUp { old, new }) = self.members.history.latest() else { return true };
         let needed = index.max(self.commit_index.saturating_sub(self.tuning.batch_entries as Index));
@@ -146,16 +146,19 @@ impl State {
             && new.keys().filter(|id| is_close(id)).count() >= majority(new)
     }
 
-    /// Returns true if this server may become a candidate, because it is a member of the cluster (Membership.2). A
-    /// member that has no vote yet counts, and so does a server whose removal may be uncommitted. Either may have the
-    /// newest log, and would then vote for no other candidate.
+    /// Returns true if this server is a member of the cluster and may therefore become a candidate (Membership.2).
+    ///
+    /// This includes a member that is not a voter yet, and a server whose removal may not be committed. Such a server
+    /// may have the most up-to-date log, in which case it would not vote for any other candidate.
     pub(crate) fn may_campaign(&self) -> bool {
         self.members.history.since(self.commit_index).any(|configuration| configuration.is_member(self.me.0))
     }
 
-    /// Membership.6: a removed server gets no heartbeats, and asks for votes in ever higher terms. So a candidate that
-    /// is no voter is ignored while there is a leader. Without a leader the candidate is heard: it may be a new server
-    /// of which this server does not know yet.
+    /// Returns true if this server should ignore a vote request from `candidate` (Membership.6).
+    ///
+    /// A removed server no longer receives heartbeats, so it keeps starting elections with higher and higher terms. A
+    /// non-voting candidate is therefore ignored while there is a working leader. If there is none, the request is
+    /// handled normally, because the candidate may be a new member that this server has not learned about yet.
     pub(crate) fn ignores(&self, candidate: ServerId) -> bool {
         !self.configuration().is_voter(candidate.0) && self.has_working_leader()
     }
@@ -171,9 +174,10 @@ impl State {
         self.leader_heard_at.is_some_and(|heard_at| now < heard_at + timeout)
     }
 
-    /// True if this server leads, and a majority has replied within `timeout`. The leader counts itself.
+    /// Returns true if this server is the leader and has heard from a majority, counting itself, within `timeout`.
     pub(crate) fn has_heard_majority(&self, timeout: Duration) -> bool {
-        let (Role::Leader { progress }, now) = (&self.role, Instant::now()) else { return false };
+        let now = Instant::now();
+        let Role::Leader { progress } = &self.role else { return false };
         self.is_majority(|server| progress.get(&server).is_none_or(|peer| now < peer.heard_at + timeout))
     }
 }

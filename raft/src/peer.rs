@@ -1,4 +1,4 @@
-//! The `Raft` server type, with the lock around its state and the startup of its threads.
+//! Defines the `Raft` server type, which owns the lock around the state and starts the server's threads.
 //!
 //! The logic that runs under the lock is in `state.rs` and the `impl State` blocks.
 
@@ -21,16 +21,16 @@ use crate::persist::PersistentState;
 use crate::publish::Publisher;
 use crate::state::State;
 
-/// The range of times that a server waits for a leader before it becomes a candidate (§5.2). Each restart of the timer
-/// draws a new timeout from this range, whose end is excluded.
+/// The range of election timeouts (§5.2), excluding the upper bound. A server picks a new random value from this range
+/// whenever it restarts its election timer.
 ///
-/// The tests judge by this range. A server violates Followers.2 if it becomes a candidate earlier after it has heard a
-/// leader, or noticeably later. (A loop that sleeps for a timeout and then checks whether a leader was heard is up to
-/// two timeouts late. For such a loop, declare the range of both timeouts together.)
+/// The tests report Followers.2 if the time between hearing from a leader and becoming a candidate is below this range
+/// or noticeably above it. (A loop that sleeps for a whole timeout and then checks whether it has heard from a leader
+/// can take up to two timeouts to react. If you use such a loop, declare a range that covers both.)
 ///
-/// The shortest timeout is more than two heartbeat intervals, so one lost heartbeat starts no election. The longest
-/// leaves room for several elections in the five seconds within which the tests want a new leader.
-/// [`raft_config::Timeouts`] replace both constants.
+/// The shortest timeout is more than two heartbeat intervals, so a single lost heartbeat does not trigger an election.
+/// The longest leaves time for several elections before the tests' deadline for a new leader. If
+/// [`raft_config::Timeouts`] is set, it overrides both this constant and [`HEARTBEAT_INTERVAL`].
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(250)..Duration::from_millis(500);
 
 /// The time between an idle leader's heartbeats to each peer. Ten per second is the most that the labs allow.
@@ -46,13 +46,13 @@ pub(crate) struct Tuning {
 
 impl Tuning {
     /// Builds a server's tuning from its `Settings`, and from the timeouts and limits that the program has stored in
-    /// `labsim::environment`. Where none are stored, it uses the defaults of the labs.
+    /// `labsim::environment`. Falls back to the lab defaults if none are stored.
     pub(crate) fn from_environment(Settings { batch_entries }: Settings) -> Self {
         assert!(batch_entries >= 1, "batch_entries must be at least 1");
-        let of_labs = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };
+        let lab_defaults = Timeouts { election: ELECTION_TIMEOUT, heartbeat: HEARTBEAT_INTERVAL };
         Self {
             batch_entries,
-            timeouts: environment::get().unwrap_or(of_labs),
+            timeouts: environment::get().unwrap_or(lab_defaults),
             limits: environment::get().unwrap_or_default(),
         }
     }
@@ -63,23 +63,23 @@ pub struct Raft {
     /// The server's mutable state. Each unlock publishes a [`View`](crate::View) of it for the tests.
     state: Mutex<State>,
 
-    // Each Condvar is named for what has become true. All of them are also notified when this server is killed.
+    // Each Condvar is named after the condition that it signals. All of them are also notified by `kill`.
     /// Notified when this server becomes the leader or stops being the leader.
     pub(crate) role_changed: Condvar,
-    /// Wakes the replicator thread when a request is due earlier than it had planned.
+    /// Wakes the replicator thread when a request becomes due before the thread's scheduled wakeup.
     pub(crate) something_to_send: Condvar,
-    /// Wakes the saver thread when a reply or a leader's new entry waits for a disk sync.
+    /// Wakes the saver thread when a reply or a leader's new entry is waiting for a disk sync.
     pub(crate) something_to_save: Condvar,
     /// Wakes the applier thread when the commit index has advanced.
     pub(crate) commit_advanced: Condvar,
-    /// Wakes the waiting reads when a follower confirms this server's leadership (§8), or when the leadership is lost.
+    /// Wakes pending reads when a follower confirms this server's leadership (§8), or when this server steps down.
     pub(crate) leadership_confirmed: Condvar,
 
-    // Fixed when the server starts, or with a lock of its own.
+    // These fields are immutable or internally synchronized.
     pub(crate) disk: Disk,
     ends: Ends,
 
-    // For `extensions/`.
+    // Used by `extensions/`.
     pub(crate) extensions: Extensions,
     pub(crate) chunks: Mutex<ChunkBuffer>,
     pub(crate) backlog: Backlog,
@@ -88,12 +88,12 @@ pub struct Raft {
 impl Raft {
     /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers.
     ///
-    /// `ends[i]` calls server `i`, and `ends[me]` is never used. The caller has to offer [`service`](Self::service) to
-    /// the other servers, and to receive what is sent on `apply`. The threads belong to the calling thread's node, and
-    /// run until [`kill`](Self::kill), or until that node crashes.
+    /// `ends[i]` calls server `i`, and `ends[me]` is never used. The caller must expose [`service`](Self::service) to
+    /// the other servers and receive the messages sent on `apply`. The server's threads belong to the caller's node.
+    /// They run until [`kill`](Self::kill) is called or the node crashes.
     ///
-    /// `ends` are the cluster's first configuration (§6), on every server and after every restart. If `me` is not among
-    /// them, this server waits until it is added.
+    /// `ends` defines the cluster's initial configuration (§6), so the list must be identical on every server and
+    /// after every restart. If `me` is not one of them, this server waits until it is added to the cluster.
     ///
     /// # Panics
     ///
@@ -105,12 +105,14 @@ impl Raft {
         apply: Sender<ApplyMsg>,
         settings: Settings,
     ) -> Arc<Self> {
+        // Restore the persistent state before any thread or RPC handler can run.
         let (tuning, stored) = (Tuning::from_environment(settings), PersistentState::load(&disk));
         let mut state = State::new(me, Members::new(Configuration::first(&ends)), tuning, stored);
         let extensions: Extensions = environment::get().unwrap_or_default();
         if extensions.pre_vote {
             state.assume_a_leader(); // Extension
         }
+        // The applier will own the sender. `Backlog` needs a weak reference to it to read the channel's length.
         let apply = Arc::new(apply);
         let raft = Arc::new(Self {
             state: Mutex::observed(state, Publisher::observer()),
@@ -125,6 +127,7 @@ impl Raft {
             chunks: Mutex::default(),
             backlog: Backlog::of(&apply),
         });
+        // The crate documentation describes what each of these threads waits for.
         let [elections, replicator, saver, applier] = [(); 4].map(|()| Arc::clone(&raft));
         thread::spawn("elections", move || elections.run_elections());
         thread::spawn("replicator", move || replicator.run_replicator());
@@ -133,7 +136,7 @@ impl Raft {
         raft
     }
 
-    /// Returns the RPC handlers that this server offers to the other servers, including those of Figures 2 and 13.
+    /// Returns the RPC handlers that this server exposes to the other servers, including those of Figures 2 and 13.
     pub fn service(self: &Arc<Self>) -> Service {
         let [votes, entries, snapshots] = [(); 3].map(|()| Arc::clone(self));
         self.extension_service()
@@ -149,10 +152,11 @@ impl Raft {
         (state.current_term, state.is_leader())
     }
 
-    /// Tells the server's threads to end, and does not wait for them.
+    /// Tells the server's threads to exit, without waiting for them.
     ///
-    /// From now on the server begins no election and takes no command. Messages that were made before may still be
-    /// sent, also to the service, which has to go on receiving or to drop its receiver. Requests still get replies.
+    /// A killed server no longer starts elections or accepts commands, but it still answers RPCs. Messages that it has
+    /// already prepared may still be sent, including those for the service, so the service must either keep receiving
+    /// or drop its receiver.
     pub fn kill(&self) {
         self.with_state(|state| state.killed = true);
         self.role_changed.notify_all();
@@ -172,7 +176,7 @@ impl Raft {
         state.peers().into_iter().map(|peer| (peer, self.end(state, peer))).collect()
     }
 
-    /// Locks the state, to read it or to wait on a Condvar for work. All other code uses `with_state`.
+    /// Locks the state in order to read it or to wait for work on a Condvar. Use `with_state` for anything else.
     #[track_caller]
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock()
@@ -182,7 +186,8 @@ impl Raft {
     #[track_caller]
     pub(crate) fn with_state<T>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.lock();
-        let (was_leader, commit_before) = (state.is_leader(), state.commit_index);
+        let was_leader = state.is_leader();
+        let commit_before = state.commit_index;
 
         let result = body(&mut state);
 
@@ -191,7 +196,7 @@ impl Raft {
             self.commit_advanced.notify_one(); // Only the applier waits for this.
         }
         if state.is_sending_due_sooner() {
-            self.something_to_send.notify_one(); // New entries leave now, and not with the next heartbeat.
+            self.something_to_send.notify_one(); // Send new entries now instead of with the next heartbeat.
         }
         if state.is_saving_due() {
             self.something_to_save.notify_one();
@@ -220,32 +225,34 @@ mod tests {
 
     /// Starts server 0 of a cluster of `nodes`, and returns it with its apply channel.
     fn start(network: &Network, nodes: &[Node]) -> (Arc<Raft>, Receiver<ApplyMsg>) {
-        let (me, disk) = (nodes[0], nodes[0].disk());
+        let me = nodes[0];
+        let disk = nodes[0].disk();
         let ends = nodes.iter().map(|peer| network.end(me, *peer)).collect();
         let (tx, rx) = channel::unbounded();
         let raft = me.spawn("start", move || Raft::new(ends, ServerId(0), disk, tx, Settings::default()));
         (raft.join().expect("it starts"), rx)
     }
 
-    /// A cluster of one server elects itself and commits commands, also after a restart.
+    /// A cluster of one server elects itself and commits commands, even after a restart.
     #[test]
     fn a_single_server_leads_and_commits_2b() {
         let outcome = simulate(Config::seed(1), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0")];
             let (raft, applied) = start(&network, &nodes);
             assert_eq!(raft.start(vec![1].into()), Err(StartError::NotLeader));
             thread::sleep(ELECTION_TIMEOUT.end * 2);
             assert_eq!(raft.status(), (1, true));
             let started = raft.start(vec![7].into()).expect("it leads");
-            let told = applied.recv().expect("it lives");
-            assert_eq!(told, ApplyMsg::Command { index: 1, term: 1, command: vec![7].into() });
+            let message = applied.recv().expect("it lives");
+            assert_eq!(message, ApplyMsg::Command { index: 1, term: 1, command: vec![7].into() });
             nodes[0].crash();
             nodes[0].restart();
             let (raft, applied) = start(&network, &nodes);
             thread::sleep(ELECTION_TIMEOUT.end * 2);
-            // It has the entry on disk; of its own term it needs one to commit it.
+            // The old entry is on disk, but committing it requires an entry from the new term.
             raft.start(vec![8].into()).expect("it leads");
-            (started.index, applied.iter().take(2).map(|told| told.index()).collect::<Vec<_>>())
+            (started.index, applied.iter().take(2).map(|message| message.index()).collect::<Vec<_>>())
         });
         assert_eq!(outcome.result.unwrap(), (1, vec![1, 2]));
     }
@@ -254,9 +261,10 @@ mod tests {
     #[test]
     fn a_restarted_server_keeps_its_term_2c() {
         let outcome = simulate(Config::seed(1), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0"), Node::new("S1")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0"), Node::new("S1")];
             let (first, _applied) = start(&network, &nodes);
-            thread::sleep(ELECTION_TIMEOUT.end * 2); // A candidate, alone of two, and it never wins.
+            thread::sleep(ELECTION_TIMEOUT.end * 2); // S1 is not running, so S0 campaigns but never wins.
             let (term_before, _) = first.status();
             nodes[0].crash();
             nodes[0].restart();
@@ -269,12 +277,13 @@ mod tests {
 
     /// A vote, an entry or a snapshot that a server has acknowledged survives a crash (rule Persistent).
     #[test]
-    fn an_answer_outlives_a_crash_2c() {
+    fn acknowledged_state_survives_a_crash_2c() {
         use crate::message::{AppendEntriesArgs, Entry, EntryId, InstallSnapshotArgs, RequestVoteArgs};
         let outcome = simulate(Config::seed(1), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0"), Node::new("S1"), Node::new("S2")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0"), Node::new("S1"), Node::new("S2")];
             let ask = |term, candidate| RequestVoteArgs { term, candidate, last: EntryId { term: 9, index: 9 } };
-            let asks_after_a_crash = |answer: &dyn Fn(&Raft)| {
+            let answer_then_restart = |answer: &dyn Fn(&Raft)| {
                 let (raft, _) = start(&network, &nodes);
                 network.serve(nodes[0], raft.service());
                 answer(&raft);
@@ -282,18 +291,20 @@ mod tests {
                 nodes[0].restart();
                 start(&network, &nodes).0
             };
-            let raft = asks_after_a_crash(&|raft| assert!(raft.answer_request_vote(&ask(5, ServerId(1))).granted));
+            let raft = answer_then_restart(&|raft| assert!(raft.answer_request_vote(&ask(5, ServerId(1))).granted));
             assert!(!raft.answer_request_vote(&ask(5, ServerId(2))).granted, "it has voted in term 5");
 
-            let (term, leader, end) = (6, ServerId(1), network.end(nodes[1], nodes[0]));
+            let term = 6;
+            let leader = ServerId(1);
+            let end = network.end(nodes[1], nodes[0]);
             let entries = vec![Entry { term, command: vec![1].into() }];
             let append = AppendEntriesArgs { term, leader, prev: EntryId::default(), entries, leader_commit: 0 };
-            let raft = asks_after_a_crash(&|_| assert_eq!(end.call("AppendEntries", &append), Ok((term, true, 0))));
+            let raft = answer_then_restart(&|_| assert_eq!(end.call("AppendEntries", &append), Ok((term, true, 0))));
             assert_eq!(raft.lock().log.last(), EntryId { term, index: 1 });
 
             let last_included = EntryId { term, index: 4 };
             let install = InstallSnapshotArgs { term, leader, last_included, data: vec![4].into() };
-            let raft = asks_after_a_crash(&|_| assert_eq!(end.call("InstallSnapshot", &install), Ok(term)));
+            let raft = answer_then_restart(&|_| assert_eq!(end.call("InstallSnapshot", &install), Ok(term)));
             let state = raft.lock();
             assert_eq!((state.log.base(), &state.snapshot.data[..]), (last_included, &[4][..]));
         });
@@ -304,11 +315,12 @@ mod tests {
     #[test]
     fn a_restarted_service_begins_with_its_snapshot_2d() {
         let outcome = simulate(Config::seed(1), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0")];
             let (raft, applied) = start(&network, &nodes);
             thread::sleep(ELECTION_TIMEOUT.end * 2);
             (1..=5).for_each(|n| assert!(raft.start(vec![n].into()).is_ok()));
-            assert_eq!(applied.iter().take(5).last().map(|told| told.index()), Some(5));
+            assert_eq!(applied.iter().take(5).last().map(|message| message.index()), Some(5));
             raft.snapshot(3, "one to three".into());
             raft.snapshot(2, "too old".into());
             nodes[0].crash();
@@ -318,17 +330,19 @@ mod tests {
             assert_eq!(snapshot, ApplyMsg::Snapshot { index: 3, term: 1, data: b"one to three".to_vec().into() });
             thread::sleep(ELECTION_TIMEOUT.end * 2);
             raft.start(vec![6].into()).expect("it leads");
-            applied.iter().take(3).map(|told| told.index()).collect::<Vec<_>>()
+            applied.iter().take(3).map(|message| message.index()).collect::<Vec<_>>()
         });
         assert_eq!(outcome.result.unwrap(), [4, 5, 6]);
     }
 
-    /// Entries that the service has not received yet do not count in `state_bytes`, so they cause no extra snapshots.
+    /// Entries that the service has not received yet do not count toward `state_bytes`, so they do not trigger extra
+    /// snapshots.
     #[test]
-    fn the_size_of_the_state_leaves_out_a_backlog_2d() {
+    fn state_bytes_excludes_the_backlog_2d() {
         const LIMIT: usize = 1000;
         let outcome = simulate(Config::seed(1), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0")];
             let (raft, applied) = start(&network, &nodes);
             thread::sleep(ELECTION_TIMEOUT.end * 2);
             assert_eq!(raft.state_bytes(), 0);
@@ -350,12 +364,13 @@ mod tests {
     #[test]
     fn a_killed_peer_ends_its_threads_2a() {
         let outcome = simulate(Config::seed(1).time_limit(Duration::from_secs(60)), || {
-            let (network, nodes) = (Network::new(), [Node::new("S0"), Node::new("S1"), Node::new("S2")]);
+            let network = Network::new();
+            let nodes = [Node::new("S0"), Node::new("S1"), Node::new("S2")];
             let (raft, applied) = start(&network, &nodes);
             thread::sleep(ELECTION_TIMEOUT.end * 2);
             raft.kill();
             assert_eq!(raft.start(vec![1].into()), Err(StartError::Killed));
-            thread::sleep(Duration::from_secs(10)); // For calls to nobody.
+            thread::sleep(Duration::from_secs(10)); // Let the RPCs to the absent peers time out.
             (Arc::strong_count(&raft), applied.recv().is_err())
         });
         assert_eq!(outcome.result.unwrap(), (1, true), "a thread of the killed peer still holds it");

@@ -1,11 +1,11 @@
-//! Writes and loads the state that survives a crash, which is Figure 2's persistent state and the snapshot of §7.
+//! Saves and loads the state that must survive a crash: Figure 2's persistent state and the snapshot (§7).
 //!
-//! There are four files. The term and the vote take a few bytes, so their file is replaced at each change. New entries
-//! are appended to the log's file, and conflicting entries are cut off its end, so a save costs only what has changed.
-//! A snapshot replaces its two files and the log's file. One `sync` makes all writes durable at once or not at all, so
-//! no crash leaves a new snapshot with an old log.
+//! The state is stored in four files. The term and the vote take only a few bytes, so their file is rewritten on every
+//! change. The log file is updated incrementally, by truncating conflicting entries and appending new ones, so the cost
+//! of a save depends only on what changed. Saving a snapshot replaces the snapshot file, the base file and the log
+//! file. A `sync` makes all pending writes durable atomically, so a crash cannot leave a new snapshot with an old log.
 //!
-//! Real clusters have stored these files. A new format needs a reader for this format.
+//! Real clusters keep their data in these files. If the format changes, the old format must remain readable.
 //!
 //! `save.rs` decides when to save.
 
@@ -24,10 +24,10 @@ const HARD_STATE_FILE: &str = "promises";
 const LOG_FILE: &str = "log";
 /// The file that holds the id of the snapshot's last entry, and the configuration as of that entry.
 const BASE_FILE: &str = "base";
-/// The file that holds the snapshot. The tests of lab part 2D know this name, and limit the size of all other files.
+/// The file that holds the snapshot. The 2D tests exempt the file with this name from their size limit.
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// The panic message for a stored file that does not decode. It says why that cannot happen.
+/// The panic message for a stored file that cannot be decoded, which should never happen.
 const WHOLE: &str = "a synced file should be intact, since only this program writes to it";
 
 /// The type of the length prefix of each entry in the log file.
@@ -62,7 +62,7 @@ pub(crate) struct Unsaved {
 }
 
 impl Unsaved {
-    /// Marks the log as unsaved from index `first` on.
+    /// Marks the log entries at index `first` and later as unsaved.
     pub(crate) fn note_log(&mut self, first: Index) {
         self.log_from = Some(self.log_from.map_or(first, |known| known.min(first)));
     }
@@ -91,7 +91,7 @@ impl LogFile {
         let before = self.len();
         let mut bytes = Vec::new();
         for entry in entries {
-            // The length comes first, but is known only after the entry is encoded.
+            // Reserve space for the length prefix, and fill it in once the entry has been encoded.
             let start = bytes.len();
             bytes.extend_from_slice(&[0; size_of::<EntryLen>()]);
             labrpc::encode_into(entry, &mut bytes);
@@ -102,7 +102,7 @@ impl LogFile {
         bytes
     }
 
-    /// Returns the number of bytes that the entries up to and including `index` take in the log file.
+    /// Returns the number of bytes that the entries up to and including `index` occupy in the log file.
     pub(crate) fn len_up_to(&self, index: Index) -> usize {
         let count = usize::try_from(index.saturating_sub(self.base)).unwrap_or(usize::MAX).min(self.ends.len());
         self.ends[..count].last().copied().unwrap_or(0)
@@ -119,6 +119,7 @@ impl PersistentState {
     pub(crate) fn load(disk: &Disk) -> Self {
         let (base, configuration): (EntryId, _) = read(disk, BASE_FILE);
         let snapshot = disk.read(SNAPSHOT_FILE).into();
+        // Record where each entry ends while decoding, so that later saves can truncate the file at any entry.
         let mut log_file = LogFile { base: base.index, ends: Vec::new() };
         let mut entries = Vec::new();
         let file = disk.read(LOG_FILE);
@@ -137,6 +138,7 @@ impl PersistentState {
     }
 }
 
+/// Reads and decodes `file`. Returns the default value if the file is empty or missing.
 fn read<T: Default + serde::de::DeserializeOwned>(disk: &Disk, file: &str) -> T {
     let bytes = disk.read(file);
     if bytes.is_empty() { T::default() } else { labrpc::decode(&bytes).expect(WHOLE) }
@@ -150,6 +152,7 @@ impl State {
             let hard_state = HardState { current_term: self.current_term, voted_for: self.voted_for };
             disk.replace(HARD_STATE_FILE, labrpc::encode(&hard_state));
         }
+        // A new snapshot changes where the log starts, so the whole log file has to be rewritten with it.
         let base = self.log.base();
         if unsaved.snapshot {
             match self.snapshot.staged.take() {
@@ -192,7 +195,7 @@ mod tests {
             state.observe_term(7);
             saves_and_loads(&mut state);
 
-            // Appended, replaced in the middle, and cut at the front.
+            // Append entries, overwrite some from the middle of the log, and then compact its prefix.
             for (prev, terms) in [(0, &[1, 1, 2, 2][..]), (4, &[3]), (2, &[4, 4]), (4, &[7])] {
                 if let Some(first) = state.log.merge(prev, &entries_of(terms)) {
                     state.unsaved.note_log(first);
@@ -210,13 +213,13 @@ mod tests {
             for _ in 0..2 {
                 state.unsaved.note_log(state.log.append(entries_of(&[7])[0].clone()).index);
             }
-            saves_and_loads(&mut state); // Two that came since the last save.
+            saves_and_loads(&mut state); // A single save covers both new entries.
         });
         outcome.result.unwrap();
     }
 
     #[test]
-    fn one_entry_more_is_one_entry_written_2c() {
+    fn appending_an_entry_writes_only_that_entry_2c() {
         let mut log_file = LogFile { base: 10, ends: Vec::new() };
         let all = log_file.add(&entries_of(&[1; 100]));
         let one = log_file.add(&entries_of(&[1]));

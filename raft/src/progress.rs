@@ -1,5 +1,5 @@
-//! Tracks what a leader knows of each follower's log (Figure 2, "Volatile state on leaders"), and when the next request
-//! is due.
+//! Tracks each follower's replication progress on the leader (Figure 2, "Volatile state on leaders"), and decides when
+//! the next request is due.
 //!
 //! `replication.rs` builds the requests.
 
@@ -15,39 +15,39 @@ use crate::view::PeerProgress;
 /// A leader's view of one follower's log. Invariant: `matched < next`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Progress {
-    /// Figure 2's `nextIndex`: the first entry that the follower lacks. It is a guess, and may move back.
+    /// Figure 2's `nextIndex`: the first entry that the follower is missing. This is an estimate, and may decrease.
     pub(crate) next: Index,
     /// Figure 2's `matchIndex`: the last entry that the follower is known to have stored.
     pub(crate) matched: Index,
     /// When the next heartbeat is due.
     pub(crate) heartbeat_due: Instant,
-    /// When the follower's last reply came.
+    /// When the leader last received a reply from the follower.
     pub(crate) heard_at: Instant,
 
-    // For `extensions/` and §8.
-    /// The requests in flight to the follower. They are tracked so that no entry is resent while a reply may still
-    /// come.
+    // Used by `extensions/` and for reads (§8).
+    /// The requests in flight to the follower. Tracking them avoids resending entries while a reply is still expected.
     pub(crate) flow: Flow,
     pub(crate) loss_detector: LossDetector,
     pub(crate) reads: ReadRounds,
 }
 
-/// Says whether the leader's next request to a follower is an empty heartbeat or carries entries.
+/// The kind of request that the leader should send to a follower next: an empty heartbeat, or one with entries.
 pub(crate) enum Due {
     Heartbeat,
-    /// The request carries the entries from this log index on. It is the follower's next index, or a later one if some
+    /// A request with the entries starting at this index, which is the follower's next index, or a later one if some
     /// entries are already in flight.
     EntriesFrom(Index),
 }
 
 impl State {
-    /// Adds and removes [`Progress`] records so that a leader has one per peer. It runs on election and when the
-    /// members change.
+    /// Adds and removes [`Progress`] records so that the leader has exactly one per peer. Called after winning an
+    /// election and whenever the membership changes.
     ///
-    /// A new leader knows nothing of its followers. It guesses that they have all of its entries, and their refusals
-    /// correct the guess.
+    /// A new leader knows nothing about its followers' logs. It assumes that they match its own, and backs up when a
+    /// follower rejects a request.
     pub(crate) fn sync_progress(&mut self) {
-        let (peers, now) = (self.peers(), Instant::now());
+        let peers = self.peers();
+        let now = Instant::now();
         let new = Progress {
             next: self.log.last().index + 1,
             matched: 0,
@@ -69,7 +69,8 @@ impl Progress {
     }
 
     /// Returns the time at which the leader should send this follower its next request: as soon as entries can be sent,
-    /// or else at the next heartbeat. A time in the past means at once, as when a read waits to confirm the leadership.
+    /// or at the next heartbeat at the latest. A time in the past means that the request is due immediately, for
+    /// example because a read is waiting for leadership confirmation.
     pub(crate) fn due_at(&self, leader: &State) -> Instant {
         if self.reads.is_waiting(leader.read_round) {
             return self.heard_at; // §8
@@ -84,7 +85,8 @@ impl Progress {
         if leader.log.last().index < self.first_unsent() {
             return None;
         }
-        // Extension: `heard_at`, so at once, if nothing is on its way. Otherwise a little later, or None until a reply.
+        // Extension: if nothing is in flight, this returns `heard_at`, which is in the past and so means "now".
+        // Otherwise, it returns a slightly later time, or `None` if the leader must wait for a reply.
         self.flow.ready_at(self.heard_at, leader.tuning.limits.window)
     }
 
@@ -97,7 +99,7 @@ impl Progress {
     /// heartbeat.
     pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
         if now >= self.heartbeat_due {
-            self.flow.stop_waiting(); // Entries without a reply may be lost, so they go again with the heartbeat.
+            self.flow.stop_waiting(); // Unacknowledged entries may have been lost, so resend them now.
         }
         if self.flow.is_sending_snapshot() || self.entries_due_at(leader).is_some_and(|due| due <= now) {
             Due::EntriesFrom(self.first_unsent())
@@ -109,10 +111,10 @@ impl Progress {
     /// Records that `request` is being sent to the follower, and schedules the next heartbeat.
     pub(crate) fn note_request(&mut self, request: &Request, leader: &State, now: Instant) {
         if matches!(request, Request::Chunk(_)) {
-            return; // Extension: a chunk of a snapshot does not restart the follower's election timer.
+            return; // Extension: a snapshot chunk does not restart the follower's election timer.
         }
-        // Leaders.1: heartbeats are repeated during idle periods. A heartbeat also repeats the entries that have no
-        // reply, so it is not put off while an earlier request is still on its way.
+        // Leaders.1: repeat heartbeats during idle periods. A heartbeat also resends unacknowledged entries, so do not
+        // postpone it while an earlier request is still in flight.
         if now >= self.heartbeat_due || self.flow.is_idle() {
             self.heartbeat_due = now + leader.tuning.timeouts.heartbeat;
         }
@@ -123,7 +125,7 @@ impl Progress {
     /// Records that the follower has all entries up to `stored`. Returns true if this advances its match index.
     pub(crate) fn advance(&mut self, stored: Index) -> bool {
         if stored <= self.matched {
-            return false; // The reply to a later request has come first.
+            return false; // An earlier reply has already acknowledged these entries.
         }
         self.matched = stored;
         self.next = self.next.max(stored + 1);
@@ -131,16 +133,16 @@ impl Progress {
         true
     }
 
-    /// Handles a follower's refusal of an AppendEntries whose prevLogIndex was `refused`, by moving its next index back
-    /// to `retry_at`. Returns false, and leaves the next index as it is, if the refusal is stale.
+    /// Moves the follower's next index back to `retry_at` after it rejected an AppendEntries whose prevLogIndex was
+    /// `refused`. Returns false, leaving the next index unchanged, if the rejection is stale.
     pub(crate) fn back_up(&mut self, refused: Index, retry_at: Index) -> bool {
-        // StaleReply: only the refusal of the present guess says that the guess is wrong.
+        // StaleReply: a rejection shows that `next` is wrong only if the request was based on its current value.
         if refused + 1 != self.next || refused <= self.matched {
-            self.flow.note_gap(refused); // Extension: entries that overtook earlier entries are sent again.
+            self.flow.note_gap(refused); // Extension: resend a batch that arrived out of order.
             return false;
         }
         self.next = retry_at.clamp(self.matched + 1, refused);
-        self.flow.forget_in_flight(); // Extension: sending begins again at `next`.
+        self.flow.forget_in_flight(); // Extension: resume sending from `next`.
         true
     }
 }

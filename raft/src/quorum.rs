@@ -1,6 +1,6 @@
 //! Computes majorities for elections and commits (§5.2, §5.3). Raft is safe because any two majorities share a server.
 //!
-//! In parts 2A to 2D there is one set of voters: all servers. While the members change (§6) there are two sets, and a
+//! In parts 2A to 2D there is one set of voters: all servers. During joint consensus (§6) there are two sets, and a
 //! decision needs a majority of each.
 //!
 //! `membership.rs` decides which servers are voters.

@@ -1,14 +1,16 @@
-//! Lets a leader serve linearizable reads without a log entry (§8, "read-only operations"). Lab part 3A may use them,
-//! and 2A to 2D do not.
+//! Lets a leader serve linearizable reads without appending to the log (§8, "read-only operations"). This is optional
+//! in lab part 3A and unused in 2A to 2D.
 //!
-//! A leader may have been deposed without knowing it, and would then answer a read with stale data. The paper takes
-//! two precautions. First, a leader knows which entries are committed only once it has committed an entry of its own
-//! term. Second, the leader makes sure that it still leads: a majority has to reply, in its term, to requests that left
-//! after the read came. Then the commit index of the read's beginning covers every command of which any client had been
-//! told. The service waits until it has applied that index, and answers from its own state.
+//! A leader may have been deposed without knowing it, and would then answer a read with stale data. The paper takes two
+//! precautions. First, the leader must have committed an entry from its own term, because only then does it know which
+//! entries are committed. Second, it must confirm that it is still the leader: a majority has to reply, in the same
+//! term, to requests sent after the read arrived. The commit index at the start of the read then covers every command
+//! that had been acknowledged to a client. The service waits until it has applied that index, and then answers from its
+//! own state.
 //!
-//! The leader sends its usual requests for this, mostly heartbeats, and counts them in *rounds*. A read opens a round,
-//! and each reply belongs to the round in which its request was made. Reads that come during a round share the next.
+//! The leader confirms its leadership with ordinary requests, mostly heartbeats, which it groups into numbered
+//! *rounds*. Each read starts a new round, and a reply counts toward the round in which its request was built. Reads
+//! that arrive while a round is in flight are all confirmed by the next set of requests.
 
 use labsim::time::Instant;
 
@@ -18,21 +20,19 @@ use crate::peer::Raft;
 use crate::state::{Role, State};
 
 /// Tracks whether one follower has confirmed the leader's authority for pending reads. Each read starts a numbered
-/// round of heartbeats, and this holds the latest round sent to the follower and the latest that it replied to.
+/// round of heartbeats, and this struct records the latest round sent to the follower and the latest that it replied
+/// to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct ReadRounds {
-    /// The number of the latest round of heartbeats that the leader has sent to this follower. Each read starts a
-    /// round, to confirm the leadership.
+    /// The latest heartbeat round that the leader has sent to this follower.
     asked: u64,
-    /// The number of the latest round of heartbeats that this follower has replied to. Each read starts a round, to
-    /// confirm the leadership.
+    /// The latest heartbeat round that this follower has replied to.
     replied: u64,
 }
 
 impl ReadRounds {
-    /// Returns true if the leader should send this follower a heartbeat now, because a read waits for the leadership to
-    /// be confirmed. `round` is the number of the read's round of heartbeats. The follower must have replied to the
-    /// previous round first.
+    /// Returns true if the leader should send this follower a heartbeat now on behalf of a pending read. This is the
+    /// case if heartbeat round `round` has not been sent yet and the follower has replied to the last round sent.
     pub(crate) fn is_waiting(self, round: u64) -> bool {
         self.asked < round && self.asked == self.replied
     }
@@ -50,7 +50,7 @@ impl Raft {
     /// Confirms with a majority that this server is still the leader, so that it may serve a read. Returns the log
     /// index that the service must apply first, which covers every command that was committed when this was called.
     ///
-    /// Takes a round trip to a majority, and no write to a disk.
+    /// This takes one round trip to a majority and does not write to disk.
     ///
     /// # Errors
     ///
@@ -74,8 +74,8 @@ impl Raft {
 
 impl State {
     /// Begins a linearizable read by starting a new numbered round of heartbeats, whose replies confirm that this
-    /// server still leads. Returns the current term, the round's number, and the commit index that the read must wait
-    /// for.
+    /// server is still the leader. Returns the current term, the round's number, and the commit index that the read
+    /// must wait for.
     pub(crate) fn begin_read(&mut self) -> Result<(Term, u64, Index), ReadError> {
         if self.killed {
             return Err(ReadError::Killed);
@@ -90,15 +90,17 @@ impl State {
         Ok((self.current_term, self.read_round, self.commit_index))
     }
 
-    /// True if this server leads, and a majority has replied in `round` or in a later round. The leader counts itself.
+    /// Returns true if this server is the leader and a majority, counting itself, has replied in `round` or later.
     fn is_confirmed(&self, round: u64) -> bool {
         let Role::Leader { progress } = &self.role else { return false };
         self.is_majority(|server| progress.get(&server).map_or(server == self.me, |peer| peer.reads.has_replied(round)))
     }
 
-    /// Counts a reply of the follower `from` toward confirming the leadership for reads, and returns true if it is the
-    /// first for the heartbeats numbered `round`. `asked` is the request's term. A refusal counts too, since any reply
-    /// in this term shows that the follower has accepted no later leader.
+    /// Records that follower `from` has replied to a request sent in term `asked` and heartbeat round `round`. Returns
+    /// true if the follower had not confirmed that round yet.
+    ///
+    /// A rejection also confirms leadership, since any reply in this term shows that the follower has not accepted a
+    /// newer leader.
     pub(crate) fn count_read_reply(&mut self, from: ServerId, asked: Term, round: u64) -> bool {
         let Some(progress) = self.progress_if_current(from, asked) else { return false };
         let is_news = !progress.reads.has_replied(round);
@@ -112,7 +114,7 @@ mod tests {
     use super::*;
     use crate::testing::{A, B, leader_in, stored};
 
-    /// Returns the leader of term 3 in a cluster of three, which has committed an entry of that term.
+    /// Returns the leader of a three-server cluster in term 3, with one committed entry from that term.
     fn leader() -> State {
         let mut leader = leader_in(3, 3, &[1]);
         leader.append_command(Vec::new().into()).expect("it leads");
@@ -137,12 +139,12 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sent_before_the_read_confirms_nothing_3a() {
+    fn requests_sent_before_a_read_do_not_confirm_it_3a() {
         let mut leader = leader();
         let (_, round, _) = leader.begin_read().expect("it leads");
         assert!(!leader.is_confirmed(round));
         leader.count_read_reply(A, 3, round - 1);
-        leader.count_read_reply(A, 2, round); // Asked in another term.
+        leader.count_read_reply(A, 2, round); // The request was sent in an earlier term.
         assert!(!leader.is_confirmed(round));
         assert!(leader.count_read_reply(A, 3, round), "that is news");
         assert!(leader.is_confirmed(round), "two of three");
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_is_sent_at_once_and_the_next_ones_wait_for_its_answer_3a() {
+    fn a_read_triggers_a_heartbeat_and_later_reads_wait_for_the_reply_3a() {
         let mut leader = leader();
         let now = Instant::now();
         let is_due = |leader: &mut State, peer| leader.next_request(peer, now).is_some();

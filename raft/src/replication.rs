@@ -1,9 +1,9 @@
 //! Replicates the leader's log entries to the followers (§5.3), and decides when they are committed (§5.4.2).
 //!
-//! Read from [`Raft::start`] on: the leader appends a command to its log; the replicator sends each follower the
-//! entries that it lacks; the follower stores them and replies; and the leader commits what a majority has stored.
+//! Start reading at [`Raft::start`]: the leader appends a command to its log, the replicator sends each follower the
+//! entries it is missing, the follower stores them and replies, and the leader commits what a majority has stored.
 //!
-//! How a server comes to lead is in `election.rs`. What becomes of committed entries is in `apply.rs`.
+//! See `election.rs` for how a server becomes the leader, and `apply.rs` for how committed entries are delivered.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::peer::Raft;
 use crate::progress::{Due, Progress};
 use crate::state::{Role, State};
 
-/// A request of a leader to a follower.
+/// A request from the leader to a follower.
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
     Append(AppendEntriesArgs),
@@ -38,29 +38,30 @@ pub(crate) struct RequestInfo {
 }
 
 impl Raft {
-    /// Appends a command to the log, if this server leads. Returns at once, with the index and the term that the
+    /// Appends a command to the log if this server is the leader. Returns immediately with the index and term that the
     /// command will have *if* it is committed.
     ///
-    /// The command is committed when a service receives this index with this term. Another term at this index means
-    /// that the command is lost. After a snapshot beyond this index, only the service's own state can tell.
+    /// The service knows that the command was committed when it receives an entry with this index and term. If the
+    /// entry at this index has a different term, the command was lost. If the service instead receives a snapshot that
+    /// covers this index, it must determine the outcome from its own state.
     ///
-    /// The command need not be on any disk when this returns.
+    /// The command may not be on disk yet when this returns.
     ///
-    /// A [`raft_config::Configuration`] begins a change of members (§6).
+    /// If the command is an encoded [`raft_config::Configuration`], it starts a membership change (§6).
     ///
     /// # Errors
     ///
-    /// After either error the command is not in the log, and will never be applied because of this call.
+    /// On error, the command was not appended, and this call will never cause it to be applied.
     ///
-    /// - [`StartError::NotLeader`]: this server does not lead, or is handing its leadership over, or the command is a
-    ///   configuration that does not fit the present members.
+    /// - [`StartError::NotLeader`]: this server is not the leader or is transferring leadership, or the command is a
+    ///   configuration that is not a valid change to the current membership.
     /// - [`StartError::Killed`]: this server was killed.
     pub fn start(&self, command: Bytes) -> Result<EntryId, StartError> {
         self.with_state(|state| state.append_command(command))
     }
 
-    /// Sends requests to the followers whenever this server leads: upon its election, when there are new entries, and
-    /// as heartbeats. Ends when this server is killed.
+    /// Sends requests to the followers while this server is the leader: right after it is elected, when there are new
+    /// entries, and when heartbeats are due. Returns when this server is killed.
     pub(crate) fn run_replicator(self: &Arc<Self>) {
         while let Some(requests) = self.wait_for_requests() {
             for (end, request, sent) in requests {
@@ -77,7 +78,10 @@ impl Raft {
     fn wait_for_requests(&self) -> Option<Vec<(ClientEnd, Request, RequestInfo)>> {
         let mut state = self.lock();
         while !state.killed {
-            let (at, term, read_round) = (Instant::now(), state.current_term, state.read_round);
+            let at = Instant::now();
+            let term = state.current_term;
+            let read_round = state.read_round;
+            // Record the planned wakeup time, so that `with_state` can wake this thread if a request is due sooner.
             state.sending_due = state.first_request_due();
             match state.sending_due {
                 None => self.something_to_send.wait(&mut state),
@@ -96,16 +100,17 @@ impl Raft {
         None
     }
 
-    /// Sends a request without waiting for the reply, which may take seconds. If no reply comes, the next heartbeat
-    /// repeats the request.
+    /// Sends a request without waiting for the reply, which may take seconds. If no reply arrives, the request is
+    /// retried with the next heartbeat.
     fn send(self: &Arc<Self>, end: &ClientEnd, request: Request, sent: RequestInfo) {
-        let (raft, peer) = (Arc::clone(self), sent.to);
+        let raft = Arc::clone(self);
+        let peer = sent.to;
         match request {
             Request::Append(args) => {
                 end.call_then(format_args!("append to {peer}"), "AppendEntries", args, move |args, reply| {
                     let Ok(reply) = reply else { return };
                     raft.on_reply(sent, |state| {
-                        state.detect_lost_entries(sent, args, &reply); // Extension: acts only after a damaged disk.
+                        state.detect_lost_entries(sent, args, &reply); // Extension: handles damaged follower disks.
                         state.handle_append_reply(peer, args, &reply)
                     });
                 });
@@ -173,8 +178,7 @@ impl State {
         progress.values().map(|progress| progress.due_at(self)).min()
     }
 
-    /// Returns true if the thread that sends AppendEntries must be woken, because a request has to go out before its
-    /// sleep would end.
+    /// Returns true if the replicator thread must be woken because a request is due before its scheduled wakeup.
     pub(crate) fn is_sending_due_sooner(&self) -> bool {
         self.first_request_due().is_some_and(|due| self.sending_due.is_none_or(|known| due < known))
     }
@@ -182,14 +186,14 @@ impl State {
     /// Returns the request to send to `peer` now, if one is due, and records it as sent.
     pub(crate) fn next_request(&mut self, peer: ServerId, now: Instant) -> Option<Request> {
         let Role::Leader { progress } = &self.role else { return None };
-        // A copy, which is written back below: making the request borrows the whole state.
+        // Work on a copy and write it back below, because building the request borrows the whole state.
         let mut progress = progress.get(&peer).filter(|progress| progress.due_at(self) <= now)?.clone();
         let request = match progress.what_is_due(self, now) {
             // Leaders.1: a heartbeat is an AppendEntries without entries.
             Due::Heartbeat => self.append_request(progress.next, &[]),
-            // The log no longer has the first of these entries (§7).
+            // The first entry that the follower needs has been compacted, so send the snapshot (§7).
             Due::EntriesFrom(first) if first <= self.log.base().index => self.snapshot_request(&mut progress, now),
-            // Leaders.3: the entries from the follower's next index on.
+            // Leaders.3: send entries starting at the follower's next index.
             Due::EntriesFrom(first) => {
                 let batch = self.log.batch_from(first, self.tuning.batch_entries, self.tuning.limits.batch_bytes);
                 self.append_request(first, batch)
@@ -217,20 +221,20 @@ impl State {
     pub(crate) fn handle_append_entries(&mut self, args: &AppendEntriesArgs) -> AppendEntriesReply {
         self.observe_term(args.term); // AllServers.2
 
-        // AppendEntries.1: a leader of an earlier term is refused, and learns the current term.
+        // AppendEntries.1: reject a leader from an earlier term. The reply tells it the current term.
         if args.term < self.current_term {
             return AppendEntriesReply { term: self.current_term, success: false, retry_at: 0 };
         }
         self.follow(args.leader); // Candidates.3, Followers.2
 
-        // AppendEntries.2: without the entry before them, the new entries would leave a gap.
+        // AppendEntries.2: reject the new entries unless the log contains the entry that precedes them.
         if !self.log.contains(args.prev) {
             let retry_at = self.first_index_to_retry(args.prev.index);
             return AppendEntriesReply { term: self.current_term, success: false, retry_at };
         }
 
-        // AppendEntries.3, AppendEntries.4: the log is cut at the first conflict, and not before. An old request that
-        // comes late must not erase the entries that a newer request has added.
+        // AppendEntries.3, AppendEntries.4: truncate the log only where it conflicts with the new entries. A delayed
+        // request must not erase entries that a newer request has added.
         if let Some(first) = self.log.merge(args.prev.index, &args.entries) {
             assert!(first > self.commit_index, "{} replaces entry {first}, which is committed", self.me);
             self.unsaved.note_log(first);
@@ -244,8 +248,8 @@ impl State {
         AppendEntriesReply { term: self.current_term, success: true, retry_at: 0 }
     }
 
-    /// Returns the index from which the leader should resend, after this follower has refused an AppendEntries with the
-    /// prevLogIndex `refused`. It skips the whole conflicting term, which saves a request per entry (end of §5.3).
+    /// Returns the index from which the leader should retry after this follower rejects an AppendEntries whose
+    /// prevLogIndex is `refused`. Skipping the whole conflicting term avoids one round trip per entry (end of §5.3).
     fn first_index_to_retry(&self, refused: Index) -> Index {
         let last = self.log.last().index;
         if refused > last { last + 1 } else { self.log.first_of_term_at(refused) }
@@ -262,7 +266,7 @@ impl State {
         self.observe_term(reply.term); // AllServers.2
         let Some(progress) = self.progress_if_current(from, asked.term) else { return false };
 
-        // Leaders.3: a success moves both indexes forward, and a refusal moves the next index back.
+        // Leaders.3: on success, advance the next and match indexes. On rejection, move the next index back.
         if reply.success {
             progress.advance(asked.prev.index + asked.entries.len() as Index)
         } else {
@@ -273,8 +277,8 @@ impl State {
     /// Returns the leader's `Progress` for follower `from`, or `None` if the follower's reply is stale. `asked` is the
     /// term in which the request was sent.
     ///
-    /// The lock was released while the request was on its way. The reply counts only if this server still leads the
-    /// term `asked`, in which it sent the request (StaleReply).
+    /// The lock was released while the request was in flight. The reply counts only if this server is still the leader
+    /// in the same term (StaleReply).
     pub(crate) fn progress_if_current(&mut self, from: ServerId, asked: Term) -> Option<&mut Progress> {
         if asked != self.current_term {
             return None;
@@ -283,9 +287,10 @@ impl State {
         progress.get_mut(&from)
     }
 
-    /// Commits the entries that a majority has stored, if the last of them is of the leader's own term. An entry of an
-    /// earlier term may still be replaced although a majority has it (Figure 8). Such an entry is committed together
-    /// with a later entry of the current term.
+    /// Commits the entries that a majority has stored, provided that the last of them is from the current term.
+    ///
+    /// An entry from an earlier term can still be overwritten even if a majority has stored it (Figure 8), so it is
+    /// committed only along with a later entry from the current term.
     pub(crate) fn advance_commit_by_majority(&mut self) {
         if !self.is_leader() {
             return;
@@ -298,8 +303,8 @@ impl State {
         self.advance_membership(); // §6
     }
 
-    /// Returns the highest log index that this leader knows `server` to have on disk. That is a follower's match index,
-    /// or for the leader itself its last synced entry.
+    /// Returns the highest log index that this leader knows `server` has on disk. For a follower, this is its match
+    /// index. For the leader itself, it is the index of the last synced entry.
     pub(crate) fn stored_on(&self, server: ServerId) -> Index {
         match &self.role {
             Role::Leader { progress } if server != self.me => progress.get(&server).map_or(0, |peer| peer.matched),

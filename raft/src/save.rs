@@ -1,12 +1,13 @@
 //! Decides when to save the persistent state, which must be on disk before another server relies on it (Figure 2).
 //!
-//! One thread, the saver, writes the changes under the lock and syncs them with the lock released. A reply waits until
-//! the sync is done. A leader sends its new entries while it saves them, and counts its own copy afterwards.
+//! A dedicated thread, the saver, writes changes while holding the lock, and then syncs them without the lock. Replies
+//! are held back until the sync completes. A leader replicates new entries in parallel with saving them, but counts its
+//! own copy toward a majority only after the sync.
 //!
-//! `state.group_commit` is the queue of the replies that wait, and the saver's status: idle between two syncs, and closed
-//! once the saver has ended.
+//! `state.group_commit` holds the queue of pending replies and the saver's status. The status is *idle* between syncs,
+//! and *closed* once the saver has exited.
 //!
-//! The files are in `persist.rs`.
+//! See `persist.rs` for the file formats.
 
 use labsim::channel;
 
@@ -20,8 +21,8 @@ impl Raft {
     /// Changes the state by running `body` under the lock, and delays the result until the persistent state is on disk.
     /// The callback `then` receives the result, usually to send it as a reply.
     ///
-    /// Figure 2 wants the persistent state "updated on stable storage before responding to RPCs" (Persistent). The
-    /// result waits even if `body` has changed nothing, since it may rely on an earlier change that is not synced yet.
+    /// Figure 2 requires persistent state to be "updated on stable storage before responding to RPCs" (Persistent). The
+    /// result is held back even if `body` changed nothing, since it may depend on an earlier, unsynced change.
     #[track_caller]
     pub(crate) fn persist_then<T: Send + 'static>(
         &self,
@@ -32,11 +33,11 @@ impl Raft {
             let result = body(state);
             let then = move || then(result);
             if state.group_commit.is_closed() {
-                // The saver has ended. A server that was killed still replies, so this thread saves.
+                // The saver has exited, but a killed server still answers RPCs, so save on this thread.
                 state.write_unsaved(&self.disk);
                 self.disk.sync();
             } else if state.unsaved != Unsaved::default() || !state.group_commit.is_idle() {
-                // Some state is not written yet, or not synced yet. The saver runs `then` after its sync.
+                // Some changes have not been written or synced yet. The saver will run `then` once they are.
                 state.group_commit.push(Box::new(then));
                 return None;
             }
@@ -52,19 +53,21 @@ impl Raft {
     pub(crate) fn persist<T: Send + 'static>(&self, body: impl FnOnce(&mut State) -> T) -> T {
         let (saved_tx, saved_rx) = channel::bounded(1);
         self.persist_then(body, move |result| _ = saved_tx.send(result));
-        // The caller may hold a lock of its own: the saver needs only the state's lock, and waits only for the disk.
+        // Blocking is safe even if the caller holds another lock, because the saver only needs the state lock and only
+        // waits for the disk.
         labsim::sync::brief_wait(|| saved_rx.recv()).expect("the saver ends only when no callback waits")
     }
 
-    /// Runs the saver thread until the server is killed. It writes and syncs the state whenever a reply or a leader's
-    /// new entry needs that.
+    /// Runs the saver thread, which writes and syncs the state whenever a reply or a leader's new entry is waiting for
+    /// it to be saved. Returns when the server is killed.
     pub(crate) fn run_saver(&self) {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();
             self.with_state(|state| {
-                // The saver is idle again. If no state has changed during the sync, newer replies leave with it too.
+                // Mark the saver as idle. If nothing changed during the sync, also release the replies queued since it
+                // began.
                 state.end_sync(&mut callbacks);
-                // A leader's own copy of these entries counts from now on.
+                // The entries are now durable, so a leader can count its own copy toward a majority.
                 state.last_saved = last;
                 state.advance_commit_by_majority();
             });
@@ -88,8 +91,8 @@ impl Raft {
 }
 
 impl State {
-    /// Returns true if the thread that saves the state should start a disk sync now. That is so if it is idle, and a
-    /// reply or a leader's new entry waits to be made durable.
+    /// Returns true if the saver should start a disk sync now: it is idle, and a reply or a leader's new entry is
+    /// waiting for a sync.
     pub(crate) fn is_saving_due(&self) -> bool {
         let has_new_entry = self.is_leader() && self.unsaved.log_from.is_some();
         self.group_commit.is_idle() && (self.group_commit.has_callbacks() || has_new_entry)

@@ -1,6 +1,6 @@
 //! Compacts the log, by replacing a prefix of it with a snapshot of the service's state (§7, Figure 13).
 //!
-//! A follower that lacks entries which the leader has dropped gets the leader's snapshot instead.
+//! If a follower needs entries that the leader has already discarded, the leader sends its snapshot instead.
 
 use std::sync::Arc;
 
@@ -32,8 +32,8 @@ impl From<Bytes> for Snapshot {
     }
 }
 
-/// The entries and the snapshot that a new snapshot has replaced. Freeing them can take long, so they are dropped
-/// after the lock is released.
+/// The entries and the snapshot that a new snapshot has replaced. Freeing them can be slow, so they are dropped after
+/// the lock is released.
 type Garbage = (Vec<Entry>, Snapshot);
 
 impl Raft {
@@ -45,7 +45,7 @@ impl Raft {
     ///
     /// # Panics
     ///
-    /// Panics if the entry at `index` was not sent to the service yet.
+    /// Panics if the entry at `index` has not been sent to the service yet.
     pub fn snapshot(&self, index: Index, data: Bytes) {
         if self.with_state(|state| state.skips_snapshot(index)) {
             return; // Extension
@@ -55,12 +55,13 @@ impl Raft {
     }
 
     /// Returns the size on disk of the log entries that the service has received since the last snapshot. A service
-    /// compares it with its snapshot limit after each command, and may hold its own lock meanwhile.
+    /// compares it with its snapshot limit after each command, and may hold its own lock during the call.
     ///
-    /// Later entries do not count, since no snapshot can drop them yet. Otherwise a service with a backlog would
-    /// stay above its limit, and make a snapshot after every command.
+    /// Entries that the service has not received are excluded, since a snapshot cannot discard them yet. If they were
+    /// counted, a service with a backlog would stay above its limit and take a snapshot after every command.
     pub fn state_bytes(&self) -> usize {
-        let (received, state) = (self.backlog.last_received(), self.lock());
+        let received = self.backlog.last_received();
+        let state = self.lock();
         state.log_file.len_up_to(received).saturating_sub(state.log_file.len_up_to(state.log.base().index))
     }
 
@@ -87,7 +88,7 @@ impl Raft {
 }
 
 impl State {
-    /// Replaces the log up to `index` by the service's snapshot.
+    /// Replaces the log up to `index` with the service's snapshot.
     pub(crate) fn take_snapshot(&mut self, index: Index, snapshot: Snapshot) -> Option<Garbage> {
         let Self { me, last_applied, .. } = self;
         assert!(index <= *last_applied, "{me} took a snapshot at {index} but only applied up to {last_applied}");
@@ -100,9 +101,10 @@ impl State {
 
     /// Builds the request that sends the snapshot, or its next chunk, to a follower (Figure 13).
     pub(crate) fn snapshot_request(&self, progress: &mut Progress, now: Instant) -> Request {
-        let (last_included, data) = (self.log.base(), self.snapshot.data.clone());
+        let last_included = self.log.base();
+        let data = self.snapshot.data.clone();
         let args = InstallSnapshotArgs { term: self.current_term, leader: self.me, last_included, data };
-        // Extension: a large snapshot goes in chunks.
+        // Extension: a large snapshot is sent in chunks.
         self.chunk_request(&args, progress, now).unwrap_or(Request::Install(args))
     }
 
@@ -115,28 +117,30 @@ impl State {
     ) -> InstallSnapshotReply {
         self.observe_term(args.term); // AllServers.2
 
-        // InstallSnapshot.1: a leader of an earlier term is refused, and learns the current term.
+        // InstallSnapshot.1: reject a leader from an earlier term. The reply tells it the current term.
         if args.term < self.current_term {
             return InstallSnapshotReply { term: self.current_term };
         }
         self.follow(args.leader); // Candidates.3, Followers.2
 
-        // Not in Figure 13: a snapshot is dropped if this server knows all of its entries to be committed. The service
-        // must not go back in time.
+        // Not in Figure 13: ignore a snapshot that does not extend past the commit index. Installing it could roll back
+        // the service's state.
         if args.last_included.index > self.commit_index {
             self.replace_prefix(args.last_included, snapshot);
             self.restore_configurations(configuration); // §6, Membership.7
-            // InstallSnapshot.8: the applier sees that it is behind the log's base, and sends the snapshot to the
-            // service, in order with the commands. Figure 13 skips this step if the log has the snapshot's last entry,
-            // since the service could apply the entries instead. This log drops them, so the service always gets the snapshot.
+            // InstallSnapshot.8: the applier will notice that `last_applied` is behind the log's base and deliver the
+            // snapshot, in order with the commands. Figure 13 skips this step if the log contains the snapshot's last
+            // entry, since the service could apply the entries instead. This implementation discards those entries, so
+            // it always delivers the snapshot.
             self.advance_commit(args.last_included.index);
         }
         InstallSnapshotReply { term: self.current_term }
     }
 
+    /// Replaces the log up to `last_included` with `snapshot`. Returns the discarded entries and the old snapshot.
     fn replace_prefix(&mut self, last_included: EntryId, snapshot: Snapshot) -> Garbage {
-        // InstallSnapshot.6, InstallSnapshot.7: the entries after the snapshot stay if the log has the snapshot's last
-        // entry. Otherwise no entry stays.
+        // InstallSnapshot.6, InstallSnapshot.7: if the log contains the snapshot's last entry, keep the entries that
+        // follow it. Otherwise, discard the entire log.
         let entries = self.log.compact(last_included);
         self.unsaved.snapshot = true;
         (entries, std::mem::replace(&mut self.snapshot, snapshot)) // InstallSnapshot.5: the old snapshot is discarded.
@@ -172,13 +176,13 @@ mod tests {
     /// the snapshot's last entry (InstallSnapshot.1, .5, .6, .7).
     #[test]
     fn the_receivers_rules_2d() {
-        // term, last -> base, last entry, commit
+        // Columns: request's term and last included entry -> resulting base, last entry and commit index.
         let rows = [
-            (2, (2, 3), (0, 0), (2, 4), 1), // A term that is over.
-            (3, (1, 1), (0, 0), (2, 4), 1), // Nothing new.
-            (3, (1, 2), (1, 2), (2, 4), 2), // Entries that follow it stay.
+            (2, (2, 3), (0, 0), (2, 4), 1), // The request's term is stale.
+            (3, (1, 1), (0, 0), (2, 4), 1), // The snapshot covers only committed entries.
+            (3, (1, 2), (1, 2), (2, 4), 2), // The entries after the snapshot are kept.
             (3, (2, 4), (2, 4), (2, 4), 4),
-            (3, (3, 3), (3, 3), (3, 3), 3), // Another entry is there: nothing stays.
+            (3, (3, 3), (3, 3), (3, 3), 3), // The log conflicts with the snapshot and is discarded.
             (3, (3, 9), (3, 9), (3, 9), 9),
         ];
         for (term, last, base_after, last_after, commit_after) in rows {
@@ -199,10 +203,10 @@ mod tests {
             assert_eq!(state.election_deadline != before, term == 3, "{last:?}: the leader was heard");
             state.check_invariants();
 
-            // InstallSnapshot.8: the service is told, and told in order.
-            let told: Vec<Index> = state.take_unapplied().iter().map(ApplyMsg::index).collect();
+            // InstallSnapshot.8: the service receives the snapshot only if it advances the service's state.
+            let delivered: Vec<Index> = state.take_unapplied().iter().map(ApplyMsg::index).collect();
             let is_news = commit_after > 1;
-            assert_eq!(told, if is_news { vec![commit_after] } else { vec![] }, "{last:?}");
+            assert_eq!(delivered, if is_news { vec![commit_after] } else { vec![] }, "{last:?}");
         }
     }
 
@@ -224,7 +228,7 @@ mod tests {
     /// A leader ignores the reply to an InstallSnapshot that it sent in an earlier term, even if the reply carries its
     /// current term (StaleReply).
     #[test]
-    fn a_late_answer_to_a_snapshot_moves_nothing_2d() {
+    fn a_stale_snapshot_reply_is_ignored_2d() {
         let mut leader = leader_of(3, &[1, 1, 1, 1]);
         (leader.commit_index, leader.last_applied) = (4, 4);
         leader.take_snapshot(4, Bytes::from(vec![4]).into());
@@ -238,7 +242,7 @@ mod tests {
 
     /// A leader steps down when an InstallSnapshot request or reply carries a higher term (AllServers.2).
     #[test]
-    fn a_snapshot_of_a_higher_term_deposes_2d() {
+    fn a_snapshot_message_with_a_higher_term_deposes_the_leader_2d() {
         let mut leader = leader_of(3, &[1]);
         leader.handle_install_snapshot(&install(9, (1, 1)), Bytes::new().into(), SnapshotConfiguration::Initial);
         assert_eq!((leader.is_leader(), leader.current_term), (false, 9));
@@ -251,7 +255,7 @@ mod tests {
     /// A leader sends its snapshot only to a follower that needs compacted entries, and the reply advances that
     /// follower's indexes. Other followers get entries.
     #[test]
-    fn the_snapshot_is_for_those_who_lack_what_is_in_it_2d() {
+    fn the_snapshot_is_sent_only_to_followers_that_need_it_2d() {
         for next in 1..=5 {
             let mut leader = leader_of(3, &[1, 1, 1, 1]);
             (leader.commit_index, leader.last_applied) = (4, 4);

@@ -1,7 +1,7 @@
-//! The state of a Raft server (Figure 2, "State"), and the rules that hold for all servers.
+//! The state of a Raft server (Figure 2, "State"), and the rules that apply to all servers.
 //!
-//! A method that takes `&mut State` always runs inside a critical section. Such a method never locks, sends or waits.
-//! So this file, and the `impl State` blocks of the other files, can be tested without any thread.
+//! A method that takes `&mut State` always runs inside a critical section, and never locks, sends or waits. As a
+//! result, this file and the `impl State` blocks in other files can be tested without threads.
 //!
 //! Locks and threads are in `peer.rs`.
 
@@ -21,9 +21,9 @@ use crate::publish::StateView;
 use crate::snapshot::Snapshot;
 use crate::view::RoleName;
 
-/// The whole mutable state of one Raft server, which one lock guards.
+/// All the mutable state of a Raft server, protected by a single lock.
 ///
-/// The groups follow the box "State" of Figure 2 from top to bottom.
+/// The fields are grouped in the same order as in the "State" box of Figure 2.
 ///
 /// Invariants, checked at the end of every critical section:
 ///
@@ -55,12 +55,12 @@ pub(crate) struct State {
     // Follower, candidate or leader. The volatile state on leaders is part of the role.
     pub(crate) role: Role,
 
-    // Not in Figure 2: timers, and how much is saved.
+    // Not in Figure 2: timers and persistence bookkeeping.
     /// When the election timer expires and this server becomes a candidate. It is `None` on a leader.
     pub(crate) election_deadline: Option<Instant>,
     /// When this server last heard from a leader.
     pub(crate) leader_heard_at: Option<Instant>,
-    /// When the thread that sends AppendEntries will next wake by itself, or `None` if it sleeps until it is notified.
+    /// The replicator thread's next scheduled wakeup, or `None` if it is sleeping until it is notified.
     pub(crate) sending_due: Option<Instant>,
     /// The parts of the persistent state that have changed since they were written.
     pub(crate) unsaved: Unsaved,
@@ -68,15 +68,15 @@ pub(crate) struct State {
     pub(crate) log_file: LogFile,
     /// The last log entry that a sync has made durable since the server started.
     pub(crate) last_saved: EntryId,
-    /// The replies that wait for the state to be synced to disk, and whether a sync is under way.
+    /// The replies that are waiting for a disk sync, and whether a sync is in progress.
     pub(crate) group_commit: GroupCommit,
     pub(crate) killed: bool,
 
-    // Parts 2A to 2D need none of the remaining fields.
+    // The remaining fields are not needed for parts 2A to 2D.
     /// The cluster configurations in the snapshot and the log (§6).
     pub(crate) members: Members,
-    /// The number of the latest round of heartbeats that this server has started in order to confirm its leadership
-    /// (§8). Each read without a log entry starts a new round.
+    /// The latest heartbeat round that this server has started to confirm its leadership (§8). Each read that bypasses
+    /// the log starts a new round.
     pub(crate) read_round: u64,
     pub(crate) skipped_snapshots: SkippedSnapshots,
     pub(crate) leadership_transfer: Option<LeadershipTransfer>,
@@ -84,8 +84,8 @@ pub(crate) struct State {
 
 /// A server's role in its current term, with the state that only this role needs.
 ///
-/// A candidate's votes are in its variant, so leaving the role forgets them: a vote counts only in the election in
-/// which it was given. The same goes for a leader's indexes, which Figure 2 wants "reinitialized after election".
+/// A candidate's votes are stored in its variant, so they are discarded when the role changes and cannot count in a
+/// later election. The same goes for a leader's indexes, which Figure 2 requires to be "reinitialized after election".
 #[derive(Debug)]
 pub(crate) enum Role {
     Follower,
@@ -94,14 +94,14 @@ pub(crate) enum Role {
 }
 
 impl State {
-    /// Creates the state of a starting server, which is a follower (§5.2) with the persistent state `stored`.
+    /// Creates a server's initial state from the persistent state `stored`. Every server starts as a follower (§5.2).
     pub(crate) fn new(me: ServerId, members: Members, tuning: Tuning, stored: PersistentState) -> Self {
         let mut state = Self {
             me,
             tuning,
             current_term: stored.hard_state.current_term,
             voted_for: stored.hard_state.voted_for,
-            commit_index: stored.log.base().index, // Only committed entries are in a snapshot.
+            commit_index: stored.log.base().index, // A snapshot contains only committed entries.
             last_applied: 0,
             log: stored.log,
             snapshot: stored.snapshot.into(),
@@ -128,15 +128,15 @@ impl State {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// True if this server is the leader, and `term` is still its term.
+    /// Returns true if this server is the leader and its current term is `term`.
     pub(crate) fn leads(&self, term: Term) -> bool {
         self.is_leader() && self.current_term == term
     }
 
     /// Adopts the term of a request or a reply, if that term is higher.
     ///
-    /// The server has not voted in the new term yet. A lower term changes nothing here: the caller decides what to do
-    /// with such a message.
+    /// Adopting a new term clears the server's vote. A lower term has no effect here; the caller decides how to handle
+    /// a stale message.
     pub(crate) fn observe_term(&mut self, term: Term) {
         // AllServers.2: a higher term makes any server a follower.
         if term > self.current_term {
@@ -150,7 +150,7 @@ impl State {
         }
     }
 
-    /// Makes this server a follower, and starts its election timer if that is not running.
+    /// Makes this server a follower, and starts its election timer if it is not already running.
     ///
     /// An election timer that is running is not restarted: a higher term alone is no reason to wait longer.
     pub(crate) fn become_follower(&mut self) {
@@ -162,19 +162,19 @@ impl State {
 
     /// Accepts `leader` as the leader of the current term, and restarts the election timer.
     ///
-    /// If this server led the term too, Election Safety (Figure 3) would be violated already, and going on would hide
-    /// the violation.
+    /// Panics if this server is also the leader of this term. Election Safety (Figure 3) has already been violated in
+    /// that case, and continuing would hide the violation.
     pub(crate) fn follow(&mut self, leader: ServerId) {
         assert!(!self.is_leader(), "{} and {leader} both lead term {}", self.me, self.current_term);
         if matches!(self.role, Role::Candidate { .. }) {
             self.become_follower(); // Candidates.3
         }
         self.leader_heard_at = Some(Instant::now());
-        self.reset_election_deadline(); // Followers.2: the current leader was heard.
+        self.reset_election_deadline(); // Followers.2: heard from the current leader.
     }
 
-    /// Restarts the election timer with a new random timeout. With equal timeouts, all servers would become
-    /// candidates at once and split the vote, again and again (§5.2).
+    /// Restarts the election timer with a new random timeout. If all servers used the same timeout, they would
+    /// repeatedly become candidates at the same time and split the vote (§5.2).
     pub(crate) fn reset_election_deadline(&mut self) {
         self.election_deadline = Some(Instant::now() + rand::between(self.tuning.timeouts.election.clone()));
     }
@@ -204,6 +204,7 @@ impl State {
     pub(crate) fn check_invariants(&self) {
         let Self { me, current_term, voted_for, commit_index, last_applied, .. } = self;
         let (base, last) = (self.log.base(), self.log.last());
+        // The vote, the term and the election timer must be consistent with the role.
         match &self.role {
             Role::Follower => {}
             Role::Candidate { votes } => {
@@ -230,6 +231,7 @@ impl State {
             self.is_leader(),
             self.election_deadline.is_some()
         );
+        // The log must be consistent with the term, the commit index and the last applied index.
         assert!(last.term <= *current_term, "{me} is in term {current_term} but has an entry from term {}", last.term);
         assert!(
             (base.index..=last.index).contains(commit_index) && last_applied <= commit_index,

@@ -29,8 +29,7 @@ fn restarted(me: ServerId, count: u32, stored: PersistentState) -> State {
     State::new(me, members, Tuning::from_environment(Settings::default()), stored)
 }
 
-/// Builds a fresh `State` for a test, that of server `me` in a cluster of `count` servers, with an empty log and
-/// term 0.
+/// Returns the initial state of server `me` in a cluster of `count` servers, with an empty log and term 0.
 pub(crate) fn server_named(me: u32, count: u32) -> State {
     restarted(ServerId(me), count, PersistentState::default())
 }
@@ -46,12 +45,13 @@ pub(crate) fn server(current_term: Term, voted_for: Option<ServerId>) -> State {
     restarted(ME, 3, stored)
 }
 
-/// Returns a leader of `count` servers whose log has entries of these `terms`, elected in the following term.
+/// Returns the leader of a cluster of `count` servers. Its log has one entry for each of `terms`, and it was elected in
+/// the term after the last of them.
 pub(crate) fn leader_of(count: u32, terms: &[Term]) -> State {
     leader_in(terms.last().copied().unwrap_or(0) + 1, count, terms)
 }
 
-/// Returns a leader of `count` servers whose log has entries of these `terms`, elected in `term`.
+/// Returns the leader of a cluster of `count` servers, elected in `term`. Its log has one entry for each of `terms`.
 pub(crate) fn leader_in(term: Term, count: u32, terms: &[Term]) -> State {
     let mut state = server_of(count);
     state.log.merge(0, &entries_of(terms));

@@ -1,6 +1,6 @@
 //! Defines a cluster's membership configuration (§6), and its encoding as a command in the log.
 //!
-//! Configurations are stored on disk, so their format never changes without a new version.
+//! Configurations are stored on disk, so any change to their format requires a new version number.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -31,10 +31,10 @@ pub type Servers = BTreeMap<u32, String>;
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Configuration {
-    /// The servers of a cluster in which no membership change is under way: the paper's C-old or C-new.
+    /// The servers of a cluster in which no membership change is in progress: the paper's C-old or C-new.
     Stable(Servers),
-    /// The first phase of a membership change: old and new servers get entries, but only the old ones count for
-    /// majorities.
+    /// The first phase of a membership change: both the old and the new servers receive entries, but only the old ones
+    /// count toward a majority.
     CatchingUp {
         /// The servers before the membership change.
         old: Servers,
@@ -83,25 +83,26 @@ impl Configuration {
         }
     }
 
-    /// Returns the sets of voting servers: two if `Joint`, else one. An election or a commit needs a majority of each.
+    /// Returns the sets of voting servers: two for `Joint`, and one otherwise. An election or a commit needs a majority
+    /// of each set.
     pub fn voters(&self) -> impl Iterator<Item = &Servers> {
         let (old, new) = self.old_and_new();
         std::iter::once(old).chain(matches!(self, Self::Joint { .. }).then_some(new))
     }
 
-    /// Returns whether `server` counts towards the majority in elections and commits.
+    /// Returns whether `server` counts toward the majority in elections and commits.
     pub fn is_voter(&self, server: u32) -> bool {
         self.voters().any(|voters| voters.contains_key(&server))
     }
 
-    /// Returns the id and address of each server that gets log entries, without duplicates.
+    /// Returns the id and address of each server that receives log entries, without duplicates.
     pub fn members(&self) -> impl Iterator<Item = (u32, &str)> {
         let (old, new) = self.old_and_new();
         let added = new.iter().filter(|(id, _)| !old.contains_key(id));
         old.iter().chain(added).map(|(id, address)| (*id, address.as_str()))
     }
 
-    /// Returns whether `server` gets log entries in this configuration, as a voter or while it catches up.
+    /// Returns whether `server` receives log entries in this configuration, as a voter or while it catches up.
     pub fn is_member(&self, server: u32) -> bool {
         self.address(server).is_some()
     }

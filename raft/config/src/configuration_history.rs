@@ -4,9 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::Configuration;
 
-/// The membership configurations in one server's log, each with its index, beginning with the one in effect at the
-/// log's start. Each change of the newest one is announced as a [`Latest`] to labsim's listeners, so that the program
-/// that runs the Raft knows the members.
+/// The membership configurations in one server's log, with their indexes, beginning with the configuration in effect at
+/// the start of the log.
+///
+/// Whenever the latest configuration changes, a [`Latest`] event is published to labsim's listeners, so that the
+/// program that hosts the server can track the membership.
 ///
 /// ```
 /// use raft_config::{Configuration, Configurations};
@@ -32,8 +34,8 @@ pub struct Latest {
     pub configuration: Configuration,
 }
 
-/// The membership configuration in effect at the start of a server's log, which is the snapshot's if there is one.
-/// [`Configurations::new`] announces it to the tests, so that they can check the configuration of a snapshot.
+/// The membership configuration in effect at the start of a server's log. If the server has a snapshot, this is the
+/// snapshot's configuration. [`Configurations::new`] publishes it so that the tests can check it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Base {
@@ -53,7 +55,7 @@ impl Configurations {
         configurations
     }
 
-    /// Records a newly appended log entry if its command is a configuration, and returns whether it is one.
+    /// Records the configuration in a newly appended log entry. Returns false if `command` is not a configuration.
     pub fn append(&mut self, index: u64, command: &[u8]) -> bool {
         let Some(configuration) = Configuration::from_command(command) else { return false };
         self.0.push((index, configuration));
@@ -61,7 +63,7 @@ impl Configurations {
         true
     }
 
-    /// Forgets the configurations at index `first` and later, after the log was truncated there.
+    /// Discards the configurations at index `first` and later. Call this after truncating the log at that index.
     pub fn truncate(&mut self, first: u64) {
         if self.latest().0 >= first {
             self.0.truncate(self.slot(first.saturating_sub(1)) + 1);
@@ -85,6 +87,7 @@ impl Configurations {
         self.0[self.slot(index)..].iter().map(|(_, configuration)| configuration)
     }
 
+    /// Returns the position in the vector of the configuration in effect at log index `index`.
     fn slot(&self, index: u64) -> usize {
         self.0.iter().rposition(|(own, _)| *own <= index).unwrap_or(0)
     }

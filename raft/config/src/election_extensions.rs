@@ -1,15 +1,15 @@
-//! Defines optional election features from Ongaro's thesis. The labs do not ask for them; a real cluster uses them.
+//! Defines optional election features from Ongaro's thesis. Real clusters use them, but the labs do not require them.
 
-/// The optional election features from Ongaro's thesis that a server uses. By default it uses none.
+/// Selects optional election features from Ongaro's thesis. All of them are disabled by default.
 ///
-/// Use both or neither. With pre-vote, followers that hear a leader elect no other leader, so a leader that has lost
-/// its majority has to step down by itself.
+/// Enable both features or neither. With pre-vote, followers will not elect a new leader while they still hear from the
+/// current one, so a leader that has lost its majority must step down on its own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Extensions {
-    /// Whether a server raises its term only after a majority has said that it would vote for it (§9.6 of the thesis).
+    /// Whether a server checks that a majority would vote for it before incrementing its term (§9.6 of the thesis).
     pub pre_vote: bool,
-    /// Whether a leader steps down when no majority has replied for an election timeout (§6.2 of the thesis).
+    /// Whether a leader steps down if it does not hear from a majority for an election timeout (§6.2 of the thesis).
     pub check_quorum: bool,
 }
 
@@ -20,8 +20,9 @@ impl Extensions {
     }
 }
 
-/// The name of the RPC that asks a leader to hand its leadership to a follower (§3.10 of the thesis).
+/// The name of the RPC that asks a leader to transfer leadership to a follower (§3.10 of the thesis).
 ///
-/// Its argument is `()`, and its reply is a `bool`. The reply comes when another server leads, or after an election
-/// timeout, and is true if the server does not lead then. A Raft need not offer this RPC.
+/// The RPC takes `()` and returns a `bool`. The server replies once another server has become the leader, or after an
+/// election timeout. The reply is true if the server is not the leader at that point. Implementing this RPC is
+/// optional.
 pub const TRANSFER_LEADERSHIP: &str = "TransferLeadership";

@@ -1,4 +1,4 @@
-//! Keeps the RPC endpoints for the servers of a cluster, including servers that are added later.
+//! Caches the RPC endpoints for the servers of a cluster, including servers that are added later.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
 //! Defines the settings of a Raft cluster: its servers (§6), its timeouts and its limits.
 //!
-//! A Raft, its tests and the program that runs it as a process all need these types, so they are not in the crate that
-//! a student writes. Only part 2E needs them, and `raft/docs/2e.md` says how.
+//! These types are shared by the Raft implementation, its tests and the program that runs it as a process, so they are
+//! defined outside the crate that students write. Students need them only for part 2E; see `raft/docs/2e.md`.
 //!
-//! Boundary: data and its bytes. The rules of §6 are Raft's.
+//! Boundary: this crate defines data types and their encoding. The `raft` crate implements the rules of §6.
 
 mod configuration;
 mod configuration_history;

@@ -1,19 +1,19 @@
-//! Defines the timeouts and size limits that are tuned to the machines and their network.
+//! Defines the timeouts and size limits that can be tuned to suit the hardware and the network.
 //!
 //! A program sets them with [`labsim::environment::set`] before it starts a server, and the server reads them once with
-//! [`labsim::environment::get`]. A Raft that does not read them works with its own.
+//! [`labsim::environment::get`]. A Raft implementation may ignore them and use its own values.
 
 use std::ops::Range;
 use std::time::Duration;
 
-/// The election timeout and heartbeat interval of a cluster (§5.6). If none are set, a Raft uses its own constants.
+/// The election timeout and heartbeat interval of a cluster (§5.6). If none are set, Raft uses its own constants.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Timeouts {
     /// The range of the election timeout. It should span several heartbeats, and exceed two disk syncs plus a round
     /// trip.
     pub election: Range<Duration>,
-    /// The interval of heartbeats, and of resending unanswered requests. It should exceed a disk sync plus a round
-    /// trip.
+    /// The interval at which heartbeats are sent and unanswered requests are retried. It should be longer than a disk
+    /// sync plus a round trip.
     pub heartbeat: Duration,
 }
 
@@ -28,17 +28,17 @@ pub struct Limits {
     pub batch_bytes: usize,
     /// The maximum number of snapshot bytes in one InstallSnapshot request.
     pub piece_bytes: usize,
-    /// The size that the log must reach before a service takes a snapshot, in per cent of the last snapshot's size. A
-    /// large state thus lets the log grow beyond its usual size limit. This keeps the cost of snapshots per command
-    /// constant, however large the state is (§5.1.2 of Ongaro's thesis).
+    /// The size that the log must reach before a service takes a snapshot, as a percentage of the last snapshot's size.
+    /// If the service's state is large, the log may therefore grow beyond its usual size limit. This keeps the
+    /// amortized snapshot cost per command constant, regardless of the size of the state (§5.1.2 of Ongaro's thesis).
     pub log_percent: usize,
-    /// How many times in a row a leader may skip taking a snapshot. It skips one when a follower that still replies
-    /// needs log entries that the snapshot would discard.
+    /// The maximum number of consecutive snapshots that a leader may skip. A leader skips a snapshot if it would
+    /// discard log entries that a responsive follower still needs.
     pub snapshots_skipped: usize,
-    /// The maximum size of a command's key and value together, in bytes. A service refuses larger commands.
+    /// The maximum size of a command's key and value together, in bytes. A service rejects larger commands.
     pub command_bytes: usize,
-    /// The maximum total size, in bytes, of the commands that a service has given to Raft and that are not yet
-    /// committed. At this limit the service refuses new commands. The key-value service counts small and large commands
+    /// The maximum total size, in bytes, of the commands that a service has submitted to Raft and that are not yet
+    /// committed. At this limit the service rejects new commands. The key-value service counts small and large commands
     /// separately, so that neither kind starves.
     pub uncommitted_bytes: usize,
 }

@@ -39,15 +39,15 @@ impl fmt::Display for StartError {
 
 impl std::error::Error for StartError {}
 
-/// The reason why `Raft::read_index` refused to confirm a linearizable read on this server. Nothing was executed.
+/// The reason why `Raft::read_index` could not confirm a linearizable read on this server. Nothing was executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ReadError {
     /// This server is not the leader, or was deposed during the read. Try another server.
     NotLeader,
-    /// This leader has committed nothing in its term yet, so it cannot tell which entries are committed. Send the read
-    /// through the log instead.
+    /// This leader has not committed an entry in its term yet, so it cannot tell which entries are committed. Send the
+    /// read through the log instead.
     NothingCommitted,
-    /// No majority confirmed this server's leadership in time. Another server may be the leader.
+    /// A majority did not confirm this server's leadership in time. Another server may be the leader.
     TimedOut,
     /// `Raft::kill` was called.
     Killed,
@@ -68,8 +68,9 @@ impl std::error::Error for ReadError {}
 
 /// A committed command or a snapshot, which Raft delivers to the service in log order.
 ///
-/// A service starts with an empty state, also after each restart. If this server has a snapshot, that comes first. Each
-/// command's index is one more than that of the previous message, and a snapshot's index is greater.
+/// A service always starts with an empty state, even after a restart. If this server has a snapshot, the snapshot is
+/// delivered first. Indexes always increase: a command's index is exactly one greater than the previous message's,
+/// while a snapshot may skip ahead.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApplyMsg {
     /// A committed command, which the service must execute.
@@ -81,7 +82,7 @@ pub enum ApplyMsg {
         /// The command, as it was passed to `Raft::start`.
         command: Bytes,
     },
-    /// A snapshot, with which the service must replace its whole state.
+    /// A snapshot, which must replace the service's entire state.
     Snapshot {
         /// The index of the last entry that the snapshot includes.
         index: Index,

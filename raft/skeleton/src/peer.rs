@@ -38,8 +38,8 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Starts server `me` of the cluster whose RPC endpoints are `ends`, and restores what it saved on `disk` before a
-    /// crash.
+    /// Starts server `me` of the cluster whose RPC endpoints are `ends`, restoring any state that it saved to `disk`
+    /// before a crash.
     ///
     /// The caller exposes [`service`](Self::service) to the other servers and receives the messages sent on `apply`.
     /// The server's threads belong to the caller's node. They run until [`kill`](Self::kill) is called or the node

@@ -1,8 +1,9 @@
 //! Publishes a view of a server's state for the tests each time the state's lock is released.
 //!
-//! The lock itself publishes, so no code can forget to. A server only has to describe its current state as a
-//! [`StateView`], in `State::view`. The publisher turns that into a [`View`], which holds only the log entries that are
-//! new since the previous view. So the cost depends on the size of the change, not of the log.
+//! The lock publishes the view automatically, so the server's code cannot forget to do so. The server only has to
+//! describe its current state by returning a [`StateView`] from `State::view`. The publisher converts it to a [`View`],
+//! which contains only the log entries that have changed since the previous view. The cost of publishing therefore
+//! depends on the size of the change rather than the size of the log.
 
 use labsim::time::Instant;
 use labsim::watch::Watch;
@@ -18,7 +19,7 @@ pub struct StateView<'a> {
     pub server: ServerId,
     /// The server's current term.
     pub term: Term,
-    /// The server's role in its current term. A server is a candidate only once it has raised its term for the
+    /// The server's role in its current term. A server is a candidate only once it has incremented its term for the
     /// election.
     pub role: RoleName,
     /// The candidate that the server voted for in its current term, if any.
@@ -31,9 +32,9 @@ pub struct StateView<'a> {
     pub commit_index: Index,
     /// The index of the last entry that the server has delivered, or is delivering, to its service.
     pub last_applied: Index,
-    /// A leader's next and match index for each follower. It may be left empty, and then the tests check less.
+    /// A leader's next and match index for each follower. If this is left empty, the tests skip some checks.
     pub progress: Vec<PeerProgress>,
-    /// When the server becomes a candidate unless it hears from a leader, or `None` if it does not report this.
+    /// When the server's election timer expires, or `None` if the server does not report a deadline.
     pub election_deadline: Option<Instant>,
 }
 
@@ -78,19 +79,20 @@ impl Publisher {
     /// Compares the log with the one in the last published view, and returns the first index that has changed. `base`
     /// is the snapshot's last index, and `entries` follow it. Remembers this log for the next call.
     ///
-    /// Two logs that have the same term at an index are the same up to there (Log Matching, Figure 3). So the search
-    /// runs backwards from the end, and stops at the first known entry.
+    /// If two logs have the same term at an index, they are identical up to that index (Log Matching, Figure 3). The
+    /// search therefore runs backward from the end and stops at the first unchanged entry.
     fn note(&mut self, base: Index, entries: &[Entry]) -> Index {
         let last = base + entries.len() as Index;
         let known_last = self.base + self.terms.len() as Index;
         let first = base + 1;
         let changed_from = if base < self.base || base > known_last {
-            first // Nothing that was known is there, or it is another log altogether.
+            first // The logs do not overlap, or the base moved backward, so treat every entry as new.
         } else {
             let is_known = |index: &Index| self.terms[slot(self.base, *index)] == entries[slot(base, *index)].term;
             let mut both = (first..=last.min(known_last)).rev();
             both.find(is_known).map_or(first, |index| index + 1)
         };
+        // Update the remembered terms for the next call: drop the compacted prefix and replace the changed suffix.
         if base != self.base {
             let gone = base.saturating_sub(self.base).min(self.terms.len() as Index);
             self.terms.drain(..usize::try_from(gone).expect("no more than there are"));
@@ -124,14 +126,14 @@ mod tests {
     }
 
     #[test]
-    fn a_view_says_from_where_on_the_log_is_new_2b() {
+    fn a_view_reports_the_first_changed_index_2b() {
         assert_eq!(changes_from(&[(0, &[]), (0, &[1]), (0, &[1]), (0, &[1, 1, 2])]), [1, 1, 2, 2]);
         assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (0, &[1, 1, 3])]), [1, 3], "a tail has given way");
         assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (0, &[1, 1])]), [1, 3], "a tail is gone");
     }
 
     #[test]
-    fn a_snapshot_is_no_change_of_what_follows_it_2d() {
+    fn a_snapshot_does_not_mark_later_entries_as_changed_2d() {
         assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (2, &[2, 2]), (2, &[2, 2, 2])]), [1, 5, 5]);
         assert_eq!(changes_from(&[(0, &[1, 1]), (9, &[]), (9, &[3])]), [1, 10, 10]);
         assert_eq!(changes_from(&[(0, &[1, 1, 2, 2]), (3, &[])]), [1, 4], "the tail after it is gone");
@@ -143,8 +145,9 @@ mod tests {
         #[test]
         fn views_add_up_to_the_log_2d(steps in prop::collection::vec((0..8_usize, 0..4_usize, 0..4_usize), 1..20)) {
             let mut publisher = Publisher::default();
-            let (mut base, mut log) = (0, Vec::<Entry>::new());
-            let mut folded: Vec<Term> = Vec::new(); // From index 1 on.
+            let mut base = 0;
+            let mut log = Vec::<Entry>::new();
+            let mut folded: Vec<Term> = Vec::new(); // The log's terms as rebuilt from the views, starting at index 1.
             for (term, (cut, add, compact)) in (1..).zip(steps) {
                 log.truncate(log.len().saturating_sub(cut));
                 log.extend(entries_of(&vec![term; add]));

@@ -19,9 +19,9 @@ pub(crate) struct State {
     // Persistent state on all servers.
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
-    /// The log entries, starting with index 1. From lab 2D on, they start after the snapshot.
+    /// The log entries, starting at index 1. Once you add snapshots in lab 2D, only the entries after the snapshot.
     pub(crate) log: Vec<Entry>,
-    // 2D: the snapshot, and the last entry that is in it.
+    // 2D: the snapshot, and the id of the last entry that it includes.
 
     // Volatile state on all servers.
     pub(crate) commit_index: Index,
@@ -66,11 +66,11 @@ impl State {
             term: self.current_term,
             role: self.role,
             voted_for: self.voted_for,
-            base: EntryId::default(), // 2D: the last entry that is in the snapshot.
+            base: EntryId::default(), // 2D: the last entry that the snapshot includes.
             entries: &self.log,
             commit_index: self.commit_index,
             last_applied: self.last_applied,
-            progress: Vec::new(), // 2B: next and match index of each peer, on a leader.
+            progress: Vec::new(), // 2B: on a leader, the next index and match index of each peer.
             election_deadline: self.election_deadline,
         }
     }

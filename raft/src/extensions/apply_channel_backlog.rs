@@ -1,7 +1,7 @@
 //! Estimates which entries the service has already received from the apply channel, for `Raft::state_bytes`.
 //!
-//! `last_applied` is ahead of the service by the batch that the applier has taken, and by the messages that wait in
-//! the channel.
+//! `last_applied` runs ahead of the service, because it also covers the batch that the applier is still sending and the
+//! messages that are queued in the channel.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};

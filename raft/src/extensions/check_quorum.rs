@@ -1,9 +1,10 @@
-//! Makes a leader step down if no majority has replied for an election timeout (check-quorum, §6.2 of the thesis).
+//! Check-quorum: a leader steps down if it does not hear from a majority for an election timeout (§6.2 of the thesis).
 //!
-//! A leader without a majority can commit nothing. If it went on leading, clients would wait for it and fill its log.
-//! With pre-vote it could also stop the whole cluster: followers that still hear it elect no other leader.
+//! A leader that cannot reach a majority cannot commit anything. If it remained the leader, clients would keep waiting
+//! for it and filling its log. With pre-vote, it could even stall the whole cluster, because followers that still
+//! receive its heartbeats will not elect a new leader.
 //!
-//! A follower replies only after its sync, so a majority of disks that stall for that long depose the leader too.
+//! Followers reply only after syncing, so the leader also steps down if a majority of the disks stall for that long.
 
 use labsim::note;
 

@@ -1,6 +1,6 @@
 //! Lets a leader skip a few snapshots while a follower still needs the log entries that they would discard.
 //!
-//! Otherwise a follower could get one large snapshot after the other, each outdated by the time it has arrived.
+//! Without this, a follower could receive one large snapshot after another, each outdated by the time it arrives.
 
 use labsim::time::Instant;
 
@@ -8,8 +8,7 @@ use crate::message::Index;
 use crate::progress::Progress;
 use crate::state::{Role, State};
 
-/// How many of the service's snapshots in a row this leader has ignored, in order to keep log entries that a lagging
-/// follower still needs.
+/// The number of consecutive snapshots that this leader has skipped to keep log entries for a lagging follower.
 #[derive(Default)]
 pub(crate) struct SkippedSnapshots(usize);
 
@@ -32,7 +31,7 @@ mod tests {
     use crate::testing::{A, leader_of, stored};
 
     #[test]
-    fn a_few_snapshots_wait_for_a_follower_2d() {
+    fn a_leader_skips_a_few_snapshots_for_a_lagging_follower_2d() {
         let mut leader = leader_of(3, &[1, 1, 1, 1]);
         leader.tuning.timeouts.election.end *= 1000;
         leader.tuning.limits.snapshots_skipped = 2;

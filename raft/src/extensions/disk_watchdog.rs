@@ -1,7 +1,7 @@
-//! Makes a leader step down if a sync of its disk hangs.
+//! Makes a leader step down if a disk sync hangs.
 //!
-//! The followers could go on committing entries without the leader's disk. But the leader could never compact its log,
-//! which would fill its memory in the end.
+//! The cluster could keep committing entries using only the followers' disks. However, the leader could never compact
+//! its log, so it would eventually run out of memory.
 
 use labsim::note;
 use labsim::time::Instant;

@@ -21,7 +21,8 @@ fn in_clusters<T: Send + 'static>(extensions: Extensions, body: fn(&Network, &[S
     let run = |seed| {
         let outcome = simulate(Config::seed(seed).time_limit(60 * SECOND), move || {
             environment::set(extensions);
-            let (network, nodes) = (Network::new(), ["S0", "S1", "S2"].map(Node::new));
+            let network = Network::new();
+            let nodes = ["S0", "S1", "S2"].map(Node::new);
             for (from, to) in [(0, 1), (0, 2), (1, 2)].into_iter().flat_map(|(a, b)| [(a, b), (b, a)]) {
                 links::change(nodes[from], nodes[to], |link| link.delay = DELAY..DELAY + DELAY / 2);
             }
@@ -45,7 +46,7 @@ fn set_links(server: &Server, others: &[&Server], up: bool) {
     }
 }
 
-/// Asks `server` by RPC to transfer its leadership, as an operator would. Returns true if it does not lead afterwards.
+/// Asks `server` by RPC to transfer leadership, as an operator would. Returns true if it is not the leader afterward.
 fn transfer(network: &Network, server: &Server) -> bool {
     let operator = Node::new("operator");
     links::change(operator, server.node, |link| link.delay = DELAY..DELAY + DELAY / 2);
@@ -53,7 +54,7 @@ fn transfer(network: &Network, server: &Server) -> bool {
     network.end(operator, server.node).call(TRANSFER_LEADERSHIP, &()).expect("the link is up")
 }
 
-/// Waits until one of `servers` leads, and returns it with its term.
+/// Waits until one of `servers` is the leader, and returns it with its term.
 fn wait_for_leader<'a>(servers: &[&'a Server]) -> (&'a Server, Term) {
     loop {
         if let Some(leader) = servers.iter().find(|server| server.raft.status().1) {
@@ -63,7 +64,8 @@ fn wait_for_leader<'a>(servers: &[&'a Server]) -> (&'a Server, Term) {
     }
 }
 
-/// Checks that the fault `disturb` deposes the leader of a plain Raft, but never when the extensions are on.
+/// Checks that the fault `disturb` deposes the leader when the extensions are disabled, but never when they are
+/// enabled.
 fn only_deposes_without_extensions(disturb: fn(&Network, &[Server; 3]) -> bool) {
     assert_eq!(in_clusters(Extensions::real_cluster(), disturb), [true; 20], "the leader keeps its term");
     assert_eq!(in_clusters(Extensions::default(), disturb), [false; 20], "the disturbance is a real one");
@@ -117,8 +119,8 @@ fn a_server_that_calls_but_takes_no_calls_causes_no_election() {
     });
 }
 
-/// A leader that gets no replies from its followers steps down, and one of them is elected. Without the step down they
-/// would keep hearing its heartbeats, and refuse every pre-vote.
+/// A leader that gets no replies from its followers steps down, and one of them is elected. If it did not step down,
+/// they would keep receiving its heartbeats and deny every pre-vote.
 #[test]
 fn a_leader_that_hears_no_majority_steps_down_and_is_replaced() {
     in_clusters(Extensions::real_cluster(), |_, [leader, a, b]| {
@@ -148,8 +150,10 @@ fn a_pre_candidate_learns_the_higher_term_of_a_voter() {
 #[test]
 fn a_transfer_takes_less_than_a_heartbeat_and_loses_no_command() {
     in_clusters(Extensions::real_cluster(), |network, [leader, a, b]| {
-        let (term, raft) = (leader.raft.status().0, leader.raft.clone());
-        // One follower is far away and the leader's disk is slow, so a successor has the last entry before it commits.
+        let term = leader.raft.status().0;
+        let raft = leader.raft.clone();
+        // Slow down one follower's link and the leader's disk, so that the other follower stores the last entry before
+        // it is committed.
         links::change(leader.node, b.node, |link| link.delay = 8 * DELAY..9 * DELAY);
         leader.node.disk().set_sync_delay(8 * DELAY..9 * DELAY);
         let client = leader.node.spawn("client", move || {
@@ -196,7 +200,8 @@ fn a_transfer_chooses_a_follower_that_is_alive_and_lets_it_catch_up() {
 #[test]
 fn the_old_leader_has_voted_when_a_transfer_returns() {
     in_clusters(Extensions::real_cluster(), |network, [leader, dead, alive]| {
-        let (term, sync) = (leader.raft.status().0, 25 * DELAY);
+        let term = leader.raft.status().0;
+        let sync = 25 * DELAY;
         [leader, alive].iter().for_each(|server| server.node.disk().set_sync_delay(sync..sync + DELAY));
         dead.node.crash();
         assert!(transfer(network, leader));
@@ -206,7 +211,7 @@ fn the_old_leader_has_voted_when_a_transfer_returns() {
 }
 
 #[test]
-fn a_leader_takes_commands_again_after_a_transfer_that_fails() {
+fn a_leader_accepts_commands_again_after_a_failed_transfer() {
     in_clusters(Extensions::default(), |network, [leader, a, b]| {
         set_links(leader, &[a, b], false);
         assert!(!transfer(network, leader));
@@ -215,7 +220,7 @@ fn a_leader_takes_commands_again_after_a_transfer_that_fails() {
 }
 
 #[test]
-fn a_timeout_now_of_an_earlier_term_begins_no_election() {
+fn a_stale_timeout_now_does_not_start_an_election() {
     in_clusters(Extensions::real_cluster(), |network, [leader, follower, _]| {
         let before = leader.raft.status();
         assert_eq!(network.end(leader.node, follower.node).call("TimeoutNow", &(before.0 - 1)), Ok(()));

@@ -1,7 +1,7 @@
 //! Lets all replies that become due during one disk sync share the next sync (group commit, §10.2.1 of the thesis).
 //!
-//! A reply waits as a callback, and no thread waits with it. So a slow or full disk delays the replies that depend on
-//! the disk, and nothing else.
+//! Each pending reply is stored as a callback instead of blocking a thread. A slow or full disk therefore delays only
+//! the replies that depend on it.
 //!
 //! The saver's loop is in `save.rs`.
 
@@ -13,7 +13,7 @@ use crate::state::State;
 /// A callback that runs once the state is on disk, usually to send a reply.
 pub(crate) type AfterSync = Box<dyn FnOnce() + Send>;
 
-/// The callbacks that wait for the next disk sync, and the status of the thread that syncs.
+/// The callbacks that are waiting for the next disk sync, and the status of the saver thread.
 #[derive(Default)]
 pub(crate) struct GroupCommit {
     saver: SaverStatus,
@@ -63,15 +63,14 @@ impl GroupCommit {
         std::mem::take(&mut self.callbacks)
     }
 
-    /// Records that no further disk sync will happen, because the server was killed and the thread that syncs has
-    /// ended.
+    /// Records that the saver thread has exited because the server was killed, and will not sync again.
     pub(crate) fn close(&mut self) {
         self.saver = SaverStatus::Ended;
     }
 }
 
 impl State {
-    /// Records that a disk sync has ended. If nothing new needs saving, the replies that began to wait during the sync
+    /// Records that a disk sync has ended. If nothing new needs saving, the replies that were queued during the sync
     /// are safe to send too, so they are added to `callbacks` for the caller to run.
     pub(crate) fn end_sync(&mut self, callbacks: &mut Vec<AfterSync>) {
         self.group_commit.saver = SaverStatus::Idle;

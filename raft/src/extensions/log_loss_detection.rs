@@ -1,7 +1,8 @@
 //! Detects that a follower's disk has lost the end of its log, so that the leader sends those entries again.
 //!
-//! The paper's disks lose nothing, so its `matchIndex` never moves back. A leader that kept this rule would never go
-//! back far enough for a follower with a damaged disk, and that follower would refuse every request of the term.
+//! The paper assumes that disks never lose data, so `matchIndex` never decreases. Under that rule, a leader would never
+//! back up far enough for a follower with a damaged disk, and the follower would reject every request for the rest of
+//! the term.
 
 use labsim::note;
 
@@ -9,11 +10,11 @@ use crate::message::{AppendEntriesArgs, AppendEntriesReply};
 use crate::replication::RequestInfo;
 use crate::state::State;
 
-/// How often in a row a follower must refuse entries that it had acknowledged before the leader assumes that it lost
-/// them.
+/// The number of consecutive rejections at an already acknowledged index after which the leader assumes that the
+/// follower has lost entries.
 const REFUSALS_MAX: u32 = 5;
 
-/// Detects a follower whose disk has lost log entries. It counts how often in a row the follower has refused an
+/// Detects a follower whose disk has lost log entries. It counts how many times in a row the follower has rejected an
 /// AppendEntries at an index that it had already acknowledged.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LossDetector {
@@ -21,15 +22,16 @@ pub(crate) struct LossDetector {
 }
 
 impl State {
-    /// Resets a follower's match index if its AppendEntries replies show that it has lost entries that it had
-    /// acknowledged. It runs before the leader handles the reply.
+    /// Resets a follower's match index if its AppendEntries replies show that it has lost acknowledged entries. Called
+    /// before the leader handles the reply.
     pub(crate) fn detect_lost_entries(
         &mut self,
         sent: RequestInfo,
         asked: &AppendEntriesArgs,
         reply: &AppendEntriesReply,
     ) {
-        // A request that left before the last reply came may have arrived before the entries did.
+        // Count only requests sent after the previous reply arrived. An older request may have reached the follower
+        // before the acknowledged entries did, so its rejection proves nothing.
         let progress = self.progress_if_current(sent.to, sent.term);
         let Some(progress) = progress.filter(|progress| sent.at > progress.heard_at) else { return };
         let LossDetector { refusals } = &mut progress.loss_detector;

@@ -1,7 +1,7 @@
 //! Adds the features that a cluster on real machines needs beyond the Raft paper. No lab requires them.
 //!
-//! Each extension is one file, and costs the paper's files a field and a few calls. Sections are those of Ongaro's
-//! thesis, "Consensus: Bridging Theory and Practice".
+//! Each extension has its own file, and adds only a field and a few calls to the core algorithm. Section numbers refer
+//! to Ongaro's thesis, "Consensus: Bridging Theory and Practice".
 //!
 //! | file | thesis | what it does | in the labs |
 //! |---|---|---|---|
@@ -9,16 +9,17 @@
 //! | `group_commit.rs` | §10.2.1 | lets many replies share one sync | on |
 //! | `snapshot_chunks.rs` | §5.1 | sends a large snapshot in chunks | on |
 //! | `apply_channel_backlog.rs` | | estimates which entries the service has received | on |
-//! | `disk_watchdog.rs` | | a leader steps down if its disk hangs | on |
+//! | `disk_watchdog.rs` | | makes a leader step down if its disk hangs | on |
 //! | `log_loss_detection.rs` | | repairs a follower whose disk has lost entries | on |
 //! | `compaction_deferral.rs` | | keeps the log for a follower that is catching up | off |
-//! | `pre_vote.rs` | §9.6 | a server that cannot win raises no term | off |
-//! | `check_quorum.rs` | §6.2 | a leader without a majority steps down | off |
-//! | `leadership_transfer.rs` | §3.10 | a leader hands over before it stops | not called |
+//! | `pre_vote.rs` | §9.6 | keeps a server that cannot win from incrementing its term | off |
+//! | `check_quorum.rs` | §6.2 | makes a leader step down if it cannot reach a majority | off |
+//! | `leadership_transfer.rs` | §3.10 | transfers leadership before a leader shuts down | not called |
 //!
-//! [`raft_config::Extensions`] and [`raft_config::Limits`] switch on what is off in the labs.
+//! Use [`raft_config::Extensions`] and [`raft_config::Limits`] to enable the extensions that are off in the labs.
 //!
-//! Boundary: speed and availability. No extension decides who wins an election or which entries are committed.
+//! Boundary: extensions affect only performance and availability. They never decide who wins an election or which
+//! entries are committed.
 
 mod apply_channel_backlog;
 mod check_quorum;
@@ -54,8 +55,7 @@ use crate::state::State;
 const UNRESPONSIVE_TIMEOUTS: u32 = 10;
 
 impl Raft {
-    /// Returns the handlers of the RPCs that are not in the paper, for snapshot chunks, pre-votes and leadership
-    /// transfer.
+    /// Returns the handlers for the RPCs that are not in the paper: snapshot chunks, pre-vote and leadership transfer.
     pub(crate) fn extension_service(self: &Arc<Self>) -> Service {
         let [chunks, pre_votes, transfers, timeouts] = [(); 4].map(|()| Arc::clone(self));
         Service::new()
@@ -67,7 +67,7 @@ impl Raft {
 }
 
 impl State {
-    /// True if more than ten election timeouts have passed since `since`.
+    /// Returns true if `now` is more than `UNRESPONSIVE_TIMEOUTS` election timeouts after `since`.
     fn is_unresponsive(&self, since: Instant, now: Instant) -> bool {
         now > since + UNRESPONSIVE_TIMEOUTS * self.tuning.timeouts.election.end
     }

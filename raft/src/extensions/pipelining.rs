@@ -1,13 +1,14 @@
 //! Decides when a leader sends entries to a follower, using batches and pipelining (§10.2.2 of the thesis).
 //!
-//! An entry leaves at once if no request is on its way. Otherwise the entry waits for the reply, and then leaves with
-//! all entries that came meanwhile, so batches grow with the load. If replies take long, further batches follow without
-//! a reply. They are spread evenly over a round trip, and at most a *window* of them are on their way.
+//! A new entry is sent immediately if no batch is in flight. Otherwise, it is held until the reply arrives and then
+//! sent with all the entries appended in the meantime, so batches grow with the load. If replies are slow, the leader
+//! sends more batches without waiting, spaced evenly over one round trip. The *window* limits how many are in flight.
 //!
-//! Entries without a reply after a heartbeat interval are sent again. If they are many bytes, the link may only be
-//! slow. Then an empty heartbeat goes first, and the reply to that heartbeat shows that the entries are lost.
+//! Entries that are still unacknowledged after a heartbeat interval are resent. If a lot of data is in flight, however,
+//! the link may just be slow. In that case, the leader first sends an empty heartbeat, and treats the entries as lost
+//! only if the heartbeat is answered before they are.
 //!
-//! `next` and `matched` are moved in `progress.rs`.
+//! `next` and `matched` are updated in `progress.rs`.
 
 use std::collections::VecDeque;
 
@@ -18,12 +19,12 @@ use crate::message::Index;
 use crate::replication::{Request, RequestInfo};
 use crate::state::State;
 
-/// How long a leader at least waits for the reply to a batch of entries before it sends the same follower another. It
-/// applies only if the batch was not full: a short wait costs less than another message.
+/// The minimum time that a leader waits for a reply before sending the same follower another batch. It applies only if
+/// the previous batch was not full, in which case a short wait is cheaper than an extra message.
 const GAP_MIN: Duration = Duration::from_millis(3);
 
-/// The most bytes that a leader resends to a follower merely because no reply has come. With more, it waits for proof
-/// that they are lost, since resending could saturate a slow link.
+/// The maximum number of bytes that a leader resends to a follower just because a reply is overdue. Above this limit,
+/// the leader waits for evidence that the data was lost, since resending it could saturate a slow link.
 pub(super) const RESENT_BYTES_MAX: usize = 32 << 10;
 
 /// The leader's flow-control state for one follower, which tracks the batches of entries in flight.
@@ -37,7 +38,7 @@ pub(crate) struct Flow {
     round_trip: Duration,
 }
 
-/// The way in which a leader currently replicates to a follower, by probing, by streaming or by snapshot.
+/// How the leader is currently replicating to a follower: by probing, by streaming or by sending a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Mode {
     /// The leader does not know yet where the follower's log matches its own, so it sends one batch of entries and
@@ -57,15 +58,15 @@ struct Batch {
     last: Index,
     bytes: usize,
     sent_at: Instant,
-    /// True if the batch reached the size limit of one request, so that further entries were left to send.
+    /// True if the batch reached the size limit for one request, leaving more entries to send.
     is_full: bool,
     /// True if this batch of entries was sent without waiting for the follower to acknowledge the previous batch.
     is_pipelined: bool,
 }
 
 impl State {
-    /// Updates the leader's timing data for a follower after its reply to the request `sent` was handled. Unanswered
-    /// batches count as lost if the oldest left a heartbeat interval or more before that request.
+    /// Updates a follower's timing data after its reply to the request `sent` has been handled. The batches in flight
+    /// are treated as lost if the oldest was sent at least one heartbeat interval before that request.
     pub(crate) fn note_reply(&mut self, sent: RequestInfo) {
         let heartbeat = self.tuning.timeouts.heartbeat;
         let Some(progress) = self.progress_if_current(sent.to, sent.term) else { return };
@@ -73,7 +74,7 @@ impl State {
         let flow = &mut progress.flow;
         flow.round_trip = progress.heard_at - sent.at;
         match flow.in_flight.front().map(|oldest| oldest.sent_at + heartbeat) {
-            // A much later request has its reply, so the oldest batch is lost.
+            // The follower has answered a much later request, so assume that the oldest batch was lost.
             Some(overdue) if overdue <= sent.at => flow.forget_in_flight(),
             Some(overdue) => progress.heartbeat_due = progress.heartbeat_due.max(overdue),
             None => {}
@@ -100,8 +101,8 @@ impl Flow {
     }
 
     /// Returns the time at which the leader may send this follower the next batch or snapshot chunk, or `None` if a
-    /// reply must arrive first. `window` is the most batches in flight. To say "now" it returns `at_once`, which must
-    /// be a past instant.
+    /// reply must arrive first. If the leader may send immediately, returns `at_once`, which must be in the past.
+    /// `window` is the maximum number of batches in flight.
     pub(crate) fn ready_at(&self, at_once: Instant, window: usize) -> Option<Instant> {
         match (&self.mode, self.in_flight.back()) {
             (Mode::Snapshot(sender), _) => sender.is_due().then_some(at_once),
@@ -115,22 +116,24 @@ impl Flow {
     }
 
     /// Gives up on the replies to the batches in flight, so that the next heartbeat resends their entries. Does nothing
-    /// if they exceed `RESENT_BYTES_MAX`, since the link may only be slow.
+    /// if they exceed `RESENT_BYTES_MAX`, since the link may just be slow.
     pub(crate) fn stop_waiting(&mut self) {
         if self.in_flight.iter().map(|batch| batch.bytes).sum::<usize>() <= RESENT_BYTES_MAX {
             self.forget_in_flight();
         }
     }
 
-    /// Records that the entries of `request`, if it has any, are on their way to the follower. `next` is the follower's
+    /// Records that the entries of `request`, if it has any, are in flight to the follower. `next` is the follower's
     /// next index, and `log_end` is the last index of the leader's log.
     pub(crate) fn note_request(&mut self, request: &Request, next: Index, log_end: Index, now: Instant) {
         if let Request::Append(args) = request
             && !args.entries.is_empty()
         {
-            let (prev, last) = (args.prev.index, args.prev.index + args.entries.len() as Index);
+            let prev = args.prev.index;
+            let last = args.prev.index + args.entries.len() as Index;
             let bytes = args.entries.iter().map(|entry| entry.command.len()).sum();
-            let (is_full, is_pipelined) = (last < log_end, prev >= next);
+            let is_full = last < log_end;
+            let is_pipelined = prev >= next;
             self.in_flight.push_back(Batch { prev, last, bytes, sent_at: now, is_full, is_pipelined });
         }
     }
@@ -143,9 +146,9 @@ impl Flow {
         }
     }
 
-    /// Handles a follower's refusal of a batch that arrived before the preceding batch, which is late or lost.
-    /// `refused` is the refused request's prevLogIndex, which does not directly precede the follower's next index. The
-    /// batch is sent again once the preceding one has a reply.
+    /// Handles the rejection of a pipelined batch whose predecessor was delayed or lost. `refused` is the rejected
+    /// request's prevLogIndex, which does not directly precede the follower's next index. The batch is resent once the
+    /// follower has replied to its predecessor.
     pub(crate) fn note_gap(&mut self, refused: Index) {
         if let Some(slot) = self.in_flight.iter().position(|batch| batch.is_pipelined && batch.prev == refused) {
             self.in_flight.truncate(slot);

@@ -1,11 +1,13 @@
-//! Pre-vote: a server raises its term only after a majority has said that it would vote for it (§9.6 of the thesis).
+//! Pre-vote: a server checks that a majority would vote for it before incrementing its term (§9.6 of the thesis).
 //!
-//! Without pre-vote, a server that is cut off raises its term at each election timeout, and deposes a working leader
-//! when it is back. With pre-vote, it asks first. A server says no if the asking server's log is behind, or if it
-//! hears a leader (§4.2.3 of the thesis). A pre-vote changes neither the term nor the vote of the server that gives it.
+//! Without pre-vote, a partitioned server increments its term on every election timeout, and deposes a working leader
+//! when it reconnects. With pre-vote, it polls its peers first. A peer denies the request if the sender's log is out of
+//! date, or if the peer has recently heard from a leader (§4.2.3 of the thesis). Granting a pre-vote does not change
+//! the peer's term or vote.
 //!
-//! The thesis also has servers ignore a RequestVote while they hear a leader, and makes an exception for a transfer of
-//! leadership. Here a RequestVote always follows a successful pre-vote or a transfer, so neither rule is needed.
+//! In the thesis, servers also ignore a RequestVote if they have recently heard from a leader, except during a
+//! leadership transfer. Here, a RequestVote always follows a successful pre-vote or a transfer, so neither the rule nor
+//! its exception is needed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,12 +19,13 @@ use crate::message::{RequestVoteArgs, RequestVoteReply};
 use crate::peer::Raft;
 use crate::state::State;
 
-/// The name of the pre-vote RPC. It uses the messages of RequestVote, with the term that the election would have.
+/// The name of the pre-vote RPC. It reuses the RequestVote messages, with the term of the proposed election.
 pub(super) const METHOD: &str = "PreVote";
 
 impl Raft {
-    /// Asks every peer for a pre-vote, and campaigns if a majority grants it before the election timer fires again.
+    /// Asks every peer for a pre-vote, and campaigns if a majority grants it before the election timer expires again.
     pub(crate) fn campaign_after_pre_vote(self: &Arc<Self>) {
+        // Build a request for the next term without entering that term, so there is nothing to persist.
         let decided = self.with_state(|state| {
             if !state.is_election_due() {
                 return None;
@@ -33,9 +36,11 @@ impl Raft {
         });
         let Some((args, peers, deadline)) = decided else { return };
 
+        // Replies are handled on the network's threads, which report each granted pre-vote through this channel.
         let (grant_tx, grant_rx) = channel::unbounded();
         for (peer, end) in peers {
-            let (raft, grant_tx) = (Arc::clone(self), grant_tx.clone());
+            let raft = Arc::clone(self);
+            let grant_tx = grant_tx.clone();
             end.call_then(format_args!("ask {peer} for a pre-vote"), METHOD, args.clone(), move |_, reply| {
                 let Ok(RequestVoteReply { term, granted }) = reply else { return };
                 raft.with_state(|state| state.observe_term(term)); // AllServers.2
@@ -44,29 +49,29 @@ impl Raft {
                 }
             });
         }
-        drop(grant_tx); // The wait below ends when all peers have refused.
+        drop(grant_tx); // This lets the loop below exit once every call has finished.
 
         let mut grants = BTreeSet::from([args.candidate]);
         while !self.lock().is_majority(|server| grants.contains(&server)) {
             let Ok(peer) = grant_rx.recv_deadline(deadline) else { return };
             grants.insert(peer);
         }
-        // A new deadline means that this server has heard a leader or granted a vote meanwhile.
+        // If the deadline has changed, this server has heard from a leader or granted a vote in the meantime.
         self.campaign(|state| {
             !state.killed && state.current_term + 1 == args.term && state.election_deadline == Some(deadline)
         });
     }
 
-    /// Handles a pre-vote request, and replies once this server's term is on disk. So a server with a hung disk never
-    /// encourages an election in which it could not vote.
+    /// Handles a pre-vote request, and replies once this server's term is on disk. Waiting for the disk keeps a server
+    /// whose disk has hung from encouraging an election in which it could not vote.
     pub(super) fn answer_pre_vote(&self, args: &RequestVoteArgs) -> RequestVoteReply {
         self.persist(|state| state.handle_pre_vote(args))
     }
 }
 
 impl State {
-    /// Makes a restarted server act as if it had just heard from a leader, which it may have before the restart. It
-    /// then refuses pre-votes for one election timeout.
+    /// Makes this server deny pre-votes for one election timeout, as if it had just heard from a leader. Called on
+    /// startup, because the server may have heard from a leader just before it restarted.
     pub(crate) fn assume_a_leader(&mut self) {
         self.leader_heard_at = Some(Instant::now());
     }

@@ -31,14 +31,16 @@ pub(super) fn start(network: &Network, node: Node) -> Server {
 }
 
 /// Runs the test `body` on three simulated servers whose messages take 40 ms, after they have applied one command. The
-/// first server is the leader, and its term must not change. `window` is the most batches in flight to one follower.
+/// first server is the leader, and its term must not change. `window` is the maximum number of batches in flight to one
+/// follower.
 fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Server; 3]) -> T + Send + 'static) -> T {
     let outcome = simulate(Config::seed(1).time_limit(60_000 * MS), move || {
         let mut limits = Limits::default();
         (limits.window, limits.batch_bytes, limits.piece_bytes) = (window, 10_000, 10_000);
         environment::set(limits);
         environment::set(Timeouts { election: 1000 * MS..2000 * MS, heartbeat: 100 * MS });
-        let (network, nodes) = (Network::new(), ["S0", "S1", "S2"].map(Node::new));
+        let network = Network::new();
+        let nodes = ["S0", "S1", "S2"].map(Node::new);
         for (from, to) in nodes.into_iter().flat_map(|from| nodes.map(|to| (from, to))).filter(|(from, to)| from != to)
         {
             links::change(from, to, |link| link.delay = 40 * MS..40 * MS + MS / 1000);
@@ -58,7 +60,7 @@ fn in_cluster<T: Send + 'static>(window: usize, body: impl FnOnce(&Network, &[Se
 }
 
 #[test]
-fn a_command_does_not_wait_for_the_answer_to_the_one_before_2b() {
+fn a_command_does_not_wait_for_the_previous_reply_2b() {
     let wait_ms = |window| {
         in_cluster(window, |_, [leader, ..]| {
             leader.raft.start("one".into()).expect("it leads");
@@ -73,7 +75,7 @@ fn a_command_does_not_wait_for_the_answer_to_the_one_before_2b() {
 }
 
 #[test]
-fn a_window_of_batches_is_in_flight_and_no_more_2b() {
+fn the_window_limits_the_batches_in_flight_2b() {
     in_cluster(4, |network, [leader, ..]| {
         let before = network.traffic().bytes();
         (0..100).for_each(|_| _ = leader.raft.start(vec![0; 5000].into()));
@@ -87,7 +89,7 @@ fn a_window_of_batches_is_in_flight_and_no_more_2b() {
 }
 
 #[test]
-fn one_slow_disk_holds_up_nothing_2c() {
+fn one_slow_disk_does_not_delay_commits_2c() {
     for slow in 0..2 {
         in_cluster(8, move |_, servers| {
             servers[slow].node.disk().set_sync_delay(5000 * MS..5001 * MS);
@@ -109,18 +111,23 @@ fn a_snapshot_is_sent_once_and_again_only_after_a_restart_2d() {
         let data: Vec<u8> = (0..500_000_u32).map(|at| (at % 251) as u8).collect();
         leader.raft.snapshot(leader.applied.recv().expect("it lives").index(), data.clone().into());
         let before = network.traffic().bytes();
-        let pieces = || (network.traffic().bytes() - before) / 10_000;
+        let chunks = || (network.traffic().bytes() - before) / 10_000;
         thread::sleep(3000 * MS);
-        assert_eq!(pieces(), 1, "while it is down");
+        assert_eq!(chunks(), 1, "while it is down");
 
         away.node.restart();
         let _first_incarnation = start(network, away.node);
         thread::sleep(1000 * MS);
         away.node.crash();
         away.node.restart();
-        let (lost, back) = (pieces(), start(network, away.node));
-        assert!(back.applied.iter().any(|told| matches!(told, ApplyMsg::Snapshot { data: told, .. } if told == data)));
-        assert!(lost > 5 && (50..=52).contains(&(pieces() - lost)), "{lost} pieces, and {} in all", pieces());
+        let lost = chunks();
+        let back = start(network, away.node);
+        assert!(
+            back.applied
+                .iter()
+                .any(|message| matches!(message, ApplyMsg::Snapshot { data: received, .. } if received == data))
+        );
+        assert!(lost > 5 && (50..=52).contains(&(chunks() - lost)), "{lost} pieces, and {} in all", chunks());
     });
 }
 
@@ -135,7 +142,7 @@ fn a_leader_steps_down_if_its_disk_hangs_2c() {
 }
 
 #[test]
-fn much_is_sent_again_only_if_it_is_lost_2b() {
+fn a_large_batch_is_resent_only_if_it_is_lost_2b() {
     in_cluster(8, |network, [leader, slow, cut]| {
         links::change(leader.node, slow.node, |link| link.delay = 500 * MS..501 * MS);
         links::change(leader.node, cut.node, |link| link.up = false);

@@ -1,13 +1,14 @@
 //! Sends a large snapshot to a follower in chunks, one at a time, while heartbeats continue (Figure 13).
 //!
-//! The labs' InstallSnapshot has no offset and no configuration. A snapshot that needs either goes ahead in calls of
-//! its own, and then an InstallSnapshot has it installed. A chunk changes no persistent state, so the follower collects
-//! chunks under a separate lock.
+//! The labs' InstallSnapshot request has no offset or configuration field. A snapshot that needs either is first
+//! transferred with a separate RPC, and a final InstallSnapshot then tells the follower to install it. Chunks do not
+//! change any persistent state, so the follower buffers them under a separate lock.
 //!
-//! A request is sent again only when a later request has got its reply first. So a follower that is down gets nothing
-//! but heartbeats. The exception is a tiny snapshot, which is repeated with each heartbeat, as a few entries are.
+//! An unanswered request is resent only after the follower has answered a later one, so the leader sends only
+//! heartbeats to a follower that is down. The exception is a very small snapshot, which is resent with every heartbeat,
+//! like a small batch of entries.
 //!
-//! `snapshot.rs` holds what a server does with a complete snapshot.
+//! See `snapshot.rs` for how a complete snapshot is installed.
 
 use std::sync::Arc;
 
@@ -46,14 +47,14 @@ pub(crate) struct SnapshotChunk {
 pub(super) enum ChunkReply {
     /// The follower has ignored the chunk, because it is already receiving a newer snapshot.
     Outdated,
-    /// The number of bytes of the snapshot that the follower has.
+    /// The number of snapshot bytes that the follower has received so far.
     Received(usize),
 }
 
-/// Says whether the bytes of a snapshot are in the InstallSnapshot request or were sent ahead in chunks.
+/// Indicates whether the bytes of a snapshot are in the InstallSnapshot request or were sent ahead in chunks.
 ///
-/// The labs fix the fields of [`InstallSnapshotArgs`], so `data` has to encode this choice. Only `of` and `SENT_IN_CHUNKS`
-/// know the encoding.
+/// The labs prescribe the fields of [`InstallSnapshotArgs`], so this distinction has to be encoded in its `data` field.
+/// Only `of` and `SENT_IN_CHUNKS` depend on the encoding.
 pub(crate) enum SnapshotData {
     /// The snapshot's bytes are in the request itself. An inline snapshot is never empty.
     Inline(Bytes),
@@ -69,25 +70,25 @@ impl SnapshotData {
     }
 }
 
-/// The leader's state for sending one snapshot to one follower. Once a chunk is sent, the transfer keeps to this
+/// The leader's state for sending one snapshot to one follower. Once a chunk is sent, the transfer continues with this
 /// snapshot, even if the leader takes a newer one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct SnapshotSender {
     snapshot: InstallSnapshotArgs,
     configuration: SnapshotConfiguration,
-    /// The number of the snapshot's bytes that the follower has acknowledged, which is where the next chunk begins.
+    /// The number of snapshot bytes that the follower has acknowledged, which is where the next chunk begins.
     offset: usize,
     /// True if the follower has acknowledged all chunks of the snapshot, so that the next request tells it to install
     /// the snapshot.
     is_complete: bool,
-    /// When the request that awaits a reply was sent, or `None` if no request is in flight.
+    /// When the outstanding request was sent, or `None` if no request is in flight.
     sent_at: Option<Instant>,
 }
 
 impl State {
     /// Returns the next request for sending `snapshot` to a follower in chunks, or `None` if the caller should send it
-    /// whole in one InstallSnapshot. While an earlier request has no reply, it returns a heartbeat, whose reply shows
-    /// whether the snapshot is installed.
+    /// whole in one InstallSnapshot. If an earlier request is still unanswered, returns a heartbeat instead, whose
+    /// reply shows whether the snapshot is installed.
     pub(crate) fn chunk_request(
         &self,
         snapshot: &InstallSnapshotArgs,
@@ -99,6 +100,7 @@ impl State {
         let snapshot = snapshot.clone();
         let newest = SnapshotSender { snapshot, configuration, offset: 0, is_complete: false, sent_at: None };
         progress.flow.forget_in_flight();
+        // Prefer the transfer in progress, unless its snapshot is small enough that starting over is cheap.
         let mut sender = match std::mem::take(&mut progress.flow.mode) {
             Mode::Snapshot(sender) if !sender.fits_inline(RESENT_BYTES_MAX.min(chunk_bytes)) => {
                 sender.renewed(newest, self.is_unresponsive(progress.heard_at, now))
@@ -127,15 +129,16 @@ impl SnapshotSender {
         self.sent_at.is_none()
     }
 
-    /// Returns true if the snapshot can go in one InstallSnapshot request of at most `bytes_max` bytes. That request
-    /// has no field for the cluster's members, so they must still be the initial ones.
+    /// Returns true if the snapshot is at most `bytes_max` bytes long and can be sent in a single InstallSnapshot. That
+    /// request has no configuration field, so the snapshot must have the initial configuration.
     fn fits_inline(&self, bytes_max: usize) -> bool {
         self.configuration == SnapshotConfiguration::Initial && (1..=bytes_max).contains(&self.snapshot.data.len())
     }
 
-    /// Returns the snapshot transfer to go on with: this one, or a fresh one of the leader's `newest` snapshot. It
-    /// switches if this transfer has not begun, which loses no progress, or if the follower has long been silent, which
-    /// frees the old snapshot's memory.
+    /// Chooses between continuing this transfer and starting over with the leader's `newest` snapshot.
+    ///
+    /// The leader switches if this transfer has not begun, since no progress is lost. It also switches if the follower
+    /// is unresponsive, so that the old snapshot can be freed.
     fn renewed(self, newest: Self, is_unresponsive: bool) -> Self {
         let has_begun = self.offset > 0 || self.is_complete || !self.is_due();
         if newest.last_included() != self.last_included() && (is_unresponsive || !has_begun) {
@@ -152,25 +155,29 @@ impl SnapshotSender {
             return None;
         }
         let InstallSnapshotArgs { term, leader, last_included, ref data } = self.snapshot;
-        // If this request gets no reply, a chunk without bytes asks whether the follower still has all chunks.
-        if std::mem::take(&mut self.is_complete) {
+        // Once all chunks are acknowledged, ask the follower to install the snapshot. Clearing the flag means that a
+        // retry first sends an empty chunk, to check that the follower still has the data.
+        if self.is_complete {
+            self.is_complete = false;
             let data = SnapshotData::SENT_IN_CHUNKS;
             return Some(Request::Install(InstallSnapshotArgs { term, leader, last_included, data }));
         }
-        let (offset, end) = (self.offset, data.len().min(self.offset.saturating_add(chunk_bytes)));
-        let (configuration, done) = (self.configuration.clone(), end == data.len());
+        let offset = self.offset;
+        let end = data.len().min(self.offset.saturating_add(chunk_bytes));
+        let configuration = self.configuration.clone();
+        let done = end == data.len();
         let data = data.slice(offset..end);
         Some(Request::Chunk(SnapshotChunk { term, last_included, configuration, offset, data, done }))
     }
 
-    /// Allows a resend of the unanswered snapshot request, if the follower has replied to a request that was sent after
-    /// it. `sent_at` is when that answered request was sent.
+    /// Allows the outstanding snapshot request to be resent if the follower has answered a later request. `sent_at` is
+    /// the time at which the answered request was sent.
     pub(super) fn note_reply(&mut self, sent_at: Instant) {
         self.sent_at.take_if(|own| *own < sent_at);
     }
 
     fn handle_chunk_reply(&mut self, asked: &SnapshotChunk, received: usize) {
-        // StaleReply: only the reply to the chunk that is on its way counts.
+        // StaleReply: only the reply to the chunk that is in flight counts.
         if (asked.last_included, asked.offset) == (self.last_included(), self.offset) {
             let len = self.snapshot.data.len();
             (self.offset, self.is_complete, self.sent_at) = (received.min(len), received == len, None);
@@ -207,6 +214,7 @@ impl Raft {
     ) {
         self.with_state(|state| state.observe_term(args.term)); // AllServers.2
         let Some((data, configuration)) = self.chunks.lock().take(&args) else { return };
+        // Writing a large snapshot to disk is slow, so do it on a separate thread.
         let raft = Arc::clone(self);
         thread::spawn("install", move || {
             let snapshot = raft.stage(data);
@@ -225,8 +233,8 @@ pub(crate) struct ChunkBuffer {
     snapshot_id: (Term, EntryId),
     configuration: SnapshotConfiguration,
     data: Vec<u8>,
-    /// The number of bytes of the snapshot that have arrived. It equals `data.len()` until `data` is moved out to be
-    /// installed, and keeps its value then.
+    /// The number of snapshot bytes received so far. This equals `data.len()`, except that it keeps its value after
+    /// `data` has been taken for installation.
     received: usize,
     is_complete: bool,
 }
@@ -238,21 +246,24 @@ impl ChunkBuffer {
             return ChunkReply::Outdated;
         }
         if snapshot_id > self.snapshot_id {
-            // InstallSnapshot.2: a new snapshot begins, and the chunks of an older snapshot are discarded.
+            // InstallSnapshot.2: start a new snapshot, discarding any chunks of an older one.
             *self = Self { snapshot_id, configuration: chunk.configuration, ..Self::default() };
         }
         if chunk.offset == self.received && chunk.offset == self.data.len() {
-            self.data.extend_from_slice(&chunk.data); // InstallSnapshot.3: the bytes go to their offset.
+            self.data.extend_from_slice(&chunk.data); // InstallSnapshot.3: write the data at the given offset.
             self.received = self.data.len();
-            self.is_complete = chunk.done; // InstallSnapshot.4: otherwise more chunks will come.
+            self.is_complete = chunk.done; // InstallSnapshot.4: wait for more chunks unless `done` is set.
         }
         ChunkReply::Received(self.received)
     }
 
-    /// Takes the snapshot that `args` names out of the buffer. Returns `None` if it is already being installed, or if a
-    /// restart has lost its chunks.
+    /// Removes and returns the buffered snapshot that `args` refers to. Returns `None` if it is already being
+    /// installed, or if its chunks were lost in a restart.
     fn take(&mut self, args: &InstallSnapshotArgs) -> Option<(Bytes, SnapshotConfiguration)> {
-        let is_here = self.snapshot_id == (args.term, args.last_included) && std::mem::take(&mut self.is_complete);
-        is_here.then(|| (std::mem::take(&mut self.data).into(), self.configuration.clone()))
+        if self.snapshot_id != (args.term, args.last_included) || !self.is_complete {
+            return None;
+        }
+        self.is_complete = false;
+        Some((std::mem::take(&mut self.data).into(), self.configuration.clone()))
     }
 }

@@ -40,7 +40,7 @@ fn a_change_takes_three_steps_2e() {
 }
 
 #[test]
-fn a_change_that_does_not_fit_is_not_taken_2e() {
+fn an_invalid_change_is_rejected_2e() {
     let moved = Configuration::CatchingUp { old: servers(&[0, 1, 2]), new: [(1, "elsewhere".to_owned())].into() };
     for offered in [change(&[0, 1], &[0]), change(&[0, 1, 2], &[]), Configuration::Stable(servers(&[0])), moved] {
         assert!(!takes(&mut leader_of(3, &[]), &offered), "{offered}");
@@ -57,7 +57,7 @@ fn a_removal_waits_while_the_rest_would_have_no_majority_2e() {
 }
 
 #[test]
-fn a_stranger_is_heard_only_without_a_leader_2e() {
+fn an_unknown_candidate_is_ignored_while_there_is_a_leader_2e() {
     let outcome = labsim::simulate(labsim::Config::seed(1), || {
         let ask = RequestVoteArgs { term: 9, candidate: ServerId(7), last: EntryId::default() };
         let mut servers = [leader_of(3, &[]), server_named(B.0, 3)];
@@ -70,7 +70,7 @@ fn a_stranger_is_heard_only_without_a_leader_2e() {
 }
 
 /// A server that is being added can be elected as soon as its log has the entry that adds it. Otherwise elections could
-/// deadlock: another candidate may need the new server's vote, and be refused for having an older log.
+/// deadlock: another candidate may need the new server's vote, and be rejected for having an older log.
 #[test]
 fn a_new_server_can_be_elected_once_it_has_its_change_2e() {
     let mut added = server_named(3, 3);

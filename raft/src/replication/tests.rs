@@ -33,7 +33,7 @@ fn append_to(leader: &mut State, peer: ServerId) -> AppendEntriesArgs {
 
 /// A heartbeat is accepted and restarts the election timer, unless its term is stale (AppendEntries.1, Followers.2).
 #[test]
-fn a_heartbeat_counts_if_its_term_is_not_over_2a() {
+fn a_heartbeat_is_accepted_unless_its_term_is_stale_2a() {
     for (own, sent, success, term_after, heard) in
         [(3, 3, true, 3, true), (3, 5, true, 5, true), (3, 2, false, 3, false)]
     {
@@ -46,9 +46,9 @@ fn a_heartbeat_counts_if_its_term_is_not_over_2a() {
     }
 }
 
-/// A request of the current leader restarts the election timer even if the logs do not match (Followers.2).
+/// A request from the current leader restarts the election timer even if the logs do not match (Followers.2).
 #[test]
-fn a_refused_request_restarts_the_timer_2b() {
+fn a_rejected_request_restarts_the_timer_2b() {
     let mut state = server(2, None);
     let before = state.election_deadline;
     assert!(!state.handle_append_entries(&append(2, (1, 1), &[], 0)).success);
@@ -67,7 +67,7 @@ fn a_candidate_follows_the_leader_of_its_term_2a() {
 }
 
 #[test]
-fn a_candidate_does_not_follow_a_leader_of_the_past_2a() {
+fn a_candidate_does_not_follow_a_stale_leader_2a() {
     let mut state = server(4, None);
     state.begin_election();
     state.handle_append_entries(&heartbeat(4));
@@ -76,7 +76,7 @@ fn a_candidate_does_not_follow_a_leader_of_the_past_2a() {
 
 /// A leader steps down when an AppendEntries reply carries a higher term (AllServers.2).
 #[test]
-fn an_answer_of_a_later_term_deposes_2a() {
+fn a_reply_with_a_higher_term_deposes_the_leader_2a() {
     let mut state = leader_of(3, &[]);
     let asked = append_to(&mut state, A);
     state.handle_append_reply(A, &asked, &AppendEntriesReply { term: 7, success: false, retry_at: 1 });
@@ -85,21 +85,21 @@ fn an_answer_of_a_later_term_deposes_2a() {
     state.check_invariants();
 }
 
-/// A follower refuses, truncates, appends and commits as AppendEntries.2 to .5 require, for a table of logs and
+/// A follower rejects, truncates, appends and commits as AppendEntries.2 to .5 require, for a table of logs and
 /// requests.
 #[test]
 fn the_receivers_rules_2b() {
-    // log | prev, entries, leader's commit -> success, log after, commit after
+    // Columns: initial log, request's prev, entries and commit index -> success, resulting log and commit index.
     type Row = (&'static [Term], (Term, Index), &'static [Term], Index, bool, &'static [Term], Index);
     let rows: [Row; 11] = [
         (&[], (0, 0), &[1, 1], 0, true, &[1, 1], 0),
         (&[1, 1], (1, 2), &[2], 3, true, &[1, 1, 2], 3),
-        (&[1, 1], (1, 3), &[2], 3, false, &[1, 1], 0),      // A gap.
-        (&[1, 1], (2, 2), &[2], 3, false, &[1, 1], 0),      // Another entry there.
-        (&[1, 1, 1], (1, 1), &[2], 2, true, &[1, 2], 2),    // A conflict, and its tail.
-        (&[1, 1, 1], (1, 1), &[1], 0, true, &[1, 1, 1], 0), // An old request: nothing goes.
-        (&[1, 1, 1], (1, 1), &[], 0, true, &[1, 1, 1], 0),  // A heartbeat: nothing goes.
-        (&[1, 1, 1], (1, 1), &[], 9, true, &[1, 1, 1], 1),  // It vouches for the first only.
+        (&[1, 1], (1, 3), &[2], 3, false, &[1, 1], 0), // `prev` is past the end of the log.
+        (&[1, 1], (2, 2), &[2], 3, false, &[1, 1], 0), // The entry at `prev` has a different term.
+        (&[1, 1, 1], (1, 1), &[2], 2, true, &[1, 2], 2), // A conflict truncates the log.
+        (&[1, 1, 1], (1, 1), &[1], 0, true, &[1, 1, 1], 0), // A delayed request removes nothing.
+        (&[1, 1, 1], (1, 1), &[], 0, true, &[1, 1, 1], 0), // A heartbeat removes nothing.
+        (&[1, 1, 1], (1, 1), &[], 9, true, &[1, 1, 1], 1), // Only entry 1 is known to match, so only it commits.
         (&[1, 1, 1], (0, 0), &[1, 1, 2, 2], 1, true, &[1, 1, 2, 2], 1),
         (&[1, 2, 2], (1, 1), &[2, 3], 2, true, &[1, 2, 3], 2),
         (&[1], (1, 1), &[1, 1], 2, true, &[1, 1, 1], 2),
@@ -145,16 +145,16 @@ fn the_six_logs_of_figure_7_2b() {
     }
 }
 
-/// A leader commits an entry that a majority has stored only if the entry is of its own term (Leaders.4).
+/// A leader commits an entry that a majority has stored only if the entry is from its own term (Leaders.4).
 #[test]
-fn a_majority_commits_what_is_of_the_own_term_2b() {
+fn a_majority_commits_only_entries_from_the_current_term_2b() {
     let log = [1, 2, 2, 3, 3];
     let rows = [
         ([0, 0, 0, 0], 0),
         ([5, 0, 0, 0], 0),
         ([5, 5, 0, 0], 5),
         ([4, 5, 0, 0], 4),
-        ([3, 5, 0, 0], 0), // Of term 2: not by counting.
+        ([3, 5, 0, 0], 0), // Entry 3 is from term 2, so counting replicas cannot commit it.
         ([5, 4, 4, 4], 4),
         ([5, 5, 5, 5], 5),
     ];
@@ -177,7 +177,7 @@ fn a_majority_commits_what_is_of_the_own_term_2b() {
 
 /// A follower accepts an AppendEntries that starts inside its snapshot, and stores only the entries after the snapshot.
 #[test]
-fn a_request_from_before_the_snapshot_brings_what_is_new_2d() {
+fn a_request_that_overlaps_the_snapshot_appends_only_new_entries_2d() {
     for (prev, terms, after) in
         [(0, &[1, 1, 2, 2, 2][..], &[2, 2][..]), (1, &[1, 2], &[]), (2, &[2, 2], &[2]), (3, &[2], &[2])]
     {
@@ -195,7 +195,7 @@ fn a_request_from_before_the_snapshot_brings_what_is_new_2d() {
 
 /// A delayed old request does not lower a follower's commit index (AppendEntries.5).
 #[test]
-fn a_commit_index_never_falls_2b() {
+fn the_commit_index_never_decreases_2b() {
     let mut state = server(1, None);
     state.handle_append_entries(&append(1, (0, 0), &[1, 1, 1], 3));
     state.handle_append_entries(&append(1, (0, 0), &[1], 1));
@@ -204,7 +204,7 @@ fn a_commit_index_never_falls_2b() {
 
 /// A deposed leader sends no more requests.
 #[test]
-fn whoever_was_deposed_sends_nothing_2a() {
+fn a_deposed_leader_sends_nothing_2a() {
     let mut leader = leader_of(3, &[]);
     leader.observe_term(9);
     assert!(leader.first_request_due().is_none());
@@ -212,7 +212,7 @@ fn whoever_was_deposed_sends_nothing_2a() {
 
 /// A leader counts its own copy of an entry toward a majority only once that copy is on disk (rule Persistent).
 #[test]
-fn a_leader_counts_itself_for_what_is_saved_2c() {
+fn a_leader_counts_its_own_copy_only_once_saved_2c() {
     let mut leader = leader_of(3, &[]);
     leader.append_command(Bytes::default()).expect("it leads");
     leader.append_command(Bytes::default()).expect("it leads");
@@ -225,8 +225,8 @@ fn a_leader_counts_itself_for_what_is_saved_2c() {
     assert_eq!(leader.commit_index, 2);
 }
 
-/// Replays Figure 8 on five servers without a network. An entry of term 2 is on a majority but uncommitted in (c), is
-/// replaced in (d), and is committed together with an entry of term 4 in (e).
+/// Replays Figure 8 on five servers without a network. In (c), an entry from term 2 is stored on a majority but not
+/// committed. It is then either overwritten, in (d), or committed along with an entry from term 4, in (e).
 #[test]
 fn figure_8_step_by_step_2c() {
     /// Elects `candidate` with the votes of `voters`.
@@ -248,7 +248,7 @@ fn figure_8_step_by_step_2c() {
             let Some(Request::Append(asked)) = servers[leader].next_request(id, Instant::now()) else { return };
             let reply = servers[peer].handle_append_entries(&asked);
             servers[leader].handle_append_reply(id, &asked, &reply);
-            servers[leader].last_saved = servers[leader].log.last(); // It saves before it counts.
+            servers[leader].last_saved = servers[leader].log.last(); // Simulate the leader's disk sync.
             servers[leader].advance_commit_by_majority();
         }
     }
@@ -258,20 +258,20 @@ fn figure_8_step_by_step_2c() {
     }
     for is_overwritten in [true, false] {
         let servers = &mut (0..5).map(|me| crate::testing::server_named(me, 5)).collect::<Vec<_>>();
-        // Index 1, of term 1, is everywhere.
+        // All servers start with an entry from term 1 at index 1.
         elect(servers, 0, &[1, 2]);
         servers[0].append_command(Bytes::default()).expect("S0 leads");
         (1..5).for_each(|peer| replicate(servers, 0, peer, 2));
-        // (a): S0 leads term 2 and replicates index 2 to S1 alone.
+        // (a): S0 is elected in term 2 and replicates index 2 only to S1.
         crash(&mut servers[0]);
         elect(servers, 0, &[1, 2, 3, 4]);
         servers[0].append_command(Bytes::default()).expect("S0 leads");
         replicate(servers, 0, 1, 1);
-        // (b): S0 crashes; S4 is elected in term 3 by S2 and S3, and takes another.
+        // (b): S0 crashes. S2 and S3 elect S4 in term 3, and S4 appends a different entry at index 2.
         crash(&mut servers[0]);
         elect(servers, 4, &[2, 3]);
         servers[4].append_command(Bytes::default()).expect("S4 leads");
-        // (c): S4 crashes; S0 is elected in term 4, and goes on with index 2.
+        // (c): S4 crashes. S0 is elected in term 4 and continues replicating index 2.
         crash(&mut servers[4]);
         servers[0].observe_term(3);
         elect(servers, 0, &[1, 2, 3]);
@@ -279,15 +279,14 @@ fn figure_8_step_by_step_2c() {
         let stored = servers[..3].iter().filter(|server| server.log.term_at(2) == Some(2)).count();
         assert_eq!((stored, servers[0].commit_index), (3, 1), "on a majority, and not committed");
         if is_overwritten {
-            // (d): S4 is elected by those whose last entry is of term 2, and
-            // replaces it.
+            // (d): S0 crashes. S4 is elected because its last entry has a higher term, and overwrites index 2.
             crash(&mut servers[0]);
             servers[4].observe_term(4);
             elect(servers, 4, &[1, 2, 3]);
             (0..4).for_each(|peer| replicate(servers, 4, peer, 3));
             assert!(servers.iter().all(|server| terms_of(server) == [1, 3]));
         } else {
-            // (e): S0 replicates one of its own term first. Now S4 cannot win.
+            // (e): S0 replicates an entry from its own term before crashing, so S4 cannot win.
             servers[0].append_command(Bytes::default()).expect("S0 leads");
             (1..3).for_each(|peer| replicate(servers, 0, peer, 1));
             assert_eq!(servers[0].commit_index, 3, "and index 2 with it");
@@ -304,7 +303,7 @@ fn figure_8_step_by_step_2c() {
 
 /// Stale AppendEntries replies do not change the leader's next and match index for the follower (rule StaleReply).
 #[test]
-fn late_answers_move_nothing_2b() {
+fn stale_replies_are_ignored_2b() {
     let mut leader = leader_of(3, &[1, 1, 2, 2]);
     leader.append_command(Bytes::default()).expect("it leads");
     let before = stored(&mut leader, A, 3);
@@ -312,7 +311,7 @@ fn late_answers_move_nothing_2b() {
         |term, index| AppendEntriesArgs { term, prev: EntryId { term: 1, index }, ..append(term, (0, 0), &[1], 0) };
     let answer = |success| AppendEntriesReply { term: 0, success, retry_at: 1 };
     let term = leader.current_term;
-    // Of an earlier term; of an earlier entry; refused where the guess is another.
+    // Each reply is stale: its request was sent either in an earlier term or for an earlier next index.
     for (asked, reply) in [
         (asked(term - 1, 3), answer(true)),
         (asked(term, 1), answer(true)),
@@ -325,10 +324,10 @@ fn late_answers_move_nothing_2b() {
     }
 }
 
-/// Commands that arrive while a request is in flight go together in the next batch, up to the batch limit. Nothing is
-/// resent before a heartbeat is due.
+/// Commands that arrive while a request is in flight are sent together in the next batch, up to the batch limit.
+/// Nothing is resent before a heartbeat is due.
 #[test]
-fn commands_that_come_together_go_together_2b() {
+fn concurrent_commands_are_batched_2b() {
     let mut leader = leader_of(3, &[]);
     leader.tuning.batch_entries = 3;
     append_to(&mut leader, A); // The first heartbeat.
@@ -346,15 +345,15 @@ fn commands_that_come_together_go_together_2b() {
     assert!(leader.handle_append_reply(A, &first, &reply));
     assert_eq!(append_to(&mut leader, A).entries.len(), 3, "the limit");
 
-    // No answer came: the heartbeat carries them again.
+    // The follower has not replied, so the next heartbeat resends the entries.
     let due = Instant::now() + HEARTBEAT_INTERVAL;
     let Some(Request::Append(again)) = leader.next_request(A, due) else { panic!("a heartbeat is due") };
     assert_eq!((again.prev.index, again.entries.len()), (1, 3));
 }
 
-/// A new leader sends a heartbeat to every follower at once (Leaders.1).
+/// A new leader sends a heartbeat to every follower immediately (Leaders.1).
 #[test]
-fn a_new_leader_is_heard_at_once_2a() {
+fn a_new_leader_sends_heartbeats_immediately_2a() {
     let mut leader = leader_of(3, &[1, 2]);
     for peer in [A, B] {
         let args = append_to(&mut leader, peer);

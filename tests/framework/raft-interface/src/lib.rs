@@ -1,9 +1,9 @@
 //! Gives the tests their own copies of Raft's public types, which stay the same when a student changes Raft.
 //!
-//! They are those that a student's Raft begins with, and a student may add fields there. So the tests have their own:
-//! `tests/src/student_adapter.rs` translates, and is all that is compiled anew when a type of Raft has changed.
+//! The skeleton starts out with the same types, but students may add fields to theirs. `tests/src/student_adapter.rs`
+//! converts between the two sets, so only that adapter has to be recompiled when a student changes one of the types.
 //!
-//! Boundary: types. The files are copies of Raft's.
+//! Boundary: this crate only defines types. Its modules are copies of files in `raft/src`.
 
 mod interface;
 mod message;
@@ -19,7 +19,7 @@ pub use message::{
 };
 pub use view::{PeerProgress, RoleName, Shown, View};
 
-/// The testbed knows a server by its number in its group.
+/// Converts a server id to the number that the testbed uses to identify the server within its group.
 impl From<ServerId> for u32 {
     fn from(server: ServerId) -> Self {
         server.0

@@ -1,7 +1,7 @@
 //! The requests and replies of Raft's RPCs, as in Figures 2 and 13 of the paper.
 //!
-//! The structs have the figures' fields in the same order. Where a figure has an index and the term at that index, the
-//! struct has one [`EntryId`].
+//! The structs list their fields in the same order as the figures. Where a figure has separate fields for an entry's
+//! index and term, the struct combines them in an [`EntryId`].
 
 use std::fmt;
 
@@ -14,7 +14,7 @@ pub type Term = u64;
 /// The index of a log entry. The first entry has index 1, and 0 means "no entry".
 pub type Index = u64;
 
-/// The id of a server in the cluster, counted from 0.
+/// The id of a server in the cluster, starting at 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ServerId(pub u32);
 
@@ -32,9 +32,8 @@ impl fmt::Debug for ServerId {
 
 /// The term and the index of a log entry, which together identify it.
 ///
-/// The order of the fields is deliberate. The derived order compares terms
-/// first and settles a tie by the index, which *is* the comparison of §5.4.1:
-/// the greater last entry belongs to the more up-to-date log.
+/// The field order is deliberate. The derived `Ord` compares terms first and breaks ties by index, which is exactly the
+/// comparison in §5.4.1: the log whose last entry has the greater id is more up-to-date.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct EntryId {
     /// The term in which a leader received the entry.
@@ -48,7 +47,7 @@ pub struct EntryId {
 pub struct Entry {
     /// The term in which a leader received the entry.
     pub term: Term,
-    /// The command for the state machine. Raft inspects it only to recognise a membership change (§6, lab part 2E).
+    /// The command for the state machine. Raft inspects it only to recognize a membership change (§6, lab part 2E).
     pub command: Bytes,
 }
 
@@ -57,7 +56,7 @@ pub struct Entry {
 pub struct RequestVoteArgs {
     /// The candidate's term.
     pub term: Term,
-    /// The candidate that asks for the vote.
+    /// The candidate requesting the vote.
     pub candidate: ServerId,
     /// The last entry of the candidate's log (§5.4).
     pub last: EntryId,
@@ -77,7 +76,7 @@ pub struct RequestVoteReply {
 pub struct AppendEntriesArgs {
     /// The leader's term.
     pub term: Term,
-    /// The leader, so that followers can send clients to it.
+    /// The leader's id, so that followers can redirect clients.
     pub leader: ServerId,
     /// The entry that immediately precedes `entries` (the paper's prevLogIndex and prevLogTerm).
     pub prev: EntryId,
@@ -92,24 +91,24 @@ pub struct AppendEntriesArgs {
 pub struct AppendEntriesReply {
     /// The receiver's term, for the leader to update itself.
     pub term: Term,
-    /// True if the follower's log contained the request's `prev` entry, so that it accepted the entries.
+    /// True if the follower's log contained the request's `prev` entry and the follower accepted the new entries.
     pub success: bool,
-    /// The index at which the leader should retry after a refusal. It is not in Figure 2, and saves a round trip for
-    /// each mismatched entry (end of §5.3).
+    /// The index from which the leader should retry after a rejection. This field is not in Figure 2. It saves the
+    /// leader from backing up by only one entry per round trip (end of §5.3).
     pub retry_at: Index,
 }
 
 /// The InstallSnapshot request, which the leader sends when a follower needs entries that are already compacted (§7).
-/// Unlike in Figure 13, one request may carry the whole snapshot, since the labs do not ask for chunks.
+/// Unlike in Figure 13, one request may carry the whole snapshot, since the labs do not require chunks.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     /// The leader's term.
     pub term: Term,
-    /// The leader, so that followers can send clients to it.
+    /// The leader's id, so that followers can redirect clients.
     pub leader: ServerId,
     /// The last entry that the snapshot includes. The snapshot replaces this entry and all before it.
     pub last_included: EntryId,
-    /// The snapshot's bytes, which are the state machine as the service encoded it.
+    /// The contents of the snapshot: the state machine's state, as encoded by the service.
     pub data: Bytes,
 }
 
