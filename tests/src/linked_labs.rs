@@ -1,7 +1,7 @@
-// Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
-// and `cargo lab generate` does in the repository with the solution.
+// Generated from each lab's lab.toml and from tests/course.toml. To regenerate this file, run `lab starter DIR --update`
+// for a starter, or `cargo lab generate` in the repository that contains the solutions.
 
-//! Names the crate of each lab of this workspace, so that the linker keeps the crate and the lab registers itself.
+//! Imports each lab's test crate, so that the linker keeps the crate and the lab can register itself.
 
 #[rustfmt::skip]
 use kv_tests as _;

@@ -1,7 +1,7 @@
-// Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
-// and `cargo lab generate` does in the repository with the solution.
+// Generated from each lab's lab.toml and from tests/course.toml. To regenerate this file, run `lab starter DIR --update`
+// for a starter, or `cargo lab generate` in the repository that contains the solutions.
 
-//! The parts of this workspace, as a constant.
+//! Defines the constant that lists this workspace's lab parts.
 
 use grading::suites::Part;
 

@@ -17,7 +17,7 @@ mod test_selection;
 use std::path::Path;
 use std::process::ExitCode;
 
-use course_config::{Course, Metadata, workspace_around};
+use course_config::{Course, Metadata, TestList, workspace_around};
 use plumbing::build_output::profile_folder;
 use plumbing::cargo;
 
@@ -30,6 +30,13 @@ const FAILED: u8 = 101;
 /// Starts cargo to run the lab tests that this `cargo test` command asks for and would otherwise miss. `package` is the
 /// calling package; tests that another package runs are left to it.
 pub fn forward(package: &str) -> ExitCode {
+    try_forward(package).unwrap_or_else(|message| {
+        eprintln!("error: {message}");
+        ExitCode::from(FAILED)
+    })
+}
+
+fn try_forward(package: &str) -> Result<ExitCode, String> {
     // Cargo turns on a feature of this library for a package that it tests.
     let mut selected = Vec::from_iter(compat::tested_packages().chain(cfg!(feature = "labs").then_some(LABS)));
     if !selected.contains(&package) {
@@ -37,19 +44,15 @@ pub fn forward(package: &str) -> ExitCode {
     }
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
-    let tests = lab_tests(&LeftOut::read(&root));
-    let outcome = checked_course(&root).and_then(|course| request.forwarded(package, &selected, &course, &tests));
-    let code =
-        outcome.and_then(|arguments| arguments.map_or(Ok(ExitCode::SUCCESS), run_labs)).unwrap_or_else(|message| {
-            eprintln!("error: {message}");
-            ExitCode::from(FAILED)
-        });
+    let course = checked_course(&root)?;
+    let tests = lab_tests(&root, &course);
+    let code = request.forwarded(package, &selected, &course, &tests)?.map_or(Ok(ExitCode::SUCCESS), run_labs)?;
     if code == ExitCode::SUCCESS && package == LABS && request.is_listed_as_ignored(&tests) {
         eprintln!(
             "note: the results above are valid. Cargo also lists these tests as ignored because the part is unfinished\n"
         );
     }
-    code
+    Ok(code)
 }
 
 /// Reads the course, and refuses a mistake in the manifest's `parts`, which could leave no lab test to report it.
@@ -62,24 +65,27 @@ fn checked_course(root: &Path) -> Result<Course, String> {
     Ok(course)
 }
 
-/// The lab tests of this workspace, by the conditions that `labs.rs` has for each of them.
-fn lab_tests(left_out: &LeftOut) -> Vec<LabTest<'static>> {
-    let lab_test = |function: &'static str| {
-        let (attributes, rest) = function.split_once("\nfn ")?;
-        let part_after = |key: &str| attributes.split_once(&format!("{key} = \""))?.1.split('"').next();
-        let is_among = |part: &str, parts: &[String]| parts.iter().any(|other| other == part);
-        let part = part_after("has_part");
-        let wanted = if part_after("not(written").is_some_and(|needed| !is_among(needed, &left_out.written)) {
-            Wanted::ByItself
-        } else if part.is_some_and(|part| is_among(part, &left_out.unwritten)) {
-            Wanted::WithItsPart
-        } else {
-            Wanted::Always
-        };
-        let is_there = part.is_none_or(|part| is_among(part, &left_out.parts));
-        is_there.then_some(LabTest { name: rest.split('(').next()?, part, wanted })
-    };
-    include_str!("../../tests/labs.rs").split("\n#[test]").skip(1).filter_map(lab_test).collect()
+/// Returns the lab tests that cargo can run in the workspace at `root`.
+fn lab_tests<'a>(root: &Path, course: &'a Course) -> Vec<LabTest<'a>> {
+    let left_out = LeftOut::read(root);
+    let mut tests = Vec::new();
+    for part in course.parts.iter().filter(|part| left_out.parts.contains(&part.name)) {
+        for name in course.tests_and_steps(part) {
+            let wanted = if part.test_needs.get(name).is_some_and(|needed| !left_out.written.contains(needed)) {
+                Wanted::ByItself
+            } else if left_out.unwritten.contains(&part.name) {
+                Wanted::WithItsPart
+            } else {
+                Wanted::Always
+            };
+            tests.push(LabTest { name, part: &part.name, wanted });
+        }
+    }
+    // If a part was added without regenerating the list, a filter for that part must fail instead of running no tests.
+    if let Some(list) = TestList::read(root) {
+        tests.retain(|test| list.declares(test.name));
+    }
+    tests
 }
 
 fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {

@@ -11,7 +11,7 @@ const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-se
 #[derive(Clone, Copy)]
 pub(crate) struct LabTest<'a> {
     pub(crate) name: &'a str,
-    pub(crate) part: Option<&'a str>,
+    pub(crate) part: &'a str,
     pub(crate) wanted: Wanted,
 }
 
@@ -74,7 +74,7 @@ impl Request {
         let is_for_labs =
             |filter: &str| named_part(filter, course).is_some_and(|part| part == filter || selected == [LABS]);
         if let Some(filter) = filters.iter().find(|filter| is_for_labs(filter) && !finds(filter, tests)) {
-            let mut parts: Vec<&str> = lab_tests.iter().filter_map(|test| test.part).collect();
+            let mut parts: Vec<&str> = lab_tests.iter().map(|test| test.part).collect();
             parts.sort_unstable();
             parts.dedup();
             let parts = parts.join(", ");
@@ -93,9 +93,7 @@ impl Request {
         // A crate runs the tests of its own parts. It runs those of a crate that cargo is not testing only if a filter
         // finds nothing else.
         let tests_of = |is_meant: &dyn Fn(&str) -> bool| -> Vec<&str> {
-            let is_its = |test: &&LabTest<'_>| {
-                test.part.and_then(|part| course.part(part)).is_some_and(|part| is_meant(part.package_name()))
-            };
+            let is_its = |test: &&LabTest<'_>| course.part(test.part).is_some_and(|part| is_meant(part.package_name()));
             lab_tests.iter().filter(is_its).map(|test| test.name).collect()
         };
         let (own, others) = (tests_of(&|owner| owner == package), tests_of(&|owner| !selected.contains(&owner)));
@@ -106,8 +104,7 @@ impl Request {
             for part in course.parts.iter().filter(|part| part.package_name() != package) {
                 // The name of a part may also be a word in the name of another part's test.
                 let ending = format!("_{}", part.name);
-                let of_part =
-                    lab_tests.iter().filter(|test| test.part == Some(&part.name)).map(|test| test.name.to_owned());
+                let of_part = lab_tests.iter().filter(|test| test.part == part.name).map(|test| test.name.to_owned());
                 let skipped =
                     if own.iter().any(|test| test.contains(&ending)) { of_part.collect() } else { vec![ending] };
                 arguments.extend(skipped.into_iter().flat_map(|name| ["--skip".to_owned(), name]));
@@ -173,10 +170,10 @@ mod tests {
     use super::*;
 
     fn lab_test(name: &str, wanted: Wanted) -> LabTest<'_> {
-        LabTest { name, part: name.rsplit('_').next().filter(|part| part.len() == 2), wanted }
+        LabTest { name, part: name.rsplit('_').next().unwrap(), wanted }
     }
 
-    const TESTS: [&str; 5] = ["election_2a", "snapshot_2d", "every_lab_test_is_here", "basic_3a", "snapshot_3b"];
+    const TESTS: [&str; 4] = ["election_2a", "snapshot_2d", "basic_3a", "snapshot_3b"];
 
     /// Simulates `cargo test` with the arguments `words` on the packages `selected`. Returns the arguments with which
     /// each of these packages would run the lab tests.
@@ -260,7 +257,7 @@ mod tests {
             |name: &str| format!("[[part]]\nname = '{name}'\ntitle = ''\ncrate = '{name}s'\npage = ''\ntests = {{}}\n");
         let course = Course::parse(Some(["mr", "lock", "px"].map(part).concat().as_bytes()), Vec::new()).unwrap();
         let tests = [("late_lock_mr", "mr"), ("hold_lock", "lock")];
-        let tests = tests.map(|(name, part)| LabTest { name, part: Some(part), wanted: Wanted::Always });
+        let tests = tests.map(|(name, part)| LabTest { name, part, wanted: Wanted::Always });
         let forwarded = |word: &str| {
             let request = Request::parse([word.to_owned()].into_iter());
             request.forwarded("mrs", &["mrs"], &course, &tests).map(|words| words.unwrap_or_default().join(" "))

@@ -11,34 +11,46 @@ use crate::sources::with_lf;
 use crate::{Files, collect, manifest_names, optional_crates};
 
 const NOTICE: &str = "\
-// Generated from the labs' lab.toml and tests/course.toml. `lab starter DIR --update` writes this file anew in a starter,
-// and `cargo lab generate` does in the repository with the solution.
+// Generated from each lab's lab.toml and from tests/course.toml. To regenerate this file, run `lab starter DIR --update`
+// for a starter, or `cargo lab generate` in the repository that contains the solutions.
 ";
 
-const LABS_HEAD: &str = "\
-//! The lab tests, as cargo and editors see them: one `#[test]` for each.
+const LABS_HEAD: &str = r#"
+//! Declares one `#[test]` per lab test, so that cargo and editors can find and run the lab tests.
 //!
-//! `cargo test 2a` or `2A` runs a part, `cargo test reelection` one test, and `LAB_SEED=17 cargo test reelection` one
-//! seed of it. `cargo test step_` runs the steps of the handouts. The body of a test is in the crate `checks` of its lab,
-//! which has its folder in `tests/suites` or `labs`.
+//! `cargo test 2a` runs a part, `cargo test reelection` runs one test, and `LAB_SEED=17 cargo test reelection` runs that
+//! test with one seed. `cargo test step_` runs the handouts' steps. The body of each test is in its lab's `checks` crate,
+//! under `tests/suites` or `labs`.
 //!
-//! `../build.rs` sets the conditions: a part that the workspace lacks has no tests, and those of an optional part or a bonus
-//! are ignored until it is written. A `cargo test` that names the part runs them all the same.
+//! `../build.rs` sets the `cfg` options that are used below. A part that is not in the workspace has no tests. The tests of
+//! an optional or bonus part are ignored until the part is implemented, unless the `cargo test` command names the part.
 
 use tests::run::cargo_test;
 
-/// A test of the registry that is missing here would never run under cargo.
+/// Declares a test of `$part`, which may also need the part `$other`. Cargo prints `$reason` if the test is ignored.
+macro_rules! lab_test {
+    ($name:ident, $part:literal, $(needs $other:literal,)? if_ignored $reason:literal) => {
+        #[test]
+        #[cfg(has_part = $part)]
+        #[cfg_attr(any(unwritten = $part, $(not(written = $other))?), ignore = $reason)]
+        fn $name() {
+            cargo_test(stringify!($name));
+        }
+    };
+}
+
+/// Cargo would never run a registered test that is missing from this file.
 #[test]
 fn every_lab_test_is_here() {
-    for test in tests::suites::Registry::labs().with_steps() {
-        let is_here = include_str!(\"labs.rs\").contains(&format!(\"fn {}()\", test.name));
-        assert!(is_here, \"{} has no #[test] in tests/labs/tests/labs.rs; see the first lines there\", test.name);
+    let words = Vec::from_iter(include_str!("labs.rs").split([' ', ',', '(']));
+    for name in tests::suites::Registry::labs().with_steps().map(|test| test.name) {
+        assert!(words.contains(&name), "{name} has no #[test] in tests/labs/tests/labs.rs; see the first lines there");
     }
 }
-";
+"#;
 
 const PARTS_HEAD: &str = "\
-//! The parts of this workspace, as a constant.
+//! Defines the constant that lists this workspace's lab parts.
 
 use grading::suites::Part;
 
@@ -48,24 +60,25 @@ pub const PARTS: &[Part] = &[
 ";
 
 const LINKED_HEAD: &str = "\
-//! Names the crate of each lab of this workspace, so that the linker keeps the crate and the lab registers itself.
+//! Imports each lab's test crate, so that the linker keeps the crate and the lab can register itself.
 
 ";
 
-/// Returns the `#[test]` for a test or a step of `part`.
-fn test_function(name: &str, part: &Part) -> String {
+/// Returns the line that declares a test or a step of `part`. Each test has its own macro call, so that an editor can
+/// show a run button on that line.
+fn test_line(name: &str, part: &Part) -> String {
     let own = &part.name;
-    let ignore = match part.test_needs.get(name) {
-        Some(other) => format!(
-            "any(unwritten = {own:?}, not(written = {other:?})), ignore = \"it needs parts {} and {}\"",
-            own.to_uppercase(),
-            other.to_uppercase()
-        ),
-        None => format!("unwritten = {own:?}, ignore = \"not implemented yet; `cargo test {own}` runs it\""),
+    let conditions = match part.test_needs.get(name) {
+        Some(other) => {
+            format!(
+                "needs {other:?}, if_ignored \"it needs parts {} and {}\"",
+                own.to_uppercase(),
+                other.to_uppercase()
+            )
+        }
+        None => format!("if_ignored \"not implemented yet; `cargo test {own}` runs it\""),
     };
-    format!(
-        "\n#[test]\n#[cfg(has_part = {own:?})]\n#[cfg_attr({ignore})]\nfn {name}() {{\n    cargo_test({name:?});\n}}\n"
-    )
+    format!("lab_test! {{ {name}, {own:?}, {conditions} }}\n")
 }
 
 /// Generates `labs.rs`, with a `#[test]` for each test and each step of the `parts`, `parts.rs`, which lists these parts,
@@ -73,17 +86,15 @@ fn test_function(name: &str, part: &Part) -> String {
 pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Files {
     let mut tests = String::new();
     for part in parts {
-        // A test that a course does not list runs all the same, such as a test that is newer than the course's file.
-        let of_lab = course.lab_of(&part.name).and_then(|lab| lab.part(&part.name));
-        let names = BTreeSet::from_iter(part.tests.keys().chain(of_lab.into_iter().flat_map(|own| own.tests.keys())));
-        tests.extend(names.into_iter().chain(&part.steps).map(|name| test_function(name, part)));
+        tests.push('\n');
+        tests.extend(course.tests_and_steps(part).map(|name| test_line(name, part)));
     }
     let entry = |part: &&Part| format!("    Part {{ name: {:?}, title: {:?} }},\n", part.name, part.title);
     let entries: String = parts.iter().map(entry).collect();
     let crates = BTreeSet::from_iter(labs.iter().map(|lab| lab.linked.replace('-', "_")));
     let uses: String = crates.iter().map(|name| format!("#[rustfmt::skip]\nuse {name} as _;\n")).collect();
     Files::from([
-        ("tests/labs/tests/labs.rs".into(), format!("{NOTICE}\n{LABS_HEAD}{tests}").into_bytes()),
+        ("tests/labs/tests/labs.rs".into(), format!("{NOTICE}{LABS_HEAD}{tests}").into_bytes()),
         ("tests/src/parts.rs".into(), format!("{NOTICE}\n{PARTS_HEAD}{entries}];\n").into_bytes()),
         ("tests/src/linked_labs.rs".into(), format!("{NOTICE}\n{LINKED_HEAD}{uses}").into_bytes()),
     ])

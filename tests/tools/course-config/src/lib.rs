@@ -17,6 +17,7 @@ pub mod layout;
 mod part;
 pub mod progress;
 mod shard;
+mod test_list;
 mod toml_file;
 mod unsafe_words;
 mod workspace;
@@ -26,6 +27,7 @@ pub use self::course::{COURSE_FILE, Course, HandInRules, Seeds, StarterFiles, We
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;
 pub use self::shard::Shard;
+pub use self::test_list::TestList;
 pub use self::unsafe_words::without_unsafe_words;
 #[doc(hidden)]
 pub use self::workspace::solved_parts;

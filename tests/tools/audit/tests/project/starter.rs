@@ -124,7 +124,7 @@ fn raft_is_given_to_whoever_begins_after_it() {
     assert!(!election.contains("fn begin_election") && election.contains("2A: not implemented yet: raft/docs/2a.md"));
     for (starter, here, not_here) in [(&service, "basic_3a", "speed_3b"), (&raft, "basic_agree_2b", "persist1_2c")] {
         let labs = text(starter, "tests/labs/tests/labs.rs");
-        assert!(labs.contains(&format!("fn {here}()")) && !labs.contains(&format!("fn {not_here}()")));
+        assert!(labs.contains(&format!("{{ {here},")) && !labs.contains(&format!("{{ {not_here},")));
     }
     assert!(text(&raft, "Cargo.toml").contains(r#"parts = ["2a", "2b"]"#));
     assert_eq!(text(&raft, "tests/src/parts.rs").matches("name: ").count(), 2);

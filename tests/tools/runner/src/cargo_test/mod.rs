@@ -32,9 +32,6 @@ use crate::worker;
 /// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
-/// The generated file that has a `#[test]` for each lab test.
-const LIST_OF_TESTS: &str = "tests/labs/tests/labs.rs";
-
 /// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
 /// never release it. The time is long because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,12 +68,13 @@ pub fn cargo_test(name: &str) {
 
 /// Warns if a registered test has no `#[test]`, since `cargo test` would pass without it.
 fn warn_of_unlisted_tests() {
-    let list = sources::root().and_then(|root| std::fs::read_to_string(root.join(LIST_OF_TESTS)).ok());
+    let list = sources::root().and_then(|root| course_config::TestList::read(&root));
     let Some(list) = list.filter(|_| std::env::var_os(AS_WORKER).is_none()) else { return };
-    if let Some(test) = Registry::labs().with_steps().find(|test| !list.contains(&format!("fn {}()", test.name))) {
+    if let Some(test) = Registry::labs().with_steps().find(|test| !list.declares(test.name)) {
         let name = test.name;
         report::to_stderr(&format!(
-            "warning: {name} will not run because it is missing from {LIST_OF_TESTS}; run `cargo lab generate`\n"
+            "warning: {name} will not run because it is missing from {}; run `cargo lab generate`\n",
+            course_config::TestList::FILE
         ));
     }
 }
