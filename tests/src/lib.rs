@@ -13,6 +13,10 @@ mod linked_labs;
 mod observed_events;
 mod parts;
 mod raft_calls;
+#[cfg(feature = "shard-tests")]
+mod shards_adapter;
+#[cfg(feature = "single-tests")]
+mod single_adapter;
 mod student_adapter;
 
 pub mod linear {

@@ -14,8 +14,8 @@ use raft_tests as _;
 #[rustfmt::skip]
 use rsm_checks as _;
 #[rustfmt::skip]
-use shard_adapter as _;
+use shard_tests as _;
 #[rustfmt::skip]
-use single_adapter as _;
+use single_tests as _;
 #[rustfmt::skip]
 use tickets_checks as _;

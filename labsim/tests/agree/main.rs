@@ -28,7 +28,7 @@
 //! each gets:
 //!
 //! ```text
-//! LABSIM_AGREE_PROGRAMS=5000 LABSIM_AGREE_RNG=2 cargo test -p agree random -- --nocapture
+//! LABSIM_AGREE_PROGRAMS=5000 LABSIM_AGREE_RNG=2 cargo test -p labsim-tests --test agree random -- --nocapture
 //! ```
 //!
 //! # Where the worlds differ on purpose

@@ -18,7 +18,7 @@ pub(crate) fn remove(files: &mut Files, lab: &Lab, is_needed: bool) -> Result<Ve
     let mut gone = vec![folder.join(CHECKS)];
     gone.extend(optional_crates::dependency_folder(files, Path::new("tests"), &lab.linked)?);
     if folder.starts_with(SUITES) {
-        gone.push(folder.join("docs")); // Its other crates are a part of the framework.
+        gone.push(folder.join("docs")); // The folder itself keeps the manifest.
     } else if !is_needed {
         gone.push(folder.to_owned());
     }

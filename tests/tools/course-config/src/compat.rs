@@ -2,7 +2,7 @@
 
 use crate::{Lab, Part};
 
-/// The former and current paths of the folders that have moved. The first match applies.
+/// The former and current paths of the files and folders that have moved. The first match applies.
 const MOVED: &[(&str, &str)] = &[
     ("tests/course", "tests/tools/audit"),
     ("tests/course-config", "tests/tools/course-config"),
@@ -29,6 +29,8 @@ const MOVED: &[(&str, &str)] = &[
     ("tests/suites/raft/interface", "tests/framework/raft-interface"),
     ("tests/suites/raft/scenario-file", "tests/framework/scenario-file"),
     ("tests/suites/raft/watchers", "tests/framework/watchers"),
+    ("tests/suites/shards/adapter/src/lib.rs", "tests/src/shards_adapter.rs"),
+    ("tests/suites/single/adapter/src/adapter.rs", "tests/src/single_adapter/adapter.rs"),
     ("tests/testbed", "tests/framework/testbed"),
 ];
 
@@ -43,6 +45,20 @@ pub fn present_path(path: &str) -> String {
         Some(format!("{present}{rest}"))
     });
     moved.unwrap_or_else(|| path.to_owned())
+}
+
+/// Replaces the names of the packages and folders that have changed since the manifest of `lab` was written.
+pub(crate) fn update_names(lab: &mut Lab) {
+    // These adapters are now modules of the package `tests`.
+    match (lab.folder.as_str(), lab.linked.as_str()) {
+        ("tests/suites/shards", "shard-adapter") => lab.linked = "shard-tests".to_owned(),
+        ("tests/suites/single", "single-adapter") => lab.linked = "single-tests".to_owned(),
+        _ => {}
+    }
+    for copy in &mut lab.copies {
+        copy.from = present_path(&copy.from);
+        copy.to = present_path(&copy.to);
+    }
 }
 
 /// Completes the `parts` that a file of version 1 lists, or that stand in for a missing file.

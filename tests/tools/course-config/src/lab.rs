@@ -109,7 +109,8 @@ impl Lab {
             Some(other) => return Err(format!("unsupported version {other} (expected {VERSION}); update Raftlab")),
             None => return Err(format!("the file has no version; begin it with `version = {VERSION}`")),
         }
-        let lab = Self { folder: folder.to_owned(), ..file.get()? };
+        let mut lab = Self { folder: folder.to_owned(), ..file.get()? };
+        crate::compat::update_names(&mut lab);
         lab.check().map(|()| lab)
     }
 
@@ -163,6 +164,16 @@ mod tests {
 
     const TEXT: &str = "version = 1\nlinked = 'c'\n[[part]]\nname = 'mr'\ntitle = 't'\ncrate = 'labs/mr'\npage = 'p'\n\
                         steps = ['step_one_mr']\ntests = { count_mr = 4 }\n";
+
+    #[test]
+    fn former_package_and_folder_names_are_accepted() {
+        let copy = "[[copy]]\nfrom = 'raft'\nto = 'tests/suites/raft/interface'\nfiles = []";
+        let text = TEXT.replace("'c'", "'shard-adapter'") + copy;
+        let lab = Lab::parse("tests/suites/shards", text.as_bytes()).unwrap();
+        assert_eq!(lab.linked, "shard-tests");
+        assert_eq!(lab.copies[0].to, "tests/framework/raft-interface");
+        assert_eq!(Lab::parse("labs/own", text.as_bytes()).unwrap().linked, "shard-adapter");
+    }
 
     #[test]
     fn a_manifest_is_read_or_refused_with_the_reason() {

@@ -1,6 +1,6 @@
 //! The interface through which the tests reach a student's sharded store, and read its messages.
 //!
-//! `tests/suites/shards/adapter/src/lib.rs` implements it.
+//! `tests/src/shards_adapter.rs` implements it.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! The interface through which the tests reach a student's single server, its clerk and its lock (parts 1A and 1B).
 //!
-//! The crate in `../../adapter` implements it, so that an edit of the student's crate does not compile the tests again.
+//! `tests/src/single_adapter` implements it, so that an edit of the student's crate does not compile the tests again.
 
 use std::fmt::Debug;
 use std::sync::Arc;

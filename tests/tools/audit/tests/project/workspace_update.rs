@@ -180,7 +180,7 @@ fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
     );
 
     workspace.replace("Cargo.toml", r#"parts = ["2a""#, r#"parts = ["1a", "1b", "2a""#);
-    assert!(update() && workspace.read("tests/Cargo.toml").contains(r#"default = ["single"]"#));
+    assert!(update() && workspace.read("tests/Cargo.toml").contains(r#"default = ["single", "single-tests"]"#));
     assert!(workspace.read("kvraft/single/src/lock.rs").contains("1B: not implemented yet"));
 
     workspace.replace("Cargo.toml", r#""1a", "1b", "#, "");

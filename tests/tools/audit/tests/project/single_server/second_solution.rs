@@ -1,6 +1,6 @@
 //! Links the second solution of parts 1A and 1B, through the same adapter as the first.
 
-#[path = "../../../../../suites/single/adapter/src/adapter.rs"]
+#[path = "../../../../../src/single_adapter/adapter.rs"]
 mod adapter;
 #[path = "../../../../../suites/single/solutions/handout/lib.rs"]
 #[allow(unreachable_pub, reason = "it is written as a crate")]
