@@ -8,7 +8,7 @@ use std::process::Command;
 
 use tests::run::sources;
 
-use super::dependencies::{CRATES, package};
+use super::crate_graph::PACKAGES;
 use super::root;
 
 /// Returns the packages, with their features, that a build of the crates in `selection` and their tests needs.
@@ -24,19 +24,13 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 #[test]
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
-    // The tests of these crates build a few small packages again, which no crate of ours depends on.
-    for (name, _) in CRATES.iter().filter(|(name, _)| {
-        ![
-            "tests/framework/linear",
-            "tests/framework/history-reader",
-            "tests/tools/course-config",
-            "tests/framework/scenario-file",
-            "tests/tools/plumbing",
-            "tests/tools/std-uses",
-        ]
-        .contains(name)
-    }) {
-        let own = packages(&["--package", &package(name)]);
+    // The tests of these crates rebuild a few small packages, which none of our crates depends on.
+    let exempt = ["linear", "history-reader", "course-config", "scenario-file", "plumbing", "std-uses", "starter"];
+    let programs = ["course", "cluster", "grader", "submit"];
+    let crates = programs.iter().flat_map(|name| PACKAGES[*name].linked_members()).chain(programs);
+    let is_checked = |name: &&str| !exempt.contains(name) && !PACKAGES[*name].folder().starts_with("labs");
+    for name in BTreeSet::from_iter(crates.filter(is_checked)) {
+        let own = packages(&["--package", name]);
         assert!(own.len() > 10, "{name}: {own:?}");
         // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
         let is_shared = |package: &&String| !package.starts_with("labs-bridge ");

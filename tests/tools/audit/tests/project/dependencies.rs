@@ -1,110 +1,12 @@
-//! Tests that dependencies go one way only: `labsim <- labrpc <- raft <- kvraft <- tests <- tests/tools/audit`.
+//! Tests that the modules within the larger crates are layered, and that unsafe or nondeterministic code stays confined.
 //!
-//! Cargo refuses a cycle between crates, but not other unwanted dependencies. Nothing else checks the modules within
-//! `labsim` and `tests`.
+//! `crate_graph.rs` tests the dependencies between crates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::crate_graph::PACKAGES;
 use super::root;
-
-/// The folder of each crate, with the workspace crates that it may depend on.
-pub(crate) const CRATES: &[(&str, &[&str])] = &[
-    ("labsim", &[]),
-    ("labrpc", &["labsim"]),
-    ("raft/config", &["labsim", "labrpc"]),
-    ("raft", &["labsim", "labrpc", "raft-config"]),
-    ("kvraft/replica", &["labsim", "labrpc", "raft-config", "raft"]),
-    ("kvraft", &["labsim", "labrpc", "raft-config", "raft", "replica"]),
-    ("kvraft/versioned", &["labsim", "labrpc"]),
-    ("kvraft/single", &["labsim", "labrpc", "versioned"]),
-    ("kvraft/shards/config", &[]),
-    ("kvraft/shards", &["labsim", "labrpc", "raft", "replica", "shard-config", "versioned"]),
-    ("kvraft/cluster", &["labsim", "labrpc", "raft-config", "raft", "kvraft"]),
-    ("tests/framework/linear", &[]),
-    ("tests/framework/history-reader", &["linear"]),
-    ("tests/framework/raft-interface", &["labsim"]),
-    ("tests/tools/course-config", &[]),
-    ("tests/framework/scenario-file", &[]),
-    ("tests/tools/std-uses", &[]),
-    ("tests/tools/plumbing", &[]),
-    ("tests/framework/testbed", &["labsim", "labrpc", "course-config"]),
-    (
-        "tests/framework/watchers",
-        &["labsim", "labrpc", "course-config", "linear", "raft-config", "raft-interface", "scenario-file", "testbed"],
-    ),
-    (
-        "tests/framework/grading",
-        &[
-            "labsim",
-            "labrpc",
-            "course-config",
-            "linear",
-            "raft-config",
-            "raft-interface",
-            "scenario-file",
-            "testbed",
-            "watchers",
-        ],
-    ),
-    ("tests/suites/single/checks", &["labsim", "labrpc", "grading", "linear", "testbed"]),
-    ("tests/suites/shards/checks", &["labsim", "labrpc", "grading", "linear", "shard-config", "testbed"]),
-    ("tests/tools/story", &["labsim", "grading", "raft-config", "raft-interface"]),
-    ("tests/tools/page", &["labsim"]),
-    ("tests/tools/guide", &["course-config", "plumbing"]),
-    ("tests/tools/submit", &["course-config", "plumbing", "std-uses"]),
-    ("tests/tools/grader", &["course-config", "plumbing"]),
-    (
-        "tests/tools/runner",
-        &[
-            "labsim",
-            "linear",
-            "course-config",
-            "history-reader",
-            "scenario-file",
-            "std-uses",
-            "grading",
-            "story",
-            "page",
-            "guide",
-            "plumbing",
-        ],
-    ),
-    (
-        "tests",
-        &[
-            "labsim",
-            "labrpc",
-            "raft",
-            "kvraft",
-            "shards",
-            "single",
-            "versioned",
-            "linear",
-            "history-reader",
-            "grading",
-            "testbed",
-            "story",
-            "runner",
-        ],
-    ),
-    (
-        "tests/tools/audit",
-        &[
-            "labsim",
-            "labrpc",
-            "raft",
-            "kvraft",
-            "course-config",
-            "plumbing",
-            "grading",
-            "testbed",
-            "story",
-            "runner",
-            "tests",
-        ],
-    ),
-];
 
 /// The top-level modules of the larger crates of the tests, in layer order. Each may use only those before it.
 const MODULES: &[(&str, &[&str])] = &[
@@ -164,47 +66,12 @@ fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
     found
 }
 
-/// The names of the packages that a manifest depends on, also those that only its tests need.
-fn dependencies(manifest: &str) -> Vec<&str> {
-    let mut about_dependencies = false;
-    let mut names = Vec::new();
-    for line in manifest.lines() {
-        if let Some(section) = line.strip_prefix('[') {
-            about_dependencies = section.trim_end_matches(']').ends_with("dependencies");
-        } else if about_dependencies && let Some((name, rest)) = line.split_once(['=', '.']) {
-            // A package may have another name here.
-            let package = rest.split_once("package = \"").and_then(|(_, rest)| rest.split('"').next());
-            names.push(package.unwrap_or(name.trim()));
-        }
-    }
-    names
-}
-
-#[test]
-fn crates_know_only_those_to_their_left() {
-    for (name, may_know) in CRATES {
-        let manifest = read(&root().join(name).join("Cargo.toml"));
-        // Tests may need more: those of the tests run the solution.
-        let known = dependencies(manifest.split("[dev-dependencies]").next().unwrap_or_default());
-        for (other, _) in CRATES {
-            let other = &*package(other);
-            let knows = known.contains(&other);
-            assert!(!knows || may_know.contains(&other), "{name} depends on {other}");
-        }
-        assert_eq!(
-            known.is_empty(),
-            *name == "tests/framework/linear",
-            "{name} depends on {known:?}: was its manifest read?"
-        );
-    }
-}
-
 #[test]
 fn raft_and_kvraft_depend_on_nothing_that_blocks_or_chooses() {
     for name in ["raft", "kvraft"] {
-        let manifest = read(&root().join(name).join("Cargo.toml"));
+        let dependencies = &PACKAGES[name].dependencies;
         for banned in ["parking_lot", "crossbeam-channel", "rand", "rand_chacha", "tokio", "corosensei"] {
-            assert!(!dependencies(&manifest).contains(&banned), "{name} depends on {banned}; labsim has it");
+            assert!(dependencies.iter().all(|used| used.name != banned), "{name} depends on {banned}; labsim has it");
         }
         let clippy = read(&root().join(name).join("clippy.toml"));
         assert!(clippy.contains("std::sync::Mutex") && clippy.contains("std::thread::sleep"), "{name}/clippy.toml");
@@ -269,8 +136,9 @@ fn modules_of_labsim_know_only_those_below_them() {
 
 #[test]
 fn unsafe_code_stays_where_it_is() {
-    for (name, _) in CRATES {
-        for (path, text) in sources(&root().join(name).join("src")) {
+    let folders = PACKAGES.values().map(|package| root().join(package.folder()).join("src"));
+    for folder in folders.filter(|folder| folder.is_dir()) {
+        for (path, text) in sources(&folder) {
             let has_unsafe = text.lines().any(|line| {
                 let code = line.split("//").next().unwrap_or_default();
                 code.contains("unsafe {") || code.contains("unsafe impl") || code.contains("unsafe fn")

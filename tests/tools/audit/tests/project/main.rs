@@ -7,6 +7,7 @@ mod bug_files;
 mod build_consistency;
 mod copied_file_freshness;
 mod course_file;
+mod crate_graph;
 mod debug_command;
 mod dependencies;
 mod first_reading;
