@@ -67,7 +67,7 @@ fn the_starters_readme_describes_its_own_course() {
 }
 
 #[test]
-fn searches_and_diffs_skip_the_framework() {
+fn searches_diffs_and_the_file_explorer_skip_the_framework() {
     let workspace = Workspace::empty();
     succeeds(workspace.command().args(["--parts", "1a,2a,tk"]));
     let skipped = workspace.git(&["ls-files", "--cached", "--ignored", "--exclude-from=.ignore"]);
@@ -82,6 +82,11 @@ fn searches_and_diffs_skip_the_framework() {
         assert!(!skips(folder), "{folder}");
     }
     assert!(!skipped.contains("/checks/"), "{skipped}");
+
+    let settings: serde_json::Value = workspace.git(&["show", ":.vscode/settings.json"]).parse().unwrap();
+    let hidden = Vec::from_iter(settings["files.exclude"].as_object().unwrap().keys());
+    assert_eq!(hidden, ["tests/framework", "tests/tools"]);
+    assert!(hidden.iter().all(|folder| skips(folder)), "the hidden folders exist");
 }
 
 #[test]
