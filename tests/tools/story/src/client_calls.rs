@@ -4,7 +4,7 @@
 //! a request if that request has caused it.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Term};
@@ -223,10 +223,7 @@ impl<'a> Served<'a> {
             Snapshot(base) if base.index > applied_before(failed, event)? => Some((event, base.index)),
             _ => None,
         };
-        // The last `append` that each message has caused, by the number of its arrival.
-        let appends = later.iter().filter(is!(Append { .. }));
-        let appended: BTreeMap<u64, Event<'a>> =
-            appends.filter_map(|event| Some((failed.trace.origin(event)?.number, event))).collect();
+        let appended = failed.trace.appends_by_origin(later);
         let late_copy = |(arrival, append): (&u64, &Event<'a>)| {
             old.contains(&failed.trace.event(*arrival)?.arrived()?.call)
                 .then_some((*append, first_entry(append)?.index))

@@ -114,11 +114,7 @@ fn diversions(trace: &Trace<'_>) -> Vec<(u64, Field)> {
 /// Returns the `answered_by` and `entry` fields for each client result: the server that replied, and the entry that it
 /// appended.
 fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
-    let appended = |event: &TypedEvent<'_>| {
-        let RaftEvent::Append { from, .. } = event.what else { return None };
-        Some((trace.origin(event)?.number, from))
-    };
-    let appended: BTreeMap<u64, u64> = trace.events.iter().filter_map(appended).collect();
+    let appended = trace.appends_by_origin(&trace.events);
     let answer = |result: &TypedEvent<'_>| {
         let RaftEvent::Result { invoke } = result.what else { return None };
         let arrival = trace.origin(result).filter(|cause| cause.number > invoke)?;
@@ -126,8 +122,7 @@ fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
         let entry = reply
             .delivery
             .or_else(|| trace.event(*arrival.raw.causes.last()?)?.sent()?.delivery)
-            .and_then(|request| appended.get(&request))
-            .copied();
+            .and_then(|request| appended.get(&request)?.raw.number_of("from"));
         Some([("answered_by", reply.from.0.into()), ("entry", entry.into())].map(|field| (result.number, field)))
     };
     trace.events.iter().filter_map(answer).flatten().collect()

@@ -4,6 +4,7 @@
 //!
 //! `grading::events` writes what is read here.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -215,6 +216,13 @@ impl<'a> Trace<'a> {
     /// timer, client command, crash or restart.
     pub(crate) fn origin(&self, event: &TypedEvent<'_>) -> Option<&TypedEvent<'a>> {
         self.event(origin(self.record, event.raw)?.number)
+    }
+
+    /// Maps the number of each triggering event, such as a request's arrival, to the last `append` that it caused among
+    /// `events`.
+    pub(crate) fn appends_by_origin<'e>(&self, events: &'e [TypedEvent<'a>]) -> BTreeMap<u64, &'e TypedEvent<'a>> {
+        let appends = events.iter().filter(|event| matches!(event.what, RaftEvent::Append { .. }));
+        appends.filter_map(|append| Some((self.origin(append)?.number, append))).collect()
     }
 }
 

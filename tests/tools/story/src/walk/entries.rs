@@ -1,4 +1,4 @@
-//! Follows a wrong entry, commit or election through the messages of a Raft group. None of this needs a view.
+//! Follows a wrong entry or commit through the messages of a Raft group. None of this needs a view.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -158,33 +158,6 @@ impl<'a> Walk<'a> {
         (apply.sent().is_none() && last.arrived().is_some()).then_some(last)
     }
 
-    /// Stops at the section that handled the last message before a server acted as a leader without enough votes.
-    pub(super) fn behind_leadership(&mut self, server: ServerId) -> Option<Hop<'a>> {
-        let term = self.finding.term?;
-        let suspects =
-            [Some(server), self.node_of(self.finding.peer).filter(|_| self.finding.code == Code::TwoLeaders)];
-        let stop = suspects.into_iter().flatten().find_map(|server| {
-            let won = self.latest(server).find(|event| event.won_term() == Some(term)).unwrap_or(self.end);
-            let mut earlier = self.latest(server).filter(|event| event.number < won.number);
-            let Some(candidacy) = earlier.clone().find(|event| event.candidacy() == Some(term)) else {
-                let arrival = earlier.rfind(is!(Deliver(message) if message.term == term))?;
-                self.describe(arrival);
-                let label = format!("the server learns of term {term} here, and then leads it without an election");
-                return self.blame(self.section_handling(arrival)?, label);
-            };
-            let replies = earlier.take_while(|event| event.number > candidacy.number);
-            let replies = replies.filter(is!(Deliver(Message { body: Body::VoteReply { .. }, .. })));
-            let votes = replies.clone().filter_map(|reply| reply.arrived()).filter(|reply| !reply.is_refusal());
-            let voters = BTreeSet::from_iter(votes.filter(|vote| vote.term == term).map(|vote| vote.from));
-            if 2 * (voters.len() + 1) > self.group_of(candidacy)?.servers as usize {
-                return None;
-            }
-            let section = replies.filter_map(|reply| self.section_handling(reply)).find(|it| it.number < won.number)?;
-            self.blame(section, "the candidate handles a reply here, and then acts as the leader")
-        });
-        stop.or_else(|| unknown("check the code that makes a server the leader, or publish a `View`"))
-    }
-
     /// Returns the first request that has a command at another index than the one that `start` gave it on that server. A
     /// follower cannot detect this, so it is noticed later as a wrong entry or a lack of progress.
     pub(super) fn misplaced_entry(&mut self) -> Option<Event<'a>> {
@@ -233,19 +206,6 @@ impl<'a> Walk<'a> {
         Some(send)
     }
 
-    /// Returns a request that may have shortened the log on which a wrong `vote` is based, if neither a view nor a probe
-    /// shows that log. Such a request ends before one that the voter had already accepted in the same term.
-    pub(super) fn outdated_request_before(&self, vote: Event<'a>) -> Option<Event<'a>> {
-        let is_log_known = self.trace.on_node_before(vote).any(|event| matches!(event.raw.kind, "boot" | "probe"));
-        if self.finding.code != Code::VoteForShorterLog || is_log_known {
-            return None;
-        }
-        let mut accepted = self.accepted_before(vote);
-        let last = accepted.next()?;
-        let mut in_term = accepted.take_while(|earlier| earlier.raw.field("term") == last.raw.field("term"));
-        in_term.any(|earlier| end_of(earlier) > end_of(last)).then_some(last)
-    }
-
     /// Stops at the section that handled a request, or names the handler if it takes no lock.
     pub(super) fn blame_handler(&self, arrival: Event<'a>, label: String) -> Option<Hop<'a>> {
         let stop = self.section_handling(arrival).and_then(|section| self.blame(section, &label));
@@ -254,7 +214,10 @@ impl<'a> Walk<'a> {
 
     /// Returns the AppendEntries requests that the server of `event` had received and did not reject, the latest first.
     /// A server may apply an entry before it replies.
-    fn accepted_before(&self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+    pub(super) fn accepted_before(
+        &self,
+        event: Event<'a>,
+    ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
         let replies = self.trace.events.iter().filter_map(|event| event.sent());
         let rejected = BTreeSet::from_iter(replies.filter(Message::is_refusal).filter_map(|reply| reply.delivery));
         let trace = self.trace;

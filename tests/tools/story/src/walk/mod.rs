@@ -11,6 +11,7 @@
 //! | `replies.rs` | a reply to its handler, or to the state behind it |
 //! | `service_state.rs` | a service's state through entries, snapshots and transfers between groups |
 //! | `entries.rs` | an entry through the requests and commits of a Raft group |
+//! | `elections.rs` | a vote or an election result to the message that decided it |
 //! | `snapshots.rs` | what Raft delivers to a service, through InstallSnapshot requests and restarts |
 //! | `saves.rs` | a promise to the save that lacks it |
 //! | `sections.rs` | an event to the critical section behind it |
@@ -18,6 +19,7 @@
 //! Boundary: uses events, digests and the fields of a finding. It never reads the text of a message.
 
 mod callers;
+mod elections;
 mod entries;
 mod replies;
 mod saves;
