@@ -430,3 +430,11 @@ fn an_answer_in_a_minority_is_traced_to_its_handler() {
 fn a_reply_after_a_faulty_restart_is_not_blamed_on_its_handler() {
     Report::of("alt19", "run minority_down_px --seed 0 --strict").says("the server restarted between the replies");
 }
+
+#[test]
+#[ignore = "builds the workspace a second time, with a bug"]
+fn a_rerun_whose_disk_check_fails_at_the_same_time_counts_as_a_reproduction() {
+    Report::of("vote-unsaved-without-view", "run persist1_2c --seed 0 --strict")
+        .says("error[")
+        .omits("does not reproduce");
+}
