@@ -1,4 +1,4 @@
-//! The coordinator, which the paper calls the master. It knows the state of each task, and nothing about workers.
+//! The coordinator, which the paper calls the master. It tracks the state of each task but does not track workers.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use mapreduce_interface::Files;
 
 use crate::message::{ASK, Assignment, REPORT, TaskId};
 
-/// The time after which a task without a report is handed out again. It takes the place of the paper's pings.
+/// How long to wait for a task's completion report before reassigning the task. This replaces the paper's pings.
 const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Hands out the tasks of one job.
+/// Assigns the tasks of one job to workers.
 pub struct Coordinator {
     inputs: Vec<String>,
     state: Mutex<State>,
@@ -23,12 +23,12 @@ struct State {
     reduces: Phase,
 }
 
-/// The map tasks, or the reduce tasks.
+/// The tasks in one phase of the job, either map or reduce.
 struct Phase {
     tasks: Vec<TaskState>,
 }
 
-/// The three states of §3.2. A completed task stays completed, since its files are shared.
+/// The three task states from §3.2. A completed task never has to be rerun, because its files are in shared storage.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TaskState {
     Idle,
@@ -37,7 +37,7 @@ enum TaskState {
 }
 
 impl Coordinator {
-    /// Creates the coordinator of a job with one map task for each of the `inputs`. It leaves the files to the workers.
+    /// Creates a coordinator for a job with one map task per input. The coordinator never accesses the files itself.
     pub fn new(inputs: Vec<String>, reduces: usize, _files: Arc<dyn Files>) -> Arc<Self> {
         let state = State { maps: Phase::new(inputs.len()), reduces: Phase::new(reduces) };
         Arc::new(Self { inputs, state: Mutex::new(state) })
@@ -57,10 +57,10 @@ impl Coordinator {
         self.state.lock().reduces.is_completed()
     }
 
-    /// Picks a task for an idle worker (§3.1, item 2). If the reply is lost, the task waits for its deadline.
+    /// Picks a task for an idle worker (§3.1, item 2). If the reply is lost, the task is reassigned after its deadline.
     fn handle_ask(&self) -> Assignment {
         let mut state = self.state.lock();
-        // Each reduce task reads a file of each map task.
+        // Each reduce task reads a file from every map task, so all map tasks must finish first.
         if !state.maps.is_completed() {
             let Some(number) = state.maps.assign() else { return Assignment::Wait };
             return Assignment::Map { number, input: self.inputs[number].clone(), reduces: state.reduces.tasks.len() };
@@ -72,7 +72,8 @@ impl Coordinator {
         }
     }
 
-    /// Completes a task. A report after the deadline counts too, since its worker has committed whole files.
+    /// Marks a task as completed. Reports that arrive after the deadline are valid too, because the worker has still
+    /// committed complete files.
     fn handle_report(&self, task: TaskId) {
         let mut state = self.state.lock();
         match task {
@@ -99,7 +100,7 @@ impl Phase {
         Some(number)
     }
 
-    /// Marks a task as completed. A second report of the same task changes nothing (§3.3).
+    /// Marks a task as completed. Duplicate reports have no effect (§3.3).
     fn complete(&mut self, number: usize) {
         self.tasks[number] = TaskState::Completed;
     }

@@ -1,15 +1,15 @@
-//! MapReduce, after Dean and Ghemawat, "MapReduce: Simplified Data Processing on Large Clusters" (2004).
+//! MapReduce, based on Dean and Ghemawat, "MapReduce: Simplified Data Processing on Large Clusters" (2004).
 //!
-//! A job has one map task for each input, and a fixed number of reduce tasks. Workers ask the coordinator for tasks, and
-//! pass their data to each other through shared files. The coordinator cannot tell a dead worker from a slow worker, so
-//! a task may run several times, even at once. That is harmless for two reasons (§3.3): a file gets its final name only
-//! when it is whole, and a second report of a task changes nothing.
+//! A job has one map task per input and a fixed number of reduce tasks. Workers ask the coordinator for tasks and
+//! exchange data through shared files. The coordinator cannot distinguish a dead worker from a slow one, so a task may
+//! run several times, even concurrently. This is harmless for two reasons (§3.3): a file gets its final name only once
+//! it is complete, and duplicate completion reports have no effect.
 //!
-//! | file | has | in the paper |
+//! | File | Contents | In the paper |
 //! |---|---|---|
-//! | `message.rs` | the two calls of a worker | |
-//! | `coordinator.rs` | the state of each task | the master of §3.2 and §3.3 |
-//! | `worker.rs` | map tasks and reduce tasks | §3.1, and the atomic commits of §3.3 |
+//! | `message.rs` | the two RPCs that workers send | |
+//! | `coordinator.rs` | the state of each task | the master in §3.2 and §3.3 |
+//! | `worker.rs` | map tasks and reduce tasks | §3.1, and the atomic commits in §3.3 |
 //!
 //! # What is left out
 //!

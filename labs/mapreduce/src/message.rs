@@ -1,10 +1,10 @@
-//! The two calls that a worker makes. A worker may repeat either call if it gets no reply.
+//! The two RPCs that a worker sends to the coordinator. A worker may retry either one if it gets no reply.
 
 use serde::{Deserialize, Serialize};
 
-/// The method with which a worker asks for work. Its request is `()`, and its reply is an [`Assignment`].
+/// The RPC method for requesting a task. Its request is `()`, and its reply is an [`Assignment`].
 pub(crate) const ASK: &str = "Ask";
-/// The method with which a worker says that the files of a task are in place. Its request is a [`TaskId`].
+/// The RPC method for reporting that a task has committed its files. Its request is a [`TaskId`].
 pub(crate) const REPORT: &str = "Report";
 
 /// What a worker has to do next.
@@ -19,13 +19,14 @@ pub(crate) enum Assignment {
         number: usize,
         maps: usize,
     },
-    /// No task is free at present, but the worker of a running task may still fail.
+    /// No task is available right now, but one may become available if another worker fails or the map phase ends.
     Wait,
     /// The job is done.
     Exit,
 }
 
-/// The name of a task. It includes the phase, since the report of a map task may arrive while the reduce tasks run.
+/// Identifies a task. The ID includes the phase, because a late report for a map task may arrive during the
+/// reduce phase.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum TaskId {
     Map(usize),

@@ -1,7 +1,7 @@
-//! The worker, which runs one task after the other.
+//! The worker, which runs one task at a time.
 //!
-//! A worker may stop between any two of its operations, for ever or for a long time. So it changes a file that others
-//! read only by an atomic rename, and it reports a task only after the task's last rename.
+//! A worker may crash or stall for a long time between any two operations. It therefore publishes files only by
+//! renaming them atomically, and reports a task only after the task's last rename.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,16 +16,17 @@ use serde::de::DeserializeOwned;
 
 use crate::message::{ASK, Assignment, REPORT, TaskId};
 
-/// The pause before a worker asks again for a task, or repeats a call.
+/// How long a worker sleeps before asking for a task again or retrying an RPC.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// The number of failed calls in a row after which a worker takes the coordinator for gone.
+/// The number of consecutive failed RPCs after which a worker assumes that the coordinator is gone.
 const TRIES_MAX: u32 = 20;
 
 /// Runs tasks until the job is done.
 ///
 /// # Errors
 ///
-/// If the coordinator is gone, or if a file cannot be read or written. Another worker then repeats the open task.
+/// Returns an error if the coordinator is gone or a file cannot be read or written. Any unfinished task is left for
+/// another worker to rerun.
 pub fn worker(coordinator: ClientEnd, files: Arc<dyn Files>, job: Arc<dyn Job>) -> WorkerResult {
     loop {
         let completed = match call(&coordinator, ASK, &())? {
@@ -47,7 +48,7 @@ pub fn worker(coordinator: ClientEnd, files: Arc<dyn Files>, job: Arc<dyn Job>) 
     }
 }
 
-/// Repeats a call until a reply comes, or until the coordinator seems to be gone.
+/// Retries an RPC until it succeeds or the coordinator appears to be gone.
 fn call<A, R>(coordinator: &ClientEnd, method: &'static str, args: &A) -> Result<R, String>
 where
     A: Serialize + Message,
@@ -78,7 +79,7 @@ fn run_map(files: &dyn Files, job: &dyn Job, number: usize, input: &str, reduces
 /// Groups the pairs of one partition by key, and reduces each key (§3.1, items 5 and 6).
 fn run_reduce(files: &dyn Files, job: &dyn Job, number: usize, maps: usize) -> io::Result<()> {
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    // The intermediate files stay, since this task may have to run again.
+    // Do not delete the intermediate files, because this task may have to run again.
     for map in 0..maps {
         for (key, value) in decode(&files.read(&intermediate_name(map, number))?)? {
             groups.entry(key).or_default().push(value);
@@ -92,10 +93,10 @@ fn run_reduce(files: &dyn Files, job: &dyn Job, number: usize, maps: usize) -> i
     commit(files, &output_name(number), &encode(&output))
 }
 
-/// Writes a private file, and renames it when it is whole (§3.3, "Semantics in the Presence of Failures").
+/// Writes a private temporary file and renames it once it is complete (§3.3, "Semantics in the Presence of Failures").
 ///
-/// In the paper only reduce tasks rename, and the master remembers the private names of a map task. Here map tasks
-/// rename too, so the coordinator needs no names.
+/// In the paper, only reduce tasks rename their output, and the master records the names of each map task's temporary
+/// files. Here map tasks rename their files too, so the coordinator does not need to track file names.
 fn commit(files: &dyn Files, name: &str, bytes: &[u8]) -> io::Result<()> {
     let private = files.create_unique("tmp-")?;
     files.append(&private, bytes)?;

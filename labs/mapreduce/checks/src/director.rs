@@ -1,7 +1,7 @@
-//! Plays a scenario: starts the coordinator, starts, wakes and replaces the workers, and waits for the end.
+//! Runs a scenario. The director starts the coordinator, manages the workers, and waits for the job to finish.
 //!
-//! The event `job` has the names of the `inputs`, and the number of `reduces`. The event `claim` says that `done` has
-//! returned true, or that a worker has returned `Ok`.
+//! This module records two kinds of events. A `job` event lists the input file names (`inputs`) and the number of
+//! reduce tasks (`reduces`). A `claim` event records that `done` returned true or that a worker returned `Ok`.
 
 use std::sync::{Arc, OnceLock};
 
@@ -19,20 +19,22 @@ use crate::faults::{PAUSE_MAX, Wake};
 use crate::ledger::{Ledger, SharedLedger, Worker, WorkerState};
 use crate::machine::{FAULTS_END, Machine, exit_fields};
 use crate::network;
-use crate::progress::PATIENCE;
-use crate::scenario::{Demand, Goal, Scenario};
+use crate::progress::PROGRESS_TIMEOUT;
+use crate::scenario::{Goal, Requirement, Scenario};
 
-/// How long the coordinator goes on answering after `done` has returned true.
+/// How long the coordinator keeps serving requests after `done` has returned true.
 const GRACE: Duration = Duration::from_secs(2);
-/// The same for [`Demand::CleanExit`]. Even a worker that polls slowly hears from the coordinator in this time.
+/// The grace period for [`Requirement::CleanExit`]. It is long enough for even a worker that polls slowly to learn that
+/// the job is done.
 const LONG_GRACE: Duration = Duration::from_secs(15);
-/// The interval at which `done` is called, and at which the director looks after the workers.
+/// How often the test calls `done` and checks whether any worker needs to be started or resumed.
 const TICK: Duration = Duration::from_millis(200);
-/// The longest time for which a request waits for other requests, and for which a thread stalls. The handout states it.
+/// The longest time that the test holds back a request or stalls a thread to provoke a race. The handout
+/// states this limit.
 const RACE_WINDOW: Duration = Duration::from_millis(50);
-/// A length that no run reaches, since one of the director's own limits comes first.
+/// The time limit for a run. It is never reached, because one of the director's own timeouts expires first.
 pub(crate) const RUN_TIME_MAX: Duration =
-    FAULTS_END.saturating_add(PAUSE_MAX).saturating_add(PATIENCE.saturating_mul(3));
+    FAULTS_END.saturating_add(PAUSE_MAX).saturating_add(PROGRESS_TIMEOUT.saturating_mul(3));
 
 struct Director {
     coordinator: Group,
@@ -44,9 +46,9 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
     let mut numbers = 1..;
     scenario.faults.iter_mut().for_each(|fault| fault.number(&mut numbers));
     let goal = scenario.goal;
-    let grace = if scenario.demand == Some(Demand::CleanExit) { LONG_GRACE } else { GRACE };
+    let grace = if scenario.requirement == Some(Requirement::CleanExit) { LONG_GRACE } else { GRACE };
     let director = Director::start(testbed, scenario);
-    // These delays hide a worker that polls without a pause, so some runs omit them.
+    // These delays provoke races, but they also mask busy polling, so some runs omit them.
     if testbed.chance(0.75) {
         testbed.gather_requests(RACE_WINDOW);
         testbed.stall_after_unlocks(RACE_WINDOW);
@@ -56,6 +58,7 @@ pub(crate) fn play(testbed: &Testbed, mut scenario: Scenario) {
         return;
     }
 
+    // Give the workers time to learn that the job is done. Once the coordinator is gone, they must all exit.
     let stop = labsim::elapsed() + grace;
     director.wait_until(|_| labsim::elapsed() >= stop, |_| unreachable!("the grace is shorter than the patience"));
     let stopped_at = testbed::narrate_as("remark", || "The test stops the coordinator".to_owned(), exit_fields);
@@ -80,10 +83,13 @@ impl Director {
         });
 
         let ledger = SharedLedger::new(Ledger::new(scenario).into());
+
+        // Start the coordinator, along with a thread that polls `done` as the job's user would.
         let (poll_now, signals) = channel::bounded(1);
         poll_after_replies(testbed, Arc::clone(&ledger), poll_now.clone());
         let methods = Arc::new(OnceLock::new());
-        let (shared, offered) = (Arc::clone(&ledger), Arc::clone(&methods));
+        let shared = Arc::clone(&ledger);
+        let offered = Arc::clone(&methods);
         let coordinator = testbed.only_group(1, move |host| {
             let poll_now = Some(poll_now.clone());
             let files = Machine { ledger: Arc::clone(&shared), node: host.node(), worker: None, poll_now };
@@ -95,6 +101,8 @@ impl Director {
             thread::spawn("done", move || run_owner(&coordinator, polls_done, &signals, &ledger));
             service
         });
+
+        // Create only the worker nodes here. `wait_until` starts each worker at its scheduled time.
         for (number, until) in starts.into_iter().enumerate() {
             let worker = Worker::new(Node::new(format!("W{number}")), WorkerState::Down { until });
             ledger.lock().workers.push(worker);
@@ -103,7 +111,8 @@ impl Director {
         Self { coordinator, ledger }
     }
 
-    /// Looks after the workers until a condition holds. Ends the run if that takes too long after the last fault.
+    /// Keeps starting and resuming workers until `holds` returns true. If the wait lasts for [`PROGRESS_TIMEOUT`]
+    /// without a new fault, fails the run with the finding that `explain` returns.
     fn wait_until(&self, holds: impl Fn(&Ledger) -> bool, explain: impl Fn(&Ledger) -> Finding) {
         let begun = labsim::elapsed();
         loop {
@@ -111,20 +120,20 @@ impl Director {
             if holds(&ledger) {
                 return;
             }
-            if labsim::elapsed() >= ledger.last_fault.unwrap_or_default().max(begun) + PATIENCE {
+            if labsim::elapsed() >= ledger.last_fault.unwrap_or_default().max(begun) + PROGRESS_TIMEOUT {
                 let finding = explain(&ledger);
                 drop(ledger);
                 self.coordinator.end(finding);
             }
             let workers = ledger.workers.len();
             drop(ledger);
-            (0..workers).for_each(|worker| self.tend(worker));
+            (0..workers).for_each(|worker| self.start_or_resume(worker));
             record::quietly(|| thread::sleep(TICK));
         }
     }
 
-    /// Starts or wakes a worker if its time has come.
-    fn tend(&self, number: usize) {
+    /// Starts or resumes a worker if its downtime or pause is over.
+    fn start_or_resume(&self, number: usize) {
         let mut ledger = self.ledger.lock();
         let is_done = ledger.done_at.is_some();
         let worker = &mut ledger.workers[number];
@@ -142,12 +151,12 @@ impl Director {
                 node.spawn("worker", move || run_worker(end, &machine, number));
             }
             WorkerState::Paused { until, pause } if *until <= labsim::elapsed() => {
-                let ends_alone = pause.ends_alone && !is_done;
+                let crashes_others = pause.crashes_others && !is_done;
                 worker.own_fault = pause.next.take().map(|next| *next);
                 worker.state = WorkerState::Running;
                 ledger.note_fault(number, true, || format!("W{number} wakes up"));
                 let mut victims = Vec::new();
-                for other in ledger.workers.iter_mut().filter(|other| ends_alone && other.node != node) {
+                for other in ledger.workers.iter_mut().filter(|other| crashes_others && other.node != node) {
                     other.state = WorkerState::Gone;
                     victims.push(other.node);
                 }
@@ -155,15 +164,15 @@ impl Director {
                 victims.into_iter().for_each(Node::crash);
                 node.resume();
             }
-            // On OS threads a pause may begin just after the director has ended it.
+            // On OS threads, a worker may pause itself just after the director tried to resume it, so try again.
             WorkerState::Running if !labsim::is_simulated() => node.resume(),
             _ => {}
         }
     }
 }
 
-/// Has `done` called at each reply of the coordinator once reduce has been called, so that a claim that comes a moment too
-/// early does not pass by luck.
+/// Triggers a call to `done` whenever the coordinator sends a reply, starting with the first call to reduce. Periodic
+/// polling alone could miss a `done` that returns true only slightly too early.
 fn poll_after_replies(testbed: &Testbed, ledger: SharedLedger, poll_now: Sender<()>) {
     testbed.network().observe(move |message| {
         if message.moment == CallPhase::ReplyLeaves && !ledger.lock().reduce_calls.is_empty() {
@@ -178,7 +187,7 @@ fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, signals: &Receive
         while !coordinator.done() {
             let _ = record::quietly(|| signals.recv_timeout(TICK));
         }
-        let at = judge_claim(ledger, "`done` returns true", DONE_TOO_EARLY);
+        let at = record_and_check_claim(ledger, "`done` returns true", DONE_TOO_EARLY);
         let mut ledger = ledger.lock();
         ledger.done_at = Some(at);
         ledger.end_pauses(Wake::Done);
@@ -186,12 +195,13 @@ fn run_owner(coordinator: &Arc<Coordinator>, polls_done: bool, signals: &Receive
     record::quietly(|| thread::sleep(RUN_TIME_MAX));
 }
 
-/// Runs the student's worker, and judges its result. The worker's other threads end with it, as those of a process do.
+/// Runs the student's worker and checks its result. When the worker returns, its other threads are terminated, just as
+/// they would be when a process exits.
 fn run_worker(coordinator: labrpc::ClientEnd, machine: &Arc<Machine>, number: usize) {
     let result = mapreduce::worker(coordinator, Arc::clone(machine) as _, Arc::clone(machine) as _);
     match result.map_err(|error| error.to_string()) {
         Ok(()) => {
-            judge_claim(&machine.ledger, &format!("W{number} returns Ok"), EXIT_TOO_EARLY);
+            record_and_check_claim(&machine.ledger, &format!("W{number} returns Ok"), EXIT_TOO_EARLY);
             machine.ledger.lock().workers[number].state = WorkerState::Gone;
         }
         Err(error) => {
@@ -205,12 +215,13 @@ fn run_worker(coordinator: labrpc::ClientEnd, machine: &Arc<Machine>, number: us
 
 /// Reports a worker that has just returned an error, if the job is done and the scenario requires `Ok`.
 fn check_clean_exit(ledger: &Ledger, number: usize) -> Option<Finding> {
-    let done_at = ledger.done_at.filter(|_| ledger.scenario.demand == Some(Demand::CleanExit))?;
+    let done_at = ledger.done_at.filter(|_| ledger.scenario.requirement == Some(Requirement::CleanExit))?;
     let message = format!("W{number} returned an error instead of `Ok` after the job was done");
     Some(WORKER_FAILS.finding(message).evidence([done_at, labsim::elapsed()]))
 }
 
-fn judge_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) -> Duration {
+/// Records a claim that the job is done and reports any defect in the output. Returns the time of the claim.
+fn record_and_check_claim(ledger: &SharedLedger, claim: &str, too_early: CodeDefinition) -> Duration {
     let at = testbed::narrate_as(
         "claim",
         || claim.to_owned(),

@@ -1,7 +1,8 @@
-//! Describes where a worker crashes or is paused, and draws such faults.
+//! Defines worker crashes and pauses, and generates them at random.
 //!
-//! A fault waits for a point in a worker's code, and not for a time: a file operation takes a millisecond, and a random
-//! time would hardly ever hit it. A fault whose point a program never reaches does not happen.
+//! A fault is triggered when a worker reaches a certain point in its code, rather than at a certain time. A file
+//! operation takes only a millisecond, so a randomly timed fault would rarely interrupt one. If no worker reaches the
+//! point, the fault never occurs.
 
 use std::fmt;
 use std::ops::RangeFrom;
@@ -10,9 +11,9 @@ use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;
 use testbed::Testbed;
 
-/// The longest pause of a worker. The handout states it.
+/// The longest time that a worker stays paused. The handout states this limit.
 pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(40);
-/// The shortest pause that ends by itself. It is longer than the coordinator's time-out.
+/// The minimum length of a randomly timed pause. It exceeds the coordinator's task timeout.
 const PAUSE_MIN_MS: u64 = 12_000;
 
 /// One of the job's two functions.
@@ -22,15 +23,15 @@ pub(crate) enum Function {
     Reduce,
 }
 
-/// A kind of point in a worker's code. One point may be of several kinds.
+/// A kind of point in a worker's code at which a fault can occur. A single point may match several variants.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
     /// Just before map or reduce returns.
     InFunction,
-    /// The same, in a call whose input or key had an earlier call.
+    /// Like `InFunction`, but only if the function has been called with the same input or key before.
     InRepeatedCall,
     BeforeOperation,
-    /// Before the first file operation after a reply, with which most programs begin a task.
+    /// Before the first file operation that follows an RPC reply. In most implementations, this is the start of a task.
     AfterReply,
     AfterOperation,
     /// Between the two halves of an append.
@@ -38,14 +39,15 @@ pub(crate) enum Point {
     BeforeRename,
     AfterRename,
     AfterRemove,
-    /// After an operation that empties, extends, renames or removes a file of another worker which nobody has read yet.
+    /// After an operation that truncates, appends to, renames or removes a file containing another worker's
+    /// unread data.
     AfterOverwrite,
 }
 
-/// What ends a pause before its time is over.
+/// An event that ends a pause early.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wake {
-    /// Another worker repeats a call of map or reduce.
+    /// Another worker calls map or reduce with an input or key that an earlier call already received.
     RepeatedCall,
     /// Another worker calls reduce.
     ReduceCall,
@@ -53,27 +55,27 @@ pub(crate) enum Wake {
     Done,
 }
 
-/// A crash or a pause of the first worker that reaches a point.
+/// A fault that crashes or pauses the first worker to reach a given point.
 pub(crate) struct Fault {
-    /// The number by which shrinking knows the fault.
+    /// Identifies the fault during shrinking.
     number: u64,
     point: Point,
-    /// The function that the worker has called last, if that matters.
+    /// If set, the fault applies only to a worker whose most recent call was to this function.
     task: Option<Function>,
-    /// How many such points pass before the fault happens.
+    /// The number of matching points to skip before the fault is triggered.
     skipped: u64,
     /// The pause, or `None` for a crash.
     pub(crate) pause: Option<Pause>,
 }
 
-/// How a pause ends.
+/// How long a pause lasts, and what happens when it ends.
 pub(crate) struct Pause {
     pub(crate) length: Duration,
     pub(crate) wake: Option<Wake>,
-    /// A fault that waits for the same worker once that worker is awake.
+    /// A follow-up fault that applies to the same worker after it resumes.
     pub(crate) next: Option<Box<Fault>>,
-    /// True if all other workers crash for good when this worker wakes up.
-    pub(crate) ends_alone: bool,
+    /// True if all other workers crash permanently when this worker resumes.
+    pub(crate) crashes_others: bool,
 }
 
 impl Fault {
@@ -95,9 +97,9 @@ impl Fault {
         Self { pause: Some(pause), ..self }
     }
 
-    /// Draws a crash at any point of such a task.
+    /// Generates a crash at a random point in a task of the given kind.
     pub(crate) fn any_crash(testbed: &Testbed, task: Function) -> Self {
-        // Each kind of point has the number of such points that a small job reaches in each phase.
+        // Each kind of point is paired with the number of times that a small job reaches it per phase.
         let points = [
             (Point::InFunction, 3),
             (Point::AfterReply, 3),
@@ -111,20 +113,22 @@ impl Fault {
         Self::crash(point).during(task).skipping(testbed.below(count))
     }
 
-    /// Draws a pause at any point of such a task. The woken worker is often stopped again.
+    /// Generates a pause at a random point in a task of the given kind. After the worker resumes, a follow-up fault
+    /// often crashes it or pauses it again.
     pub(crate) fn any_pause(testbed: &Testbed, task: Function) -> Self {
         let next_phase = if task == Function::Map { Wake::ReduceCall } else { Wake::Done };
         let wake = pick(testbed, &[None, Some(Wake::RepeatedCall), Some(next_phase), Some(next_phase)]);
         let next = match testbed.below(4) {
             0 => Self::crash(Point::AfterOperation).skipping(testbed.below(6)),
-            1 => Self::crash(Point::AfterOverwrite).pausing(Pause::of_any_length(testbed)),
+            1 => Self::crash(Point::AfterOverwrite).pausing(Pause::with_random_length(testbed)),
             _ => Self::crash(Point::AfterOverwrite),
         };
-        let pause = wake.map_or_else(|| Pause::of_any_length(testbed), Pause::until).then(next);
-        Self::any_crash(testbed, task).pausing(Pause { ends_alone: testbed.chance(0.15), ..pause })
+        let pause = wake.map_or_else(|| Pause::with_random_length(testbed), Pause::until).then(next);
+        Self::any_crash(testbed, task).pausing(Pause { crashes_others: testbed.chance(0.15), ..pause })
     }
 
-    /// Counts a point of these kinds in a `task`, and returns true if the fault happens there.
+    /// Records that a worker running a `task` has reached a point described by `kinds`. Returns true if
+    /// this triggers the fault.
     pub(crate) fn is_due(&mut self, kinds: &[Point], task: Function) -> bool {
         if !kinds.contains(&self.point) || self.task.is_some_and(|own| own != task) {
             return false;
@@ -134,7 +138,7 @@ impl Fault {
         is_due
     }
 
-    /// Gives this fault, and the faults that follow its pause, the next numbers.
+    /// Assigns consecutive numbers to this fault and its follow-up faults.
     pub(crate) fn number(&mut self, numbers: &mut RangeFrom<u64>) {
         self.number = numbers.next().expect("the range has no end");
         if let Some(next) = self.pause.as_mut().and_then(|pause| pause.next.as_mut()) {
@@ -142,15 +146,16 @@ impl Fault {
         }
     }
 
-    /// Returns what shrinking has kept of this fault, which is about to hit `worker` at `position`.
+    /// Applies the shrinker's decisions to this fault, which is about to affect `worker` at `position`. Returns the
+    /// possibly simplified fault, or `None` if shrinking has removed it.
     pub(crate) fn kept(mut self, worker: usize, position: &str) -> Option<Self> {
         let effect = if self.pause.is_some() { "is paused" } else { "crashes" };
         if !decision::keeps(Name(Kind::Fault, self.number, 0), || format!("W{worker} {effect} {position}")) {
             return None;
         }
-        if let Some(pause) = self.pause.as_mut().filter(|pause| pause.ends_alone) {
+        if let Some(pause) = self.pause.as_mut().filter(|pause| pause.crashes_others) {
             let text = || format!("all other workers are to crash when W{worker} wakes up");
-            pause.ends_alone = decision::keeps(Name(Kind::Fault, self.number, 1), text);
+            pause.crashes_others = decision::keeps(Name(Kind::Fault, self.number, 1), text);
         }
         Some(self)
     }
@@ -158,14 +163,14 @@ impl Fault {
 
 impl Pause {
     pub(crate) fn lasting(length: Duration) -> Self {
-        Self { length, wake: None, next: None, ends_alone: false }
+        Self { length, wake: None, next: None, crashes_others: false }
     }
 
     pub(crate) fn until(wake: Wake) -> Self {
         Self { wake: Some(wake), ..Self::lasting(PAUSE_MAX) }
     }
 
-    pub(crate) fn of_any_length(testbed: &Testbed) -> Self {
+    pub(crate) fn with_random_length(testbed: &Testbed) -> Self {
         let length_ms = PAUSE_MIN_MS + testbed.below(PAUSE_MAX.as_millis() as u64 - PAUSE_MIN_MS);
         Self::lasting(Duration::from_millis(length_ms))
     }
@@ -175,7 +180,7 @@ impl Pause {
     }
 }
 
-/// Draws one of the choices.
+/// Returns a random element of `choices`.
 pub(crate) fn pick<T: Copy>(testbed: &Testbed, choices: &[T]) -> T {
     choices[testbed.below(choices.len() as u64) as usize]
 }

@@ -1,7 +1,7 @@
-//! Keeps the shared files in memory, each with the events that have made it what it is.
+//! Stores the shared files in memory, along with a short history of the changes to each file.
 //!
-//! Names and files are separate, as on Unix. So the second half of an append goes to the file of the first half, even
-//! if another worker has renamed that file meanwhile.
+//! As on Unix, a file exists independently of its name. Both halves of an append therefore go to the same file, even if
+//! another worker renames the file in between.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,10 +9,10 @@ use std::io;
 use labsim::node::Node;
 use labsim::time::Duration;
 
-/// The event at which a value went wrong, if that is known, and the label for its source line.
+/// The time of the event that introduced an error, if known, and the label that a report attaches to its source line.
 pub(crate) type Origin = (Option<Duration>, &'static str);
 
-/// These limits end a program that writes for ever. They are far above what the largest job needs.
+/// These limits stop a program that keeps writing forever. They are far above what the largest job needs.
 const WRITES_MAX: usize = 20_000;
 const FILE_BYTES_MAX: usize = 1 << 20;
 
@@ -23,25 +23,25 @@ pub(crate) type Inode = usize;
 pub(crate) struct FileTable {
     pub(crate) names: BTreeMap<String, Inode>,
     pub(crate) files: Vec<File>,
-    /// For each name, the last event that has taken its file away.
+    /// For each name, the last time that a file with that name was removed or renamed.
     pub(crate) removals: BTreeMap<String, Duration>,
-    /// The number of creates and of halves of appends so far.
+    /// The number of writes so far. Creating a file counts as one write, and so does each half of an append.
     pub(crate) writes: usize,
 }
 
 #[derive(Default)]
 pub(crate) struct File {
     pub(crate) bytes: Vec<u8>,
-    /// The node that has changed the bytes last.
+    /// The node that last modified the contents.
     pub(crate) writer: Option<Node>,
-    /// The input that the writer had mapped last, if the writer was in a map task.
+    /// The input that the writer was processing, if it was running a map task.
     pub(crate) input: Option<usize>,
     pub(crate) is_read: bool,
-    /// The times of the last events that have changed or renamed the file.
+    /// The times of the most recent events that modified or renamed the file.
     pub(crate) changes: Vec<Duration>,
-    /// The event that has removed the file, or has renamed another file over it.
+    /// When the file was removed, or replaced by a rename.
     pub(crate) removed_at: Option<Duration>,
-    /// The last write, if it has left the file incomplete or has mixed the data of two workers.
+    /// The last write, if it left the file incomplete or containing data from two different workers.
     pub(crate) damage: Option<Origin>,
 }
 
@@ -55,7 +55,7 @@ impl FileTable {
         Some(&self.files[*self.names.get(name)?])
     }
 
-    /// Returns the file with this name, which is created if it is missing.
+    /// Returns the file with this name, creating it if it does not exist.
     pub(crate) fn open(&mut self, name: &str) -> Inode {
         *self.names.entry(name.to_owned()).or_insert_with(|| {
             self.files.push(File::default());
@@ -63,15 +63,15 @@ impl FileTable {
         })
     }
 
-    /// Returns a name that no file has had.
+    /// Returns a file name that starts with `prefix` and has never been used.
     pub(crate) fn unique_name(&self, prefix: &str) -> String {
-        // With a mere number, the prefix `out-` could give the name of an output.
+        // Without the `x`, the prefix `out-` could produce the name of an output file.
         let mut names = (self.files.len()..).map(|number| format!("{prefix}x{number}"));
         let is_new = |name: &String| !self.names.contains_key(name) && !self.removals.contains_key(name);
         names.find(is_new).expect("only finitely many names are taken")
     }
 
-    /// Says which limit the write to this file has exceeded, if any.
+    /// Returns an error message if this file is too large or the job has performed too many writes.
     pub(crate) fn excess(&self, inode: Inode) -> Option<String> {
         if self.files[inode].bytes.len() > FILE_BYTES_MAX {
             return Some("a file grew beyond 1 MiB, although the inputs contain only a few lines".to_owned());
@@ -79,20 +79,20 @@ impl FileTable {
         (self.writes > WRITES_MAX).then(|| format!("files were modified {WRITES_MAX} times during one small job"))
     }
 
-    /// Takes a name away from its file.
+    /// Removes `name` from the table and records the time of the removal.
     pub(crate) fn unlink(&mut self, name: &str, at: Duration) {
         self.names.remove(name);
         self.removals.insert(name.to_owned(), at);
     }
 
-    /// Returns the events that explain what a reader of this name finds.
+    /// Returns the times of the latest changes to the named file, or the time of its removal if it no longer exists.
     pub(crate) fn history(&self, name: &str) -> Vec<Duration> {
         self.get(name).map_or_else(|| Vec::from_iter(self.removals.get(name).copied()), |file| file.changes.clone())
     }
 }
 
 impl File {
-    /// The number of changes that a story shows of one file.
+    /// The maximum number of changes per file that a failure report shows.
     const CHANGES_MAX: usize = 3;
 
     pub(crate) fn note_change(&mut self, at: Duration) {
@@ -102,7 +102,8 @@ impl File {
         self.changes.push(at);
     }
 
-    /// Returns true if the file has a pair with this key. In a format of the student's own, it searches for the key's text.
+    /// Returns true if the file contains a pair with this key. Falls back to a substring search if the student uses a
+    /// custom file format.
     pub(crate) fn contains_key(&self, key: &str) -> bool {
         match mapreduce_interface::decode(&self.bytes) {
             Ok(pairs) => pairs.iter().any(|(own, _)| own == key),
@@ -110,7 +111,7 @@ impl File {
         }
     }
 
-    /// True if another node than `node` has written data into this file, and nobody has read the file yet.
+    /// Returns true if the file is nonempty, has not been read yet, and was last written by a node other than `node`.
     pub(crate) fn has_unread_data_of_another(&self, node: Node) -> bool {
         !self.is_read && !self.bytes.is_empty() && self.writer.is_some_and(|writer| writer != node)
     }

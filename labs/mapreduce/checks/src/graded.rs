@@ -1,4 +1,4 @@
-//! The graded tests of MapReduce. Each test checks the outputs, and that the job and its workers end.
+//! The graded MapReduce tests. Each test checks that the output is correct, the job finishes, and the workers exit.
 
 use grading::lab_test;
 use grading::suites::{LabTest, Setup};
@@ -9,7 +9,7 @@ use crate::PART;
 use crate::director::play;
 use crate::faults::Function::{self, Map, Reduce};
 use crate::faults::{Fault, Pause, Point, Wake, pick};
-use crate::scenario::{Demand, Scenario};
+use crate::scenario::{Requirement, Scenario};
 use crate::workload::Workload;
 
 pub(crate) const TESTS: &[LabTest] = &[
@@ -25,7 +25,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     lab_test!(PART, adversary_mr, Setup::ADVERSARY_TESTBED).shows("a random job survives random faults"),
 ];
 
-/// The time of a slow task. With its file operations it stays below the 6 s that the handout names.
+/// The duration of a slow task. Even including file operations, it stays below the handout's limit of 6 s.
 pub(crate) const SLOW_TASK: Duration = Duration::from_millis(5800);
 
 fn word_count_mr(testbed: &Testbed) {
@@ -38,15 +38,15 @@ fn odd_input_mr(testbed: &Testbed) {
 
 fn parallel_mr(testbed: &Testbed) {
     let workload = Workload::words(testbed, 5, 5).taking(testbed, 10..100);
-    play(testbed, Scenario { demand: Some(Demand::Parallel), ..Scenario::new(workload, 3) });
+    play(testbed, Scenario { requirement: Some(Requirement::Parallel), ..Scenario::new(workload, 3) });
 }
 
-/// With two workers, each phase lasts longer than the coordinator's time-out, and no task does.
+/// With two workers, each phase takes longer than the coordinator's task timeout, although no individual task does.
 fn no_needless_work_mr(testbed: &Testbed) {
-    // Many workers instead ask at the same moment, which shows a race in the handler.
+    // With twelve workers, many requests arrive simultaneously, which exposes races in the handler.
     let workers = pick(testbed, &[2, 12]);
     let workload = Workload::words(testbed, 5, 5).taking(testbed, 4000..SLOW_TASK.as_millis() as u64);
-    let mut scenario = Scenario { demand: Some(Demand::NoNeedlessWork), ..Scenario::new(workload, workers) };
+    let mut scenario = Scenario { requirement: Some(Requirement::NoNeedlessWork), ..Scenario::new(workload, workers) };
     scenario.starts.fill(Duration::from_secs(testbed.below(12)));
     play(testbed, scenario);
 }
@@ -71,10 +71,13 @@ fn late_workers_mr(testbed: &Testbed) {
         0 => vec![late_map_worker()],
         // Two workers are paused before they begin their tasks. The first three tasks are map tasks.
         1 => {
-            let late = |skipped, wake, next| {
+            let pause_then_crash = |skipped, wake, next| {
                 Fault::crash(Point::AfterReply).skipping(skipped).pausing(Pause::until(wake).then(Fault::crash(next)))
             };
-            vec![late(testbed.below(3), Wake::ReduceCall, Point::InFunction), late(4, Wake::Done, Point::AfterRemove)]
+            vec![
+                pause_then_crash(testbed.below(3), Wake::ReduceCall, Point::InFunction),
+                pause_then_crash(4, Wake::Done, Point::AfterRemove),
+            ]
         }
         _ => vec![Fault::any_pause(testbed, Map), Fault::any_pause(testbed, Reduce)],
     };
@@ -88,20 +91,21 @@ fn rival_attempts_mr(testbed: &Testbed) {
         1 => (Point::BeforeRename, Point::AfterOverwrite),
         _ => (Point::AfterRename, Point::InRepeatedCall),
     };
-    // The second attempt crashes, and the first attempt goes on before a third attempt can repair anything.
+    // The second attempt crashes, and the first attempt resumes before a third attempt can repair the damage.
     let pause = Pause::lasting(Duration::from_secs(17));
     let faults = vec![Fault::crash(first).during(task).pausing(pause), Fault::crash(second)];
     play(testbed, Scenario { faults, ..Scenario::new(Workload::words(testbed, 2, 2), 3) });
 }
 
-/// Returns a pause of a map task that lasts until the reduce tasks run. If the woken worker then changes a file that a
-/// reduce task has yet to read, it crashes.
+/// Returns a fault that pauses a worker in a map task until the reduce phase begins. If the worker then modifies a file
+/// that a reduce task has yet to read, the worker crashes.
 pub(crate) fn late_map_worker() -> Fault {
     let pause = Pause::until(Wake::ReduceCall).then(Fault::crash(Point::AfterOverwrite));
     Fault::crash(Point::InFunction).during(Map).pausing(pause)
 }
 
-/// Lets two workers finish the same task, while a crash keeps another task of that phase open.
+/// Returns a scenario in which two workers complete the same task, while a crash leaves another task in the
+/// same phase unfinished.
 pub(crate) fn task_reported_twice(testbed: &Testbed, task: Function) -> Scenario {
     let faults = vec![
         Fault::crash(Point::InFunction).during(task).pausing(Pause::until(Wake::RepeatedCall)),
@@ -123,7 +127,7 @@ fn adversary_mr(testbed: &Testbed) {
     for _ in 0..size(6) {
         let task = pick(testbed, &[Map, Reduce]);
         scenario.faults.push(match testbed.below(8) {
-            0 => Fault::crash(Point::InRepeatedCall).pausing(Pause::of_any_length(testbed)),
+            0 => Fault::crash(Point::InRepeatedCall).pausing(Pause::with_random_length(testbed)),
             1 => Fault::crash(Point::AfterRemove).skipping(testbed.below(4)),
             2..4 => Fault::any_crash(testbed, task),
             _ => Fault::any_pause(testbed, task),

@@ -1,7 +1,8 @@
-//! Keeps all that a run has seen: the files, the calls of map and reduce, and the state of each worker.
+//! Records everything that the test observes during a run: the files, the calls to map and reduce, and the
+//! state of each worker.
 //!
-//! The ledger's lock is not labsim's, so no thread may wait, crash or end the run while it holds that lock. A field that
-//! is named `at` has the time of a narrated event, by which a finding cites that event.
+//! The simulator does not manage the ledger's mutex, so a thread must not block, crash or end the run while holding it.
+//! Fields named `at` hold the timestamp of a recorded event, which findings use to refer to that event.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,25 +15,26 @@ use crate::faults::{Fault, Function, Pause, Wake};
 use crate::file_table::{FileTable, Origin};
 use crate::scenario::Scenario;
 
-/// The number of cited events that a story shows. Of more events it leaves some out, whatever they mean.
+/// The maximum number of cited events that a failure report shows. If a finding cites more, the report omits some of
+/// them regardless of their importance.
 const STORY_LINES: usize = 8;
 
 pub(crate) type SharedLedger = Arc<Mutex<Ledger>>;
 
 pub(crate) struct Ledger {
-    /// The scenario, with the faults that have not happened yet.
+    /// The scenario being run. Faults are removed from it as they occur.
     pub(crate) scenario: Scenario,
     pub(crate) files: FileTable,
     pub(crate) workers: Vec<Worker>,
-    /// The calls of map, by the value that each call has given to all of its keys.
+    /// The calls to map, indexed by the unique value that each call emits for all of its keys.
     pub(crate) map_calls: BTreeMap<String, MapCall>,
-    /// The inputs for which a call of map has returned.
+    /// The inputs for which a call to map has returned.
     pub(crate) mapped: BTreeSet<usize>,
-    /// The calls of reduce, by their results.
+    /// The calls to reduce, indexed by their return values.
     pub(crate) reduce_calls: BTreeMap<String, ReduceCall>,
-    /// The functions that two tasks have been inside of at once.
+    /// The functions that have been executed by two tasks concurrently.
     pub(crate) overlapped: BTreeSet<Function>,
-    /// The crashes, pauses, wake-ups and errors of workers so far.
+    /// All worker crashes, pauses, wake-ups and errors so far.
     pub(crate) incidents: Vec<Incident>,
     /// The time of the last crash, pause, wake-up or lost message.
     pub(crate) last_fault: Option<Duration>,
@@ -41,36 +43,36 @@ pub(crate) struct Ledger {
     /// When `done` first returned true, or a worker first returned `Ok`.
     pub(crate) finished_at: Option<Duration>,
     pub(crate) done_at: Option<Duration>,
-    /// True once the goal of one of the first steps is reached.
+    /// True once an early handout step has reached its goal, which ends the run before the job is done.
     pub(crate) is_cut_short: bool,
 }
 
-/// The node on which one worker after the other runs.
+/// A worker node and the state of its current worker. A replacement worker reuses the same node.
 pub(crate) struct Worker {
     pub(crate) node: Node,
     pub(crate) state: WorkerState,
-    /// A fault that waits for this worker alone.
+    /// A pending fault that applies only to this worker.
     pub(crate) own_fault: Option<Fault>,
-    /// The function that the worker has called last.
+    /// The function that the worker called most recently.
     pub(crate) task: Function,
-    /// The input that the worker has mapped last.
+    /// The input that the worker last passed to map, or `None` if its latest call was not to map.
     pub(crate) input: Option<usize>,
-    /// True while the worker is inside that function.
+    /// True while the worker is executing map or reduce.
     pub(crate) is_computing: bool,
-    /// True if the worker has got a reply since its last file operation.
+    /// True if the worker has received an RPC reply since its last file operation.
     pub(crate) has_new_reply: bool,
     /// The worker's latest series of reads.
     pub(crate) reads: Vec<Read>,
-    /// True if the worker has called no function since its last read.
+    /// True if the worker has not called map or reduce since its last read.
     pub(crate) is_reading: bool,
-    /// True if a call of reduce has taken the time of a whole task since the worker's last read.
+    /// True if the running time of a whole reduce task has already been simulated since the worker's last read.
     pub(crate) has_spent_task_time: bool,
-    /// The worker's last file operation, or its last call of a function.
+    /// When the worker last performed a file operation or called map or reduce.
     pub(crate) active_at: Option<Duration>,
 }
 
 pub(crate) enum WorkerState {
-    /// The node has no worker, and gets a new worker at this time.
+    /// No worker is running on the node. A new one starts at the time `until`.
     Down {
         until: Duration,
     },
@@ -79,29 +81,29 @@ pub(crate) enum WorkerState {
         until: Duration,
         pause: Pause,
     },
-    /// The worker has returned `Ok`, or has crashed and is not replaced.
+    /// The worker has returned `Ok`, or has crashed and will not be replaced.
     Gone,
 }
 
-/// An event that a story shows if it has room.
+/// A worker crash, pause, wake-up or error. Failure reports include these events as context if there is room.
 pub(crate) struct Incident {
     pub(crate) at: Duration,
-    /// True if a file operation has the same time, and so takes a second line.
+    /// True if a file operation has the same timestamp, in which case citing the incident adds two lines to the report.
     pub(crate) follows_operation: bool,
-    /// True for a pause or a wake-up. These come first, since a story shows the bare crashes anyway.
-    pub(crate) is_of_pause: bool,
+    /// True for a pause or a wake-up. These take priority, because reports mention crashes even if they are not cited.
+    pub(crate) is_pause_or_wake: bool,
 }
 
 /// One read of a file.
 #[derive(Clone)]
 pub(crate) struct Read {
-    /// The input whose map task has written the file.
+    /// The input of the map task that wrote the file.
     pub(crate) input: Option<usize>,
     pub(crate) damage: Option<Origin>,
     pub(crate) is_missing: bool,
-    /// True if the name has had a file, which was removed or renamed.
+    /// True if a file with this name was previously removed or renamed.
     pub(crate) was_removed: bool,
-    /// The last changes of the file, and then the read itself.
+    /// The times of the latest changes to the file, followed by the time of the read itself.
     pub(crate) evidence: Vec<Duration>,
 }
 
@@ -114,12 +116,12 @@ pub(crate) struct ReduceCall {
     pub(crate) worker: usize,
     pub(crate) key: String,
     pub(crate) at: Duration,
-    /// The calls of map whose values this call has got, each as its input and its time.
+    /// The map calls that produced this call's values, as `(input, time)` pairs.
     pub(crate) sources: BTreeSet<(usize, Duration)>,
     pub(crate) flaw: Option<Flaw>,
 }
 
-/// How the arguments of a call of reduce differ from those in a sequential run.
+/// Describes how the arguments to a reduce call differ from those in a sequential run.
 pub(crate) struct Flaw {
     pub(crate) message: String,
     pub(crate) origin: Origin,
@@ -129,15 +131,15 @@ pub(crate) struct Flaw {
 pub(crate) struct WorkerError {
     pub(crate) text: String,
     pub(crate) at: Duration,
-    /// True if the worker's last operation has read the file of a map task, or has missed a file.
+    /// True if the worker's last operation read an intermediate file or tried to read a missing file.
     pub(crate) follows_read: bool,
-    /// If the worker has just missed a file: an input for which no call of map had returned by then.
+    /// An input that had not been mapped yet. This is set only if the worker had just tried to read a missing file.
     pub(crate) unmapped: Option<usize>,
     pub(crate) evidence: Vec<Duration>,
 }
 
 impl Ledger {
-    /// Creates a ledger whose files are the inputs, and which has no workers yet.
+    /// Creates a ledger that contains the input files and no workers.
     pub(crate) fn new(scenario: Scenario) -> Self {
         let mut files = FileTable::default();
         for input in &scenario.workload.inputs {
@@ -162,15 +164,15 @@ impl Ledger {
     }
 
     /// Records a crash, a pause or a wake-up.
-    pub(crate) fn note_fault(&mut self, worker: usize, is_of_pause: bool, text: impl FnOnce() -> String) {
+    pub(crate) fn note_fault(&mut self, worker: usize, is_pause_or_wake: bool, text: impl FnOnce() -> String) {
         let worker = &self.workers[worker];
         let fields = || vec![("server", worker.node.id().into()), ("is_highlight", true.into())];
         let at = testbed::narrate_as("fault_of_worker", text, fields);
-        self.incidents.push(Incident { at, follows_operation: worker.active_at == Some(at), is_of_pause });
+        self.incidents.push(Incident { at, follows_operation: worker.active_at == Some(at), is_pause_or_wake });
         self.last_fault = Some(at);
     }
 
-    /// Ends the pauses that wait for `wake`. Returns true if there was such a pause.
+    /// Ends all pauses that are waiting for the event `wake`. Returns true if there were any.
     pub(crate) fn end_pauses(&mut self, wake: Wake) -> bool {
         let mut has_ended = false;
         for worker in &mut self.workers {
@@ -184,27 +186,30 @@ impl Ledger {
         has_ended
     }
 
-    /// Returns the times of the calls of map for one input.
+    /// Returns the times at which map was called for `input`.
     pub(crate) fn maps_of(&self, input: usize) -> impl Iterator<Item = Duration> {
         self.map_calls.values().filter(move |call| call.input == input).map(|call| call.at)
     }
 
-    /// Returns the latest call of reduce for a key.
+    /// Returns the latest call to reduce for `key`.
     pub(crate) fn last_reduce_of(&self, key: &str) -> Option<&ReduceCall> {
         self.reduce_calls.values().filter(|call| call.key == key).max_by_key(|call| call.at)
     }
 
-    /// Adds to the events that prove a finding as many of the incidents before their end as the story has room for.
+    /// Returns the events in `proof`, plus as many incidents as fit in a failure report. Incidents after the last event
+    /// in `proof` are ignored.
     pub(crate) fn with_incidents(&self, proof: impl IntoIterator<Item = Duration>) -> BTreeSet<Duration> {
         let mut cited = BTreeSet::from_iter(proof);
         let end = cited.last().copied().unwrap_or(Duration::MAX);
         let earlier = self.incidents.iter().rev().filter(|incident| incident.at <= end);
         let (shown, mut others): (Vec<&Incident>, Vec<_>) = earlier.partition(|incident| cited.contains(&incident.at));
         let mut lines = cited.len() + shown.len();
-        others.sort_by_key(|incident| !incident.is_of_pause);
+        others.sort_by_key(|incident| !incident.is_pause_or_wake);
         for incident in others {
             lines += 1 + usize::from(incident.follows_operation);
-            cited.extend((lines <= STORY_LINES).then_some(incident.at));
+            if lines <= STORY_LINES {
+                cited.insert(incident.at);
+            }
         }
         cited
     }
@@ -231,7 +236,7 @@ impl Worker {
         self.is_alive() && self.is_computing
     }
 
-    /// True if the worker runs or is paused.
+    /// Returns true if the worker is running or paused.
     pub(crate) fn is_alive(&self) -> bool {
         matches!(self.state, WorkerState::Running | WorkerState::Paused { .. })
     }

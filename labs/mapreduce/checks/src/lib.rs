@@ -1,25 +1,26 @@
-//! The tests of MapReduce.
+//! The tests for the MapReduce lab.
 //!
-//! They judge a program from outside. They supply the files and the job, so they see each file operation and each call
-//! of map and reduce. Each file uses only the files above it in this table.
+//! The tests treat the student's code as a black box. Because they supply the file system and the job, they can observe
+//! every file operation and every call to map and reduce. Each module depends only on those above it in this table.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `codes.rs` | the ways to break a rule of `docs/rules.md` |
-//! | `workload.rs` | the inputs of a job, and how long its tasks take |
-//! | `faults.rs` | where a worker crashes or is paused |
+//! | `codes.rs` | finding codes for the rules in `docs/rules.md` |
+//! | `workload.rs` | job inputs and task durations |
+//! | `faults.rs` | worker crashes and pauses |
 //! | `scenario.rs` | the description of one run |
-//! | `file_table.rs` | the shared files in memory |
-//! | `ledger.rs` | all that a run has seen so far |
-//! | `outputs.rs` | the check of the outputs, and the evidence for its findings |
-//! | `machine.rs` | the node of a worker or of the coordinator, on which faults happen |
-//! | `watched_files.rs`, `watched_job.rs` | the two traits that the student's code gets |
-//! | `network.rs` | lost calls, and the count of polls |
-//! | `progress.rs` | the findings of a job that does not get on |
-//! | `director.rs` | the thread that starts, wakes and replaces workers, and waits for the end |
+//! | `file_table.rs` | in-memory storage for the shared files |
+//! | `ledger.rs` | everything observed during a run |
+//! | `outputs.rs` | output validation, and the evidence for any findings |
+//! | `machine.rs` | worker and coordinator nodes, and fault injection |
+//! | `watched_files.rs`, `watched_job.rs` | the `Files` and `Job` implementations passed to the student's code |
+//! | `network.rs` | message loss and busy-polling detection |
+//! | `progress.rs` | findings for jobs that make no progress |
+//! | `director.rs` | the thread that starts, resumes and replaces workers until the job ends |
 //! | `graded.rs`, `steps.rs` | the tests |
 //!
-//! Boundary: never looks into a message, and knows the name and the format of no file but the inputs and the outputs.
+//! Boundary: never inspects message contents, and makes no assumptions about the names or formats of files other than
+//! the inputs and outputs.
 
 mod codes;
 mod director;

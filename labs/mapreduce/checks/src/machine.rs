@@ -1,5 +1,5 @@
-//! The node of a worker or of the coordinator, as the files and the job see it. Faults happen here, on the thread of the
-//! student's code that has reached their point.
+//! The per-node context behind the `Files` and `Job` implementations. Faults are injected here, on whichever student
+//! thread reaches the point that triggers them.
 
 use std::panic::Location;
 
@@ -14,10 +14,10 @@ use crate::ledger::{Ledger, SharedLedger, WorkerState};
 
 /// The time after which a crashed worker is replaced.
 pub(crate) const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
-/// No crash and no pause begins after this time, so that a run ends within its limit.
+/// No crashes or pauses are injected after this time, so that the run can finish within its time limit.
 pub(crate) const FAULTS_END: Duration = Duration::from_secs(240);
 
-/// The time of a file operation, of each half of an append, and of the start of a call of map or reduce.
+/// How long it takes to perform a file operation, to write half of an append, or to start a call to map or reduce.
 const OPERATION_TIME: Duration = Duration::from_millis(1);
 
 /// A line of the student's code.
@@ -27,14 +27,14 @@ pub(crate) type Place = &'static Location<'static>;
 pub(crate) struct Machine {
     pub(crate) ledger: SharedLedger,
     pub(crate) node: Node,
-    /// The number of the worker, or `None` for the coordinator, which has no faults.
+    /// The worker's index, or `None` for the coordinator, which is never crashed or paused by a fault.
     pub(crate) worker: Option<usize>,
-    /// For the coordinator, a channel that makes the test call `done` at once.
+    /// A channel that makes the test call `done` immediately. It is set only for the coordinator.
     pub(crate) poll_now: Option<Sender<()>>,
 }
 
 impl Machine {
-    /// Records what this machine does, as a sentence without its subject. Returns the time of the event.
+    /// Records an event and returns its time. The event's text is the node's name followed by `action`.
     pub(crate) fn narrate(
         &self,
         ledger: &mut Ledger,
@@ -51,8 +51,9 @@ impl Machine {
         at
     }
 
-    /// Crashes or pauses the worker if a fault waits for a point of one of these kinds. `position` describes the point.
-    pub(crate) fn pass(&self, kinds: &[Point], position: impl FnOnce() -> String) {
+    /// Crashes or pauses the worker if reaching a point of one of these `kinds` triggers a pending fault. `position`
+    /// describes the point for reports.
+    pub(crate) fn reach_point(&self, kinds: &[Point], position: impl FnOnce() -> String) {
         let Some(worker) = self.worker else { return };
         let mut ledger = self.ledger.lock();
         let Some(fault) = ledger.take_due_fault(worker, kinds) else { return };
@@ -77,9 +78,10 @@ impl Machine {
 }
 
 impl Ledger {
+    /// Removes and returns the fault triggered at this point, if any. The worker's own follow-up fault takes priority.
     fn take_due_fault(&mut self, worker: usize, kinds: &[Point]) -> Option<Fault> {
         let worker = &mut self.workers[worker];
-        // On OS threads, a second thread of a stopped worker may still come here.
+        // On OS threads, another thread of a crashed or paused worker may still reach this code.
         if !matches!(worker.state, WorkerState::Running) || labsim::elapsed() >= FAULTS_END {
             return None;
         }
@@ -91,17 +93,20 @@ impl Ledger {
     }
 }
 
-/// Lets the time of an operation pass, which also gives its event a time of its own. The caller may hold a lock.
+/// Sleeps for the duration of one operation, which also gives the operation's event a distinct timestamp. The caller
+/// may hold a lock.
 pub(crate) fn take_time() {
     record::quietly(|| sync::brief_wait(|| thread::sleep(OPERATION_TIME)));
 }
 
-/// Returns the fields of the event with which a program ends. The crash that then ends its threads is no fault.
+/// Returns the fields that mark an event as a program exit, so that the crash that then terminates the program's
+/// threads is not treated as a fault.
 pub(crate) fn exit_fields() -> Vec<Field> {
     vec![("is_exit", true.into()), ("is_highlight", true.into())]
 }
 
-/// Ends a run of one of the first steps, whose goal the calling worker has reached. The rest of its code is not written yet.
+/// Ends the run once the calling worker has reached the goal of an early handout step. The worker must not continue,
+/// because the student has not implemented the rest of it yet.
 pub(crate) fn cut_short(ledger: &SharedLedger, worker: Node) {
     ledger.lock().is_cut_short = true;
     worker.crash();

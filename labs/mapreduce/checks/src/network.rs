@@ -1,4 +1,4 @@
-//! Loses the calls of workers, and counts these calls. It never looks into a message.
+//! Drops some of the workers' messages and detects busy polling, without inspecting message contents.
 
 use std::collections::VecDeque;
 
@@ -14,17 +14,18 @@ use crate::ledger::{Ledger, SharedLedger};
 use crate::machine;
 use crate::scenario::Goal;
 
-/// The time of a message. It makes a worker that polls without a pause affordable.
+/// The one-way message delay. It limits the cost of simulating a worker that polls without sleeping.
 const LINK_DELAY: Duration = Duration::from_millis(10);
-/// The most calls of one worker that are lost in a row. The handout states it.
+/// The maximum number of consecutive RPCs that one worker can lose. The handout states this limit.
 const LOSSES_IN_A_ROW_MAX: u32 = 5;
 /// No message is lost after this time.
 const LOSSES_END: Duration = Duration::from_secs(90);
-/// An idle worker gets a warning if it makes this many calls within [`POLL_WINDOW`]. The links allow 100 calls in turn.
+/// An idle worker gets a warning if it makes this many calls within [`POLL_WINDOW`]. The link delay allows at most 100
+/// sequential calls in that time.
 const POLLS_MAX: usize = 90;
 const POLL_WINDOW: Duration = Duration::from_secs(2);
 
-/// What is known of the calls of one worker.
+/// RPC statistics for one worker.
 #[derive(Clone, Default)]
 struct Caller {
     messages: u64,
@@ -33,12 +34,12 @@ struct Caller {
     polls: VecDeque<Duration>,
 }
 
-/// Sets up the links between the coordinator and the workers. `methods` are the methods of the coordinator.
+/// Sets up the links between the coordinator and the workers. `methods` lists the coordinator's RPC methods.
 pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Node, methods: Vec<&'static str>) {
     testbed.network().set_long_delays(false);
     let workers = Vec::from_iter(shared.lock().workers.iter().map(|worker| worker.node));
     for (from, to) in workers.iter().flat_map(|worker| [(*worker, coordinator), (coordinator, *worker)]) {
-        // The delay hardly varies, so that the handlers of workers that start together overlap.
+        // Keep the delay nearly constant, so that requests sent at the same time are handled concurrently.
         links::change(from, to, |link| link.delay = LINK_DELAY..LINK_DELAY + Duration::from_nanos(1));
     }
     testbed.watch_messages(move |message| check_method(message, &methods));
@@ -54,6 +55,8 @@ pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Nod
         ledger.workers[worker].has_new_reply |= message.moment == CallPhase::ReplyArrives;
         let goal = ledger.scenario.goal;
         drop(ledger);
+
+        // Reporting a finding or crashing a node is safe only after the ledger has been unlocked.
         if let Some((loss, testbed)) = loss.zip(weak.get()) {
             testbed.network().divert(message.call, message.moment, loss);
         }
@@ -72,6 +75,7 @@ fn check_method(message: &ObservedMessage<'_>, methods: &[&str]) -> Option<Findi
 }
 
 impl Caller {
+    /// Randomly decides whether to drop `message`, within the limits on when and how often messages are lost.
     fn draw_loss(&mut self, ledger: &mut Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Diversion> {
         if message.moment == CallPhase::ReplyArrives {
             self.losses_in_a_row = 0;
@@ -91,6 +95,7 @@ impl Caller {
         Some(loss)
     }
 
+    /// Counts an outgoing request, and returns a warning if the worker is polling too fast while idle.
     fn count_poll(&mut self, ledger: &Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Finding> {
         if message.moment != CallPhase::RequestLeaves {
             return None;

@@ -1,7 +1,7 @@
-//! Judges the outputs of a job, and finds the events that explain a wrong output.
+//! Checks a job's output files and, if they are wrong, finds the events that explain why.
 //!
-//! Each call of reduce returns another text, and each call of map gives its values another text. So a line of an output
-//! leads to one call of reduce, and from there to the calls of map.
+//! Every call to reduce returns a unique string, and every call to map emits a unique value. Each output line can
+//! therefore be traced back to one reduce call, and from there to the map calls that supplied its values.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +13,12 @@ use crate::codes::{KEY_LOST, MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG
 use crate::file_table::Origin;
 use crate::ledger::{Flaw, Ledger, ReduceCall, Worker};
 
-/// The most characters that a message shows of a text from the student's program.
+/// The maximum number of characters that a message quotes from a string produced by the student's code.
 const QUOTED_CHARS_MAX: usize = 40;
 
 /// One way in which the outputs differ from those of a sequential run.
 pub(crate) struct Defect {
-    /// The code, or `None` if a line is missing that may be still to come.
+    /// The finding code, or `None` if the defect is a missing line that may still be written later.
     code: Option<CodeDefinition>,
     pub(crate) message: String,
     pub(crate) evidence: Vec<Duration>,
@@ -26,8 +26,8 @@ pub(crate) struct Defect {
 }
 
 impl Ledger {
-    /// Judges the outputs at the event `at`, with which the program says that they are complete. `claim` describes that
-    /// event, and `too_early` is the code for a missing key.
+    /// Checks the outputs when the student's code claims, at time `at`, that the job is done. `claim` describes that
+    /// event, and `too_early` is the code to report if a key has not been written yet.
     pub(crate) fn check_claim(&mut self, claim: &str, at: Duration, too_early: CodeDefinition) -> Option<Finding> {
         self.finished_at.get_or_insert(at);
         let Defect { code, message, evidence, origin } = self.find_defect()?;
@@ -35,12 +35,13 @@ impl Ledger {
             Some(code) => code.finding(message),
             None => self.with_unfinished_file(too_early.finding(format!("{claim}, but {message}"))),
         };
-        // The story of wrong values ends with the call of reduce.
+        // If reduce received wrong values, the report should end at that call rather than at the claim.
         let end = (code != Some(WRONG_VALUES)).then_some(at);
         Some(with_origin(finding, origin).evidence(self.with_incidents(evidence.into_iter().chain(end))))
     }
 
-    /// Names the file that contains the result for a key that is missing from the outputs, if there is such a file.
+    /// If the result for a missing key was written to some other file, points `finding` at the last change
+    /// to that file.
     fn with_unfinished_file(&self, finding: Finding) -> Finding {
         let name = self.check_lines().ok().flatten().and_then(|key| self.file_with_result_of(key));
         match name.and_then(|name| self.files.history(name).pop()) {
@@ -49,7 +50,7 @@ impl Ledger {
         }
     }
 
-    /// Judges the outputs after the file operation `at`, if the program has said that they are complete.
+    /// Rechecks the outputs after the file operation at time `at`, if the job has already been declared done.
     pub(crate) fn check_change(&self, operation: &str, at: Duration) -> Option<Finding> {
         let finished_at = self.finished_at?;
         let Defect { code, message, mut evidence, origin } = self.find_defect()?;
@@ -65,8 +66,9 @@ impl Ledger {
         Some(with_origin(finding.evidence(evidence), origin))
     }
 
-    /// Warns of the first call of reduce that had wrong values although its result was still needed. A late worker may
-    /// find its files cleared away, which is harmless if its result is dropped.
+    /// Returns a warning for the first reduce call that received wrong values while its result was still needed.
+    /// Redundant calls are exempt: a late worker may find that its files have been deleted, which is harmless if its
+    /// result is discarded.
     pub(crate) fn check_unused_calls(&self) -> Option<Finding> {
         let calls = || self.reduce_calls.values();
         let is_late = |call: &ReduceCall| {
@@ -89,22 +91,25 @@ impl Ledger {
         }
     }
 
-    /// Checks each line of each output. Returns a key that no output has, if there is such a key.
+    /// Checks every line of every output file. Returns the first key that is missing from the output, if any.
     fn check_lines(&self) -> Result<Option<&'static str>, Defect> {
-        let mut homes: BTreeMap<String, String> = BTreeMap::new();
+        let mut file_by_key: BTreeMap<String, String> = BTreeMap::new();
         for name in (0..self.scenario.workload.reduces).map(output_name) {
             let Some(file) = self.files.get(&name) else { continue };
             let wrong =
                 |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone(), origin: None };
             let pairs = decode(&file.bytes)
                 .map_err(|error| wrong(format!("the output file {name} cannot be decoded: {error}")))?;
+
+            // Each line must hold a result that reduce returned for its key, and no key may appear twice.
             let mut attempts = BTreeMap::new();
             for (key, value) in pairs {
                 let Some(call) = self.reduce_calls.get(&value).filter(|call| call.key == key) else {
                     let pair = format!("the value {} for the key {}", quoted(&value), quoted(&key));
                     return Err(wrong(format!("{name} contains {pair}, but reduce never returned that value")));
                 };
-                if let Some(first) = homes.insert(key, name.clone()) {
+                let previous_file = file_by_key.insert(key, name.clone());
+                if let Some(first) = previous_file {
                     let places =
                         if first == name { format!("twice in {name}") } else { format!("in both {first} and {name}") };
                     let mut defect = wrong(format!("the key {:?} appears {places}", call.key));
@@ -114,10 +119,11 @@ impl Ledger {
                 self.check_sources(&name, call, &mut attempts)?;
             }
         }
-        Ok(self.scenario.workload.keys().into_iter().find(|key| !homes.contains_key(*key)))
+        Ok(self.scenario.workload.keys().into_iter().find(|key| !file_by_key.contains_key(*key)))
     }
 
-    /// Checks the values behind a line of `output`. `attempts` has, for each input, the call of map behind the earlier lines.
+    /// Checks the values passed to `call`, which produced a line of `output`. `attempts` records, for each input, which
+    /// map call supplied the values for the earlier lines.
     fn check_sources(
         &self,
         output: &str,
@@ -133,6 +139,8 @@ impl Ledger {
                 origin: Some(Box::new(*origin)),
             });
         }
+
+        // Map may be nondeterministic, so an output file must not mix values from two attempts at the same input.
         for &(input, attempt) in &call.sources {
             let first = *attempts.entry(input).or_insert(attempt);
             if first != attempt {
@@ -149,7 +157,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Says how far a key has come on its way from the inputs to the outputs.
+    /// Explains why `key` is missing from the output by finding the last stage of the job that processed it.
     fn explain_missing(&self, key: &str) -> Defect {
         let workload = &self.scenario.workload;
         let mut evidence = self.files.history(&output_name(partition(key, workload.reduces)));
@@ -170,7 +178,7 @@ impl Ledger {
         {
             format!("no call to map({:?}) has returned", workload.inputs[input].name)
         } else {
-            // If all reduce tasks seem to have run, the key was lost on its way to them.
+            // If all reduce tasks appear to have run, the key was lost between map and reduce.
             let has_all_outputs = (0..workload.reduces).all(|reduce| self.files.get(&output_name(reduce)).is_some());
             code = (has_all_outputs && !self.workers.iter().any(Worker::is_in_function)).then_some(KEY_LOST);
             "map returned it, but reduce was never called for it".to_owned()
@@ -200,7 +208,7 @@ fn with_origin(finding: Finding, origin: Option<Box<Origin>>) -> Finding {
     }
 }
 
-/// Quotes a text from the student's program, which may be long.
+/// Quotes a string produced by the student's code, truncating it if it is too long.
 pub(crate) fn quoted(text: &str) -> String {
     match text.char_indices().nth(QUOTED_CHARS_MAX) {
         Some((end, _)) => format!("{:?}..", &text[..end]),

@@ -1,14 +1,15 @@
-//! Describes one run: its job, its workers, its faults, and what it demands beyond right outputs.
+//! Describes one run: its job, workers and faults, and any requirement in addition to correct output.
 
 use labsim::time::Duration;
 
 use crate::faults::Fault;
 use crate::workload::Workload;
 
-/// The event with which a run has passed. The first steps of the handout end early, since their programs are unfinished.
+/// The milestone that a run must reach to pass. The first handout steps stop early, because the student's
+/// implementation is still incomplete.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Goal {
-    /// A worker has a reply from the coordinator.
+    /// A worker has received a reply from the coordinator.
     Reply,
     /// A worker has called map.
     MapCall,
@@ -20,10 +21,10 @@ pub(crate) enum Goal {
 
 /// A rule that only one test checks.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Demand {
+pub(crate) enum Requirement {
     Parallel,
     NoNeedlessWork,
-    /// The workers return `Ok` after the job. The graded tests also accept an error.
+    /// The workers must return `Ok` when the job is done. The graded tests also accept an error.
     CleanExit,
 }
 
@@ -33,16 +34,16 @@ pub(crate) struct Scenario {
     /// The time at which each worker starts.
     pub(crate) starts: Vec<Duration>,
     pub(crate) faults: Vec<Fault>,
-    /// The probability that a request is lost, and that a reply is lost.
+    /// The probability of losing each request or reply.
     pub(crate) loss: f64,
-    pub(crate) demand: Option<Demand>,
+    pub(crate) requirement: Option<Requirement>,
     pub(crate) goal: Goal,
 }
 
 impl Scenario {
-    /// Describes a whole job without faults, whose workers all start at once.
+    /// Creates a fault-free scenario in which all workers start immediately and the job runs to completion.
     pub(crate) fn new(workload: Workload, workers: usize) -> Self {
         let starts = vec![Duration::ZERO; workers];
-        Self { workload, starts, faults: Vec::new(), loss: 0.0, demand: None, goal: Goal::Exit }
+        Self { workload, starts, faults: Vec::new(), loss: 0.0, requirement: None, goal: Goal::Exit }
     }
 }

@@ -1,4 +1,4 @@
-//! The steps of the handout. Each step needs only the tasks up to its own.
+//! The handout steps. Each step depends only on its own task and the preceding ones.
 
 use grading::lab_step;
 use grading::suites::HandoutStep;
@@ -9,7 +9,7 @@ use crate::director::play;
 use crate::faults::Function::{Map, Reduce};
 use crate::faults::{Fault, Pause, Point, Wake, pick};
 use crate::graded::{SLOW_TASK, late_map_worker, task_reported_twice};
-use crate::scenario::{Demand, Goal, Scenario};
+use crate::scenario::{Goal, Requirement, Scenario};
 use crate::workload::Workload;
 
 pub(crate) const STEPS: &[HandoutStep] = &[
@@ -126,7 +126,7 @@ fn step_waits_for_maps_mr(testbed: &Testbed) {
 fn step_exits_mr(testbed: &Testbed) {
     let mut workload = Workload::words(testbed, 2, 2);
     workload.reduce_times[testbed.below(2) as usize] = SLOW_TASK;
-    play(testbed, Scenario { demand: Some(Demand::CleanExit), ..Scenario::new(workload, 3) });
+    play(testbed, Scenario { requirement: Some(Requirement::CleanExit), ..Scenario::new(workload, 3) });
 }
 
 fn step_reassigns_mr(testbed: &Testbed) {

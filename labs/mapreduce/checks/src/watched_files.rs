@@ -1,7 +1,9 @@
-//! Implements the shared files. Each operation takes time, may meet a fault, is recorded, and is judged.
+//! Implements `Files` for the tests. Each operation takes simulated time, may trigger a fault, and is
+//! recorded and checked.
 //!
-//! The event `file` has the fields `operation` and `name`. A rename also has `to`. Unless the file is missing, `inode`
-//! is its number, and `size` is its length after the operation. The first half of an append has the operation `half`.
+//! Operations are recorded as `file` events with the fields `operation` and `name`, plus `to` for a rename. If the file
+//! exists, `inode` identifies it and `size` is its length after the operation. For the first half of an append,
+//! `operation` is `half`.
 
 use std::io;
 use std::panic::Location;
@@ -20,24 +22,24 @@ const EMPTIED: &str = "this leaves the file empty, and a reduce task then reads 
 const INCOMPLETE: &str = "a reduce task reads the file before this write is complete";
 const MIXED: &str = "this appends to data that another worker wrote";
 
-/// An operation that has happened, as its event describes it.
+/// The details of a file operation that are recorded in its event.
 struct Operation<'a> {
     verb: &'static str,
     name: &'a str,
     to: Option<&'a str>,
-    /// The file, unless it is missing.
+    /// The file, or `None` if it does not exist.
     inode: Option<Inode>,
-    /// The operation in words, without its subject.
+    /// A description that follows the node's name in reports, such as "creates out-0".
     action: String,
     place: Place,
 }
 
-/// A change of a file's bytes.
+/// A change to a file's contents.
 #[derive(Clone, Copy)]
 enum Write<'a> {
     Create,
     FirstHalf(&'a [u8]),
-    /// The rest of an append, with the file and the event of its first half.
+    /// The remaining bytes of an append, along with the inode and timestamp from the first half.
     SecondHalf(&'a [u8], Inode, Duration),
 }
 
@@ -66,6 +68,7 @@ impl Files for Machine {
     fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         check_name(name)?;
         if self.begin(Point::BeforeOperation, || format!("appends to {name}")) {
+            // Write in two halves, so that readers and crashes can expose a partial append.
             let (first, second) = bytes.split_at(middle_of(bytes));
             let (inode, at) = self.write(name, Write::FirstHalf(first), Location::caller());
             take_time();
@@ -93,7 +96,7 @@ impl Files for Machine {
         file.is_read |= self.worker.is_some();
         let bytes = file.bytes.clone();
         drop(ledger);
-        self.pass(&[Point::AfterOperation], || format!("after it has read {name}"));
+        self.reach_point(&[Point::AfterOperation], || format!("after it has read {name}"));
         Ok(bytes)
     }
 
@@ -123,30 +126,35 @@ impl Files for Machine {
         let action = format!("lists {} files", names.len());
         self.narrate(&mut ledger, "file", &action, Location::caller(), || vec![("operation", "list".into())]);
         drop(ledger);
-        self.pass(&[Point::AfterOperation], || "after it has listed the files".to_owned());
+        self.reach_point(&[Point::AfterOperation], || "after it has listed the files".to_owned());
         Ok(names)
     }
 }
 
 impl Machine {
-    /// Lets the time of an operation pass, and then the point before its effect. Returns false in a destructor of a
-    /// crashed worker, which must change nothing: a real crash runs no destructors.
+    /// Simulates an operation's latency, then injects any fault that is due before the operation takes effect.
+    ///
+    /// Returns false if called from a destructor of a crashed worker. The operation must then have no effect, because a
+    /// real crash does not run destructors.
     fn begin(&self, kind: Point, action: impl FnOnce() -> String) -> bool {
         if record::is_dying() {
             return false;
         }
-        // The coordinator may have completed a task before this rename.
+        // Poll `done` now, in case the coordinator marked a task as complete before renaming its output.
         if let Some(poll_now) = self.poll_now.as_ref().filter(|_| kind == Point::BeforeRename) {
             let _ = poll_now.try_send(()); // One pending signal is enough.
         }
         take_time();
-        let take_reply = |worker: usize| std::mem::take(&mut self.ledger.lock().workers[worker].has_new_reply);
-        let first = if self.worker.is_some_and(take_reply) { Point::AfterReply } else { kind };
-        self.pass(&[Point::BeforeOperation, kind, first], || format!("before it {}", action()));
+        let follows_reply = match self.worker {
+            Some(worker) => std::mem::take(&mut self.ledger.lock().workers[worker].has_new_reply),
+            None => false,
+        };
+        let first = if follows_reply { Point::AfterReply } else { kind };
+        self.reach_point(&[Point::BeforeOperation, kind, first], || format!("before it {}", action()));
         true
     }
 
-    /// Changes the bytes of a file. Returns the file, and the time of the event.
+    /// Modifies a file's contents. Returns the file's inode and the time of the recorded event.
     fn write(&self, name: &str, write: Write<'_>, place: Place) -> (Inode, Duration) {
         let mut ledger = self.ledger.lock();
         let inode = if let Write::SecondHalf(_, inode, _) = write { inode } else { ledger.files.open(name) };
@@ -174,12 +182,16 @@ impl Machine {
         let at = self.record(&mut ledger, &operation);
         let file = &mut ledger.files.files[inode];
         file.note_change(at);
+
+        // Remember whether the file is now unsafe to read, so that a wrong result can be traced back to this write.
         file.damage = match write {
             Write::Create => Some((Some(at), EMPTIED)),
             _ if overwrites || file.damage.is_some_and(|(_, label)| label == MIXED) => Some((Some(at), MIXED)),
             Write::FirstHalf(_) => Some((Some(at), INCOMPLETE)),
             Write::SecondHalf(..) => None,
         };
+
+        // Stop an implementation that writes in an infinite loop.
         ledger.files.writes += 1;
         let excess = ledger.files.excess(inode);
         drop(ledger);
@@ -203,6 +215,8 @@ impl Machine {
         };
         let operation = Operation { verb, name, to, inode: found.as_ref().ok().copied(), action, place };
         let at = self.record(&mut ledger, &operation);
+
+        // Return the error only after recording the operation, so that failed attempts appear in reports too.
         let inode = found?;
         ledger.files.unlink(name, at);
         let removed = to.map_or(Some(inode), |to| ledger.files.names.insert(to.to_owned(), inode));
@@ -216,7 +230,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Judges the outputs after a change, and passes the point after that change.
+    /// Rechecks the outputs after a file has changed, then injects any fault that is due after the operation.
     fn end(&self, operation: &Operation<'_>, at: Duration, kind: Point, overwrites: bool) {
         let changed = operation.to.unwrap_or(operation.name);
         let finding = self.ledger.lock().check_change(&format!("{} modified {changed}", self.node.name()), at);
@@ -224,7 +238,7 @@ impl Machine {
             testbed::report(finding.place(Some(operation.place)));
         }
         let kinds = [Point::AfterOperation, kind, if overwrites { Point::AfterOverwrite } else { kind }];
-        self.pass(&kinds, || match kind {
+        self.reach_point(&kinds, || match kind {
             Point::InAppend => format!("in the middle of its append to {changed}"),
             _ => format!("after it has changed {changed}"),
         });
@@ -264,7 +278,8 @@ impl Machine {
     }
 }
 
-/// Returns where an append is split. Under every other seed that is between two lines, where no decoder notices a cut.
+/// Returns the offset at which to split an append. For even seeds, the split falls on a line boundary if possible, so
+/// that a decoder cannot detect the truncation.
 fn middle_of(bytes: &[u8]) -> usize {
     let middle = bytes.len() / 2;
     let line_end = bytes[..middle].iter().rposition(|byte| *byte == b'\n');

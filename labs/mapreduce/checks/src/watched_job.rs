@@ -1,7 +1,7 @@
-//! Implements the job of the tests: a word count whose values say which call has made them.
+//! Implements `Job` for the tests. The job is a word count in which each value identifies the call that produced it.
 //!
-//! The event `task` begins a call of a function. It has the fields `function`, and `subject` for the input or the key.
-//! `task` is the number of the input, or the key's usual partition. The event `task_end` ends the call.
+//! A `task` event marks the start of a call to map or reduce, and a `task_end` event marks its end. Both have the
+//! fields `function`, `subject` (the input name or key) and `task` (the input's index or the key's default partition).
 
 use std::collections::BTreeSet;
 use std::panic::Location;
@@ -16,26 +16,26 @@ use crate::file_table::{File, Origin};
 use crate::ledger::{Flaw, Ledger, MapCall, ReduceCall};
 use crate::machine::{self, Machine, Place};
 use crate::outputs::quoted;
-use crate::scenario::{Demand, Goal};
+use crate::scenario::{Goal, Requirement};
 
-/// The time of a call of reduce in which its task does not spend its time.
+/// The duration of most reduce calls. One call per task takes the task's whole running time instead.
 const QUICK_CALL: Duration = Duration::from_millis(1);
-/// How much longer a call takes that wakes a paused worker, so that the woken worker gets ahead.
+/// Extra time added to a call that wakes a paused worker, which gives that worker a head start.
 const HEAD_START: Duration = Duration::from_secs(1);
-/// How long the first call of a function waits for a second call, if the test demands parallel tasks.
-const OVERLAP_PATIENCE: Duration = Duration::from_secs(8);
-/// The most calls of both functions in one run. The largest job needs 24 calls without faults.
+/// How long the first call to map or reduce waits for a concurrent call when the test requires parallelism.
+const OVERLAP_TIMEOUT: Duration = Duration::from_secs(8);
+/// The maximum total number of map and reduce calls in one run. Without faults, the largest job needs 24.
 const CALLS_MAX: usize = 2000;
 const OVERLAP_POLL: Duration = Duration::from_millis(100);
 
-/// A call of map or reduce.
+/// A call to map or reduce.
 struct Call<'a> {
     function: Function,
-    /// The input or the key.
+    /// The input name for map, or the key for reduce.
     subject: &'a str,
     task: usize,
     time: Duration,
-    /// The last earlier call with the same subject.
+    /// The time of the previous call with the same subject, if any.
     earlier: Option<Duration>,
     place: Place,
 }
@@ -57,7 +57,7 @@ impl Job for Machine {
             }
         };
         let workload = &ledger.scenario.workload;
-        // Equal words get equal values, so that a program that drops duplicates gets wrong counts.
+        // Repeated words produce identical pairs, so an implementation that drops duplicates gets the wrong counts.
         let value = format!("map#{}{}", ledger.map_calls.len(), workload.value_suffix);
         let pairs = workload.inputs[input].keys.iter().map(|key| ((*key).to_owned(), value.clone())).collect();
         let time = workload.inputs[input].map_time;
@@ -82,13 +82,15 @@ impl Job for Machine {
         let workload = &ledger.scenario.workload;
         let result = format!("{}:reduce#{}{}", values.len(), ledger.reduce_calls.len(), workload.value_suffix);
         let task = partition(key, workload.reduces);
-        // A program with a partitioning of its own may have several slow keys in one task.
+        // With a custom partition function, one task may contain several slow keys. Apply the delay only once per task.
         let task_time = workload.reduce_time(key).filter(|_| !ledger.workers[worker].has_spent_task_time);
         ledger.workers[worker].has_spent_task_time |= task_time.is_some();
         let time = task_time.unwrap_or(QUICK_CALL);
         let earlier = ledger.last_reduce_of(key).map(|call| call.at);
         let call = Call { function: Function::Reduce, subject: key, task, time, earlier, place: Location::caller() };
         let at = self.begin_call(&mut ledger, &call);
+
+        // Record wrong values without reporting them yet. They are a violation only if the result reaches the output.
         let sources = values.iter().filter_map(|value| ledger.map_calls.get(value));
         let sources = BTreeSet::from_iter(sources.map(|source| (source.input, source.at)));
         let flaw = ledger.find_flaw(worker, key, values, at);
@@ -105,7 +107,7 @@ impl Machine {
     }
 
     fn begin_call(&self, ledger: &mut Ledger, call: &Call<'_>) -> Duration {
-        // A worker with several threads may also overlap with itself.
+        // Concurrent calls on two threads of the same worker also count as parallelism.
         if call.earlier.is_none()
             && ledger.workers.iter().any(|worker| worker.is_computing && worker.task == call.function)
         {
@@ -123,13 +125,18 @@ impl Machine {
         })
     }
 
-    /// Lets the time of a call pass, and checks the demand of the test.
+    /// Simulates the running time of a call and checks the scenario's requirement, if any.
     #[track_caller]
     fn compute(&self, call: &Call<'_>, at: Duration) {
         let mut ledger = self.ledger.lock();
-        let mut wakes_a_worker = call.earlier.is_some() && ledger.end_pauses(Wake::RepeatedCall);
-        wakes_a_worker |= call.function == Function::Reduce && ledger.end_pauses(Wake::ReduceCall);
-        let demand = ledger.scenario.demand;
+        let mut wakes_a_worker = false;
+        if call.earlier.is_some() {
+            wakes_a_worker |= ledger.end_pauses(Wake::RepeatedCall);
+        }
+        if call.function == Function::Reduce {
+            wakes_a_worker |= ledger.end_pauses(Wake::ReduceCall);
+        }
+        let requirement = ledger.scenario.requirement;
         let calls = ledger.map_calls.len() + ledger.reduce_calls.len();
         drop(ledger);
         if calls > CALLS_MAX {
@@ -137,9 +144,9 @@ impl Machine {
                 ENDLESS_WORK.finding(format!("map and reduce were called {CALLS_MAX} times during one small job"));
             testbed::report(finding.evidence(call.earlier.into_iter().chain([at])).place(Some(call.place)));
         }
-        match (demand, call.earlier) {
-            (Some(Demand::Parallel), _) => self.wait_for_overlap(call, at),
-            (Some(Demand::NoNeedlessWork), Some(earlier)) => {
+        match (requirement, call.earlier) {
+            (Some(Requirement::Parallel), _) => self.wait_for_overlap(call, at),
+            (Some(Requirement::NoNeedlessWork), Some(earlier)) => {
                 let gap = (at - earlier).as_secs_f64();
                 let repeats = format!("{} called {} again", self.node.name(), call.text());
                 let message = format!("{repeats} {gap:.1} s after the first call, although nothing had failed");
@@ -147,9 +154,11 @@ impl Machine {
             }
             _ => {}
         }
+
+        // Faults are injected at the end of the call, just before the worker would receive the result.
         thread::sleep(if wakes_a_worker { call.time + HEAD_START } else { call.time });
         let kind = if call.earlier.is_some() { Point::InRepeatedCall } else { Point::InFunction };
-        self.pass(&[Point::InFunction, kind], || format!("inside of {}", call.text()));
+        self.reach_point(&[Point::InFunction, kind], || format!("inside of {}", call.text()));
         self.ledger.lock().workers[self.worker_number()].is_computing = false;
         record::emit("task_end", || call.fields());
     }
@@ -157,8 +166,8 @@ impl Machine {
     #[track_caller]
     fn wait_for_overlap(&self, call: &Call<'_>, at: Duration) {
         while !self.ledger.lock().overlapped.contains(&call.function) {
-            if labsim::elapsed() >= at + OVERLAP_PATIENCE {
-                let inside = format!("{} ran {} for {OVERLAP_PATIENCE:?}", self.node.name(), call.text());
+            if labsim::elapsed() >= at + OVERLAP_TIMEOUT {
+                let inside = format!("{} ran {} for {OVERLAP_TIMEOUT:?}", self.node.name(), call.text());
                 let message = format!("{inside}, but no other worker started a different {} task", call.function);
                 return testbed::report(TASKS_IN_TURN.finding(message).evidence([at]).waited_since(at));
             }
@@ -179,7 +188,7 @@ impl Call<'_> {
 }
 
 impl Ledger {
-    /// Returns the number of the input that map is called with, or else what is wrong with the arguments.
+    /// Returns the index of the input that matches map's arguments, or an error describing the mismatch.
     fn find_input(&self, name: &str, contents: &str) -> Result<usize, String> {
         let inputs = &self.scenario.workload.inputs;
         let number = inputs.iter().position(|input| input.name == name);
@@ -195,7 +204,7 @@ impl Ledger {
         Ok(number)
     }
 
-    /// Compares the arguments of the call of reduce at the time `at` with what map makes of the inputs.
+    /// Checks that the reduce call at time `at` received exactly the values that map produces for `key`.
     fn find_flaw(&self, worker: usize, key: &str, values: &[String], at: Duration) -> Option<Flaw> {
         let flaw = |words: String, mut evidence: Vec<Duration>, origin: Option<Origin>| {
             let origin = origin.unwrap_or((
@@ -209,6 +218,8 @@ impl Ledger {
         if inputs[0].count_of(key) == 0 {
             return flaw("although map never returned that key".to_owned(), Vec::new(), None);
         }
+
+        // Each value identifies the map call that emitted it, so the values can be counted per input.
         let mut counts = vec![0; inputs.len()];
         for value in values {
             let Some(source) = self.map_calls.get(value) else {
@@ -222,6 +233,8 @@ impl Ledger {
             };
             counts[source.input] += 1;
         }
+
+        // Report the first input that contributed too many or too few values.
         let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
         let (evidence, origin) = self.trace_values(worker, input, key, at);
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
@@ -233,12 +246,13 @@ impl Ledger {
         )
     }
 
-    /// Follows the values of `key` from one input to the call of reduce at the time `at`. Returns the events on their way.
+    /// Traces the values for `key` from `input` to the reduce call at time `at`. Returns the relevant events and, if
+    /// known, the origin of the error.
     fn trace_values(&self, worker: usize, input: usize, key: &str, at: Duration) -> (Vec<Duration>, Option<Origin>) {
         let reads = &self.workers[worker].reads;
         let suspects = Vec::from_iter(reads.iter().rev().filter(|read| read.input == Some(input)).take(2));
         if !suspects.is_empty() {
-            // The story has room for four events.
+            // The report has room for four events, so divide them among the suspect reads.
             let evidence = suspects.iter().flat_map(|read| read.evidence.iter().rev().take(4 / suspects.len()));
             return (evidence.copied().collect(), suspects.iter().find_map(|read| read.damage));
         }
@@ -253,6 +267,8 @@ impl Ledger {
                 Some((None, "check that every map task has written its files before a reduce task reads them")),
             );
         };
+
+        // The values were written, so either the task skipped their file or the file no longer exists.
         let changes = &self.files.files[inode].changes;
         evidence.extend(changes);
         if self.files.names.values().any(|named| *named == inode) {

@@ -1,8 +1,9 @@
-//! The interfaces provided to the coordinator and the workers: the shared [`Files`], the user's [`Job`], and a format for pairs.
+//! The interfaces provided to the coordinator and the workers: the shared [`Files`], the user's [`Job`], and an
+//! encoding for key-value pairs.
 //!
-//! The tests implement both traits in a simulation, and the program `wordcount` implements them with a real folder.
+//! The tests implement both traits in the simulator, and the `wordcount` program implements them for real files.
 //!
-//! Boundary: knows no coordinator, no worker and no message.
+//! Boundary: does not depend on the coordinator, the worker or their messages.
 
 mod pairs;
 
@@ -10,7 +11,7 @@ use std::io;
 
 pub use self::pairs::{Pair, decode, encode};
 
-/// The result of a worker. `?` converts any error into this error, and so does `Err("a text".into())`.
+/// The result of a worker. Use `?` to propagate any error, or `Err("message".into())` to create one from a string.
 pub type WorkerResult = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 
 /// The user's two functions (section 2 of the paper). Two calls with the same arguments may return different values.
@@ -19,13 +20,13 @@ pub trait Job: Send + Sync {
     #[track_caller]
     fn map(&self, name: &str, contents: &str) -> Vec<Pair>;
 
-    /// Turns all values of one key, in any order, into the key's value in the output.
+    /// Combines all the values for one key, given in any order, into the key's output value.
     #[track_caller]
     fn reduce(&self, key: &str, values: &[String]) -> String;
 }
 
-/// One folder that the coordinator and all workers share, as they share GFS in the paper. It has no subfolders, so a
-/// name must not contain a slash. Written data survives every crash. The methods may be called under a lock.
+/// A folder shared by the coordinator and all workers, like GFS in the paper. It has no subfolders, so file names must
+/// not contain slashes. Written data survives all crashes. You may call these methods while holding a lock.
 ///
 /// # Errors
 ///
@@ -68,9 +69,10 @@ pub trait Files: Send + Sync {
     fn list(&self) -> io::Result<Vec<String>>;
 }
 
-/// Returns the number of the reduce task that gets a key: `hash(key) mod R` (section 3.1). All processes agree on it.
+/// Returns the index of the reduce task responsible for `key`: `hash(key) mod R` (section 3.1). The result is the same
+/// in every process.
 pub fn partition(key: &str, reduces: usize) -> usize {
-    // This is FNV-1a. The hashes of std may differ between two releases of Rust.
+    // Use FNV-1a, because the standard library's hash function may change between Rust releases.
     let hash = key.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
     hash as usize % reduces
 }
@@ -80,7 +82,7 @@ pub fn output_name(reduce: usize) -> String {
     format!("out-{reduce}")
 }
 
-/// Refuses a name that no file of the shared folder can have. Each implementation of [`Files`] calls this function.
+/// Returns an error if `name` is not a valid file name in the shared folder. Every [`Files`] implementation calls this.
 #[doc(hidden)]
 pub fn check_name(name: &str) -> io::Result<()> {
     if name.len() > 255 {

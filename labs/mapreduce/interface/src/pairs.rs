@@ -1,11 +1,11 @@
-//! The format of the outputs, which also suits intermediate files.
+//! The output file format, which is also suitable for intermediate files.
 //!
-//! Each pair is one line: the key, a tab, and the value. A backslash, a tab and a line break inside a key or a value
-//! are written as `\\`, `\t` and `\n`. So two encoded lists can be appended to each other.
+//! Each pair is one line: the key, a tab, and the value. Backslashes, tabs and newlines in keys and values are escaped
+//! as `\\`, `\t` and `\n`. Concatenating two encoded lists therefore produces a valid list.
 
 use std::io;
 
-/// A key and its value. Each may be any text, with spaces and line breaks, and may be empty.
+/// A key and its value. Both are arbitrary strings, which may be empty or contain spaces and newlines.
 pub type Pair = (String, String);
 
 /// Encodes pairs as lines.
@@ -20,12 +20,12 @@ pub fn encode(pairs: &[Pair]) -> Vec<u8> {
     bytes
 }
 
-/// Decodes what [`encode`] has written.
+/// Decodes pairs that were written by [`encode`].
 ///
 /// # Errors
 ///
-/// Returns [`io::ErrorKind::InvalidData`] if a line is cut off or is not a pair. A file that is cut off between two lines
-/// looks like a whole file.
+/// Returns [`io::ErrorKind::InvalidData`] if a line is truncated or is not a valid pair. Truncation at a line boundary
+/// cannot be detected.
 pub fn decode(bytes: &[u8]) -> io::Result<Vec<Pair>> {
     let mut pairs = Vec::new();
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -84,7 +84,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_cut_leaves_the_first_pairs_or_an_error(pairs in prop::collection::vec((TEXT, TEXT), 0..4)) {
+        fn truncated_input_decodes_to_a_prefix_or_an_error(pairs in prop::collection::vec((TEXT, TEXT), 0..4)) {
             let bytes = encode(&pairs);
             for cut in 0..=bytes.len() {
                 let whole_pairs = (0..=pairs.len()).find(|count| encode(&pairs[..*count]).len() == cut);

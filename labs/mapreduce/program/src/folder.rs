@@ -1,7 +1,7 @@
-//! Implements the shared files with a real folder. Temporary files lie in the same folder, so renames are atomic.
+//! Implements `Files` with a real folder. Temporary files are created in the same folder, so renames are atomic.
 //!
-//! Nothing is synced: what a killed process has written stays with the operating system, and a job does not outlive its
-//! machine.
+//! Files are never synced. The operating system keeps the data written by a killed process, and a job does not need to
+//! survive a machine crash.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -12,7 +12,7 @@ use mapreduce_interface::{Files, check_name};
 pub(crate) struct Folder(pub(crate) PathBuf);
 
 impl Folder {
-    /// Runs an operation on the path of a file, and adds that path to an error.
+    /// Calls `operation` with the path of the named file, and adds the path to any error message.
     fn with_path<T>(&self, name: &str, operation: impl FnOnce(PathBuf) -> io::Result<T>) -> io::Result<T> {
         check_name(name)?;
         let path = self.0.join(name);

@@ -17,11 +17,11 @@ use crate::workers::Workers;
 use crate::{splits, word_count};
 
 const POLL: Duration = Duration::from_millis(20);
-/// How long a job may go on without a new, renamed or removed file.
-const STANDSTILL_MAX: Duration = Duration::from_secs(120);
-/// How long the coordinator goes on answering the workers that the user has started, so that they learn of the end.
+/// How long a job may run without creating, renaming or removing a file.
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long the coordinator keeps serving manually started workers, so that they learn that the job is done.
 const GRACE: Duration = Duration::from_secs(2);
-/// The most reduce tasks. The number of intermediate files is the product of the numbers of both kinds of tasks.
+/// The maximum number of reduce tasks. A job creates one intermediate file for every pair of map and reduce tasks.
 const REDUCES_MAX: usize = 64;
 const ADVICE: &str = "test your code with `cargo lab run mr`";
 
@@ -38,13 +38,14 @@ pub(crate) struct Options {
     kill: bool,
 }
 
-/// Runs the job on another thread, so that a signal removes the job's folder whatever that thread waits for.
+/// Runs the job on a separate thread, so that this thread can delete the job's folder on a signal even if
+/// the job is blocked.
 pub(crate) fn run(options: Options) -> Result<ExitCode> {
     ensure!(options.workers > 0 || !options.kill, "--kill needs a worker; remove `--workers 0`");
     let signals = Arc::new(Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?);
     let folder = tempfile::Builder::new().prefix("wordcount-").tempdir();
     let folder = folder.context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
-    // The workers know only the inner folder. Once that is renamed, they add no file while the whole is removed.
+    // Give the workers a subfolder. Renaming it stops them from creating more files while the parent is being deleted.
     let shared = folder.path().join("files");
     std::fs::create_dir(&shared)?;
     let job = thread::spawn({
@@ -56,7 +57,7 @@ pub(crate) fn run(options: Options) -> Result<ExitCode> {
         thread::sleep(POLL);
     }
     if let Some(code) = signals.exit_code() {
-        thread::sleep(5 * POLL); // The job's thread ends its workers meanwhile, unless it is blocked.
+        thread::sleep(5 * POLL); // Give the job thread time to kill its workers, unless it is blocked.
         let _ = std::fs::rename(&shared, folder.path().join("abandoned"));
         return Ok(code.into());
     }
@@ -72,7 +73,7 @@ fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()
     let coordinator = Coordinator::new(splits.names, reduces, Arc::clone(&files) as _);
     let server = tcp::Server::bind("127.0.0.1:0").context("cannot listen on 127.0.0.1")?;
     let port = server.address().port();
-    // The server ends with the process. Stopping it would wait for handlers that block.
+    // Leave the server running until the process exits, because stopping it would wait for any blocked handlers.
     let _serving = server.serve(coordinator.service());
     log!("words: {}, map tasks: {maps}, reduce tasks: {reduces}", splits.words);
 
@@ -91,7 +92,7 @@ fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()
 
     let counts = word_count::read_counts(&*files, reduces, splits.words);
     match print(&counts.map_err(|error| anyhow!("the outputs are wrong: {error:#}; {ADVICE}"))?) {
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()), // The reader, such as `head`, has enough.
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()), // A reader such as `head` exited early.
         printed => printed.context("cannot print the counts"),
     }
 }
@@ -99,8 +100,8 @@ fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()
 /// Keeps the workers running until the job is done.
 fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path, signals: &Signals) -> Result<()> {
     let mut last_modified = None;
-    // The polls are added up, so that the time in which this process is suspended does not count.
-    let mut standstill = Duration::ZERO;
+    // Sum the poll intervals instead of reading the clock, so that time spent suspended does not count.
+    let mut stalled_for = Duration::ZERO;
     loop {
         ensure!(signals.exit_code().is_none(), "the job was interrupted");
         workers.tend()?;
@@ -110,15 +111,15 @@ fn supervise(coordinator: &Arc<Coordinator>, mut workers: Workers, folder: &Path
         let modified = Some(folder.metadata()?.modified()?);
         if modified != last_modified {
             last_modified = modified;
-            standstill = Duration::ZERO;
+            stalled_for = Duration::ZERO;
         }
-        standstill += POLL;
-        ensure!(standstill < STANDSTILL_MAX, "no file has changed for two minutes, but `done` still returns false");
+        stalled_for += POLL;
+        ensure!(stalled_for < STALL_TIMEOUT, "no file has changed for two minutes, but `done` still returns false");
         thread::sleep(POLL);
     }
 }
 
-/// Prints the counts as `uniq -c` does.
+/// Prints the counts in the same format as `uniq -c`.
 fn print(counts: &[(String, u64)]) -> io::Result<()> {
     let mut output = BufWriter::new(io::stdout().lock());
     for (word, count) in counts {

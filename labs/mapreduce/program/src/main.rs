@@ -1,16 +1,17 @@
-//! Counts the words of real files with the coordinator and the worker of this workspace, as processes over TCP.
+//! Counts the words in real files by running this workspace's coordinator and workers as separate processes that
+//! communicate over TCP.
 //!
-//! | file | has |
+//! | File | Purpose |
 //! |---|---|
-//! | `folder.rs` | the shared files in a real folder |
-//! | `word_count.rs` | map and reduce, and the merging of the outputs |
-//! | `splits.rs` | the cutting of the user's files into the inputs of map tasks |
-//! | `workers.rs` | the processes of the workers |
-//! | `job.rs` | the coordinator's process |
+//! | `folder.rs` | stores the shared files in a real folder |
+//! | `word_count.rs` | defines map and reduce, and merges the outputs |
+//! | `splits.rs` | splits the user's files into map inputs |
+//! | `workers.rs` | manages the worker processes |
+//! | `job.rs` | runs the coordinator process |
 //!
-//! Boundary: uses only what the tests use of a student's crate.
+//! Boundary: uses the student's crate only through the same API as the tests.
 
-/// Prints a line on the standard error. Unlike `eprintln!`, it does not panic if nobody reads that stream any more.
+/// Prints a line to standard error. Unlike `eprintln!`, this does not panic if the reader has closed the pipe.
 macro_rules! log {
     ($($argument:tt)+) => {
         _ = std::io::Write::write_all(&mut std::io::stderr(), (format!($($argument)+) + "\n").as_bytes())

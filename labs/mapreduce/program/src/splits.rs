@@ -1,7 +1,7 @@
-//! Cuts the user's files into splits of about equal size, as section 3.1 of the paper does. No word is cut.
+//! Divides the user's files into splits of roughly equal size (section 3.1 of the paper), without breaking any word.
 //!
-//! So a worker's memory does not depend on the size of a file, many small files make few tasks, and a bad input is
-//! refused before any worker starts.
+//! As a result, a worker's memory usage does not depend on file sizes, many small files are combined into a few tasks,
+//! and invalid input is rejected before any worker starts.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -24,8 +24,9 @@ pub(crate) struct Splits {
     pub(crate) words: u64,
 }
 
-/// Copies the files at `paths` into splits among the shared `files`.
+/// Reads the files at `paths` and writes their contents to the shared `files` as splits.
 pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
+    // Check all paths first, so that obvious errors are reported before any data is copied.
     let mut known_bytes = 0;
     for path in paths {
         let metadata = fs::metadata(path).map_err(|error| unreadable(path, error))?;
@@ -39,17 +40,17 @@ pub(crate) fn write(paths: &[PathBuf], files: &dyn Files) -> Result<Splits> {
     let mut read_bytes = 0; // The length of a pipe is not known beforehand.
     for path in paths {
         let file = File::open(path).map_err(|error| unreadable(path, error))?;
-        let take_piece = |piece: &str| {
-            read_bytes += piece.len() as u64;
+        let add_chunk = |chunk: &str| {
+            read_bytes += chunk.len() as u64;
             ensure!(read_bytes <= TOTAL_BYTES_MAX, TOO_LARGE);
             if split.len() >= SPLIT_BYTES {
                 splits.add(&std::mem::take(&mut split), files)?;
             }
-            // A file that was concatenated from others has their byte order marks in the middle.
-            split.extend(piece.split('\u{feff}'));
+            // Strip byte order marks, which can appear in the middle of a file that was created by concatenation.
+            split.extend(chunk.split('\u{feff}'));
             Ok(())
         };
-        read_pieces(file, SPLIT_BYTES / 32, take_piece).with_context(|| path.display().to_string())?;
+        read_chunks(file, SPLIT_BYTES / 32, add_chunk).with_context(|| path.display().to_string())?;
         split.push('\n');
     }
     splits.add(&split, files)?;
@@ -77,8 +78,9 @@ impl Splits {
     }
 }
 
-/// Reads a text in blocks of `block_bytes`, and passes it on in pieces that end between two words.
-fn read_pieces(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&str) -> Result<()>) -> Result<()> {
+/// Reads text in blocks of `block_bytes` and passes it to `take` in chunks that end at word boundaries.
+fn read_chunks(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&str) -> Result<()>) -> Result<()> {
+    // Skip a UTF-8 byte order mark, and reject a UTF-16 one.
     let mut rest = Vec::new();
     reader.by_ref().take(3).read_to_end(&mut rest)?;
     match rest[..] {
@@ -93,6 +95,9 @@ fn read_pieces(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&
         if let Some(offset) = rest.iter().position(|byte| *byte == 0) {
             bail!("line {} contains a NUL byte; the input must be UTF-8 text, not binary or UTF-16", line_of(offset));
         }
+
+        // The last word may continue in the next block, so it stays in the buffer. Limiting the length of a word keeps
+        // the buffer bounded.
         let is_gap = |byte: &u8| is_space(char::from(*byte));
         let first_word_bytes = rest.iter().position(is_gap).unwrap_or(rest.len());
         ensure!(
@@ -100,11 +105,11 @@ fn read_pieces(mut reader: impl Read, block_bytes: usize, mut take: impl FnMut(&
             "line {line} contains a word longer than 1 MiB; split it with spaces"
         );
         let end = if is_at_end { rest.len() } else { rest.iter().rposition(is_gap).map_or(0, |gap| gap + 1) };
-        let piece = str::from_utf8(&rest[..end]).map_err(|error| {
+        let chunk = str::from_utf8(&rest[..end]).map_err(|error| {
             let line = line_of(error.valid_up_to());
             anyhow!("line {line} is not UTF-8; convert the file, for example with `iconv -f WINDOWS-1252 -t UTF-8`")
         })?;
-        take(piece)?;
+        take(chunk)?;
         if is_at_end {
             return Ok(());
         }
@@ -124,20 +129,20 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn the_pieces_have_the_words_of_the_text(text in "[aà日 \n\r]{0,30}", block_bytes in 1..9_usize) {
+        fn chunking_preserves_words(text in "[aà日 \n\r]{0,30}", block_bytes in 1..9_usize) {
             let mut found = Vec::new();
-            let take = |piece: &str| {
-                found.extend(words(piece).map(str::to_owned));
+            let take = |chunk: &str| {
+                found.extend(words(chunk).map(str::to_owned));
                 Ok(())
             };
-            read_pieces(text.as_bytes(), block_bytes, take).unwrap();
+            read_chunks(text.as_bytes(), block_bytes, take).unwrap();
             prop_assert_eq!(found, Vec::from_iter(text.split_whitespace()));
         }
 
         #[test]
-        fn a_bad_byte_is_named_by_its_line(text in "[aà \n]{0,30}", block_bytes in 1..9_usize) {
+        fn invalid_utf8_is_reported_with_its_line_number(text in "[aà \n]{0,30}", block_bytes in 1..9_usize) {
             let bytes = [text.as_bytes(), b"\xe9 and\nmore"].concat();
-            let error = read_pieces(&bytes[..], block_bytes, |_| Ok(())).unwrap_err().to_string();
+            let error = read_chunks(&bytes[..], block_bytes, |_| Ok(())).unwrap_err().to_string();
             let expected = format!("line {} is not UTF-8", text.split('\n').count());
             prop_assert!(error.starts_with(&expected), "{}", error);
         }

@@ -1,4 +1,4 @@
-//! The job that counts words, and the reading of its outputs.
+//! Defines the word count job and reads its output files.
 
 use std::collections::HashMap;
 use std::io::ErrorKind;
@@ -8,7 +8,8 @@ use mapreduce_interface::{Files, Job, Pair, decode, output_name};
 
 pub(crate) struct WordCount;
 
-/// True for the six characters that C's `isspace` knows. Rust's `is_ascii_whitespace` lacks the vertical tab.
+/// Returns true for the six characters that C's `isspace` accepts. Rust's `is_ascii_whitespace` excludes
+/// the vertical tab.
 pub(crate) fn is_space(char: char) -> bool {
     matches!(char, ' ' | '\t'..='\r')
 }
@@ -37,7 +38,8 @@ impl Job for WordCount {
     }
 }
 
-/// Returns the sorted counts of all outputs. Fails unless each word has one count, and the counts add up to `words`.
+/// Reads the counts from all output files, sorted by word. Fails if a word appears twice or the counts do
+/// not add up to `words`.
 pub(crate) fn read_counts(files: &dyn Files, reduces: usize, words: u64) -> Result<Vec<(String, u64)>> {
     let mut counts = Vec::new();
     for name in (0..reduces).map(output_name) {
@@ -64,7 +66,7 @@ mod tests {
     use crate::folder::Folder;
 
     #[test]
-    fn wrong_outputs_are_refused() {
+    fn wrong_outputs_are_rejected() {
         for (output, reason) in [
             ("a\t1\na\t2\n", "\"a\" appears twice"),
             ("a\t2\n", "add up to 2, but the inputs contain 3"),

@@ -1,4 +1,4 @@
-//! Starts, watches and ends the processes of the workers, and runs the student's worker inside of such a process.
+//! Starts, monitors and kills worker processes, and runs the student's worker inside each one.
 
 use std::io::{self, BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -13,9 +13,9 @@ use mapreduce_interface::{Job, Pair};
 use crate::folder::Folder;
 use crate::word_count::WordCount;
 
-/// The number of workers that are replaced. If more fail, the cause is most likely in the program.
+/// The maximum number of failed workers to replace. More failures than this most likely indicate a bug.
 const REPLACEMENTS_MAX: usize = 10;
-/// The line with which the worker that is to be killed says that it has a task.
+/// The line that the victim of `--kill` prints to signal that it has started a task.
 const IN_MAP: &str = "this worker is inside of map";
 
 #[derive(clap::Args)]
@@ -47,7 +47,8 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     mapreduce::worker(coordinator, Arc::new(Folder(folder.clone())), job).map_err(|error| anyhow!(error))
 }
 
-/// The job of the worker that is to be killed. The kill then surely hits a task, however small the input is.
+/// A job whose map function never returns. The victim of `--kill` runs it, which guarantees that the worker is killed
+/// during a task no matter how small the input is.
 struct EndlessMap;
 
 impl Job for EndlessMap {
@@ -71,7 +72,7 @@ pub(crate) struct Workers {
     /// The number of workers that have yet to be started.
     missing: usize,
     failures: usize,
-    /// A thread that ends when the first worker is inside of map, if that worker is to be killed.
+    /// With `--kill`, a thread that waits for the first worker to enter map.
     victim: Option<JoinHandle<bool>>,
 }
 
@@ -89,15 +90,18 @@ impl Workers {
 
     /// Starts the workers that are missing, and replaces those that have failed.
     pub(crate) fn tend(&mut self) -> Result<()> {
-        if let Some(victim) = self.victim.take_if(|victim| victim.is_finished())
-            && victim.join().unwrap_or_default()
-        {
+        // With `--kill`, the first worker runs alone until it enters map, so no other worker can take its task.
+        let finished = self.victim.take_if(|victim| victim.is_finished());
+        let victim_is_in_map = finished.is_some_and(|victim| victim.join().unwrap_or_default());
+        if victim_is_in_map {
             log!("killing worker {} during map", self.running[0].id());
             self.running[0].kill()?;
         }
         if self.victim.is_some() {
             return Ok(());
         }
+
+        // Reap the workers that have exited. Only those that failed need a replacement.
         for index in (0..self.running.len()).rev() {
             let Some(status) = self.running[index].try_wait()? else { continue };
             let id = self.running.remove(index).id();
@@ -118,7 +122,7 @@ impl Workers {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["worker", "--child", &self.port.to_string()]).arg(&self.folder);
         command.args(is_victim.then_some("--victim"));
-        // What a student's worker prints must not get among the counts.
+        // Redirect the worker's stdout, so that anything the student's code prints is kept separate from the counts.
         command.stdin(Stdio::piped()).stdout(if is_victim { Stdio::piped() } else { io::stderr().into() });
         let child = command.spawn().context("cannot start a worker")?;
         log!("worker {} started", child.id());
@@ -131,7 +135,7 @@ impl Workers {
 impl Drop for Workers {
     fn drop(&mut self) {
         for child in &mut self.running {
-            // A worker that has ended already needs neither call.
+            // Ignore errors, because the worker may have exited already.
             let _ = child.kill();
             let _ = child.wait();
         }

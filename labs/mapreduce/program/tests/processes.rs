@@ -1,4 +1,4 @@
-//! Runs the program `wordcount` on real files, with real processes.
+//! Runs the `wordcount` program on real files, with real processes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Returns the command of a coordinator that works in `folder`, and keeps its temporary files in `folder/tmp`.
+/// Returns a command that runs a coordinator in `folder`, with its temporary files in `folder/tmp`.
 fn coordinator(folder: &Path) -> Command {
     fs::create_dir_all(folder.join("tmp")).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_wordcount"));
@@ -62,7 +62,7 @@ fn a_worker_joins_with_the_command_that_the_coordinator_prints() {
     let mut log = BufReader::new(job.stderr.take().unwrap()).lines().map(Result::unwrap);
     let words = log.nth(1).and_then(|line| shlex::split(line.strip_prefix("start each worker with: ")?));
     let status = words.and_then(|words| Command::new(&words[0]).args(&words[1..]).status().ok());
-    // Without a worker the coordinator would wait for ever.
+    // Without a worker, the coordinator would wait forever.
     if !status.is_some_and(|status| status.success()) {
         job.kill().unwrap();
     }
@@ -70,7 +70,7 @@ fn a_worker_joins_with_the_command_that_the_coordinator_prints() {
 }
 
 #[test]
-fn a_bad_input_is_refused_with_its_name_before_a_worker_starts() {
+fn invalid_input_is_rejected_before_any_worker_starts() {
     let folder = tempfile::tempdir().unwrap();
     let endless = vec![b'a'; 2 << 20];
     let files: [(&str, &[u8]); 5] =

@@ -1,4 +1,4 @@
-//! The coordinator, which takes a task back when its worker has been silent for too long.
+//! The coordinator, which reassigns a task if its worker has not sent a heartbeat for too long.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ struct State {
     workers: Vec<Worker>,
 }
 
-/// Hands out the tasks of one job.
+/// Assigns the tasks of one job to workers.
 pub struct Coordinator {
     state: Mutex<State>,
     changed: Condvar,
@@ -65,7 +65,7 @@ impl Coordinator {
         state.workers.len() - 1
     }
 
-    /// Notes a heartbeat, frees the tasks of silent workers, and says whether the job is done.
+    /// Records a heartbeat and releases the tasks of unresponsive workers. Returns true if the job is done.
     fn beat(&self, worker: usize) -> bool {
         let State { tasks, workers } = &mut *self.state.lock();
         workers[worker].heard = Instant::now();
@@ -78,11 +78,13 @@ impl Coordinator {
         are_done(tasks)
     }
 
-    /// Blocks until there is an order. Returns `None` after the job, and if a newer request has overtaken this request.
+    /// Blocks until a task can be assigned. Returns `None` if the job is done or the worker has sent a newer request.
     fn next(&self, Next { worker, turn, report }: Next) -> Option<Order> {
         let maps = self.inputs.len();
         let mut state = self.state.lock();
         state.workers[worker].turn = turn.max(state.workers[worker].turn);
+
+        // Accept only the first report for each task, so that the files of exactly one attempt are used.
         if let Some((task, files)) = report.filter(|(task, _)| !are_done(&state.tasks[*task..=*task])) {
             if task >= maps {
                 self.files.rename(&files[0], &output_name(task - maps)).expect("the worker has written that file");
@@ -92,7 +94,7 @@ impl Coordinator {
         }
         while !are_done(&state.tasks) && state.workers[worker].turn == turn {
             let open = if are_done(&state.tasks[..maps]) { &state.tasks[..] } else { &state.tasks[..maps] };
-            // If the reply with an order was lost, the worker gets the same order again.
+            // If the worker already has a task, the reply that assigned it was lost, so assign the same task again.
             let own = open.iter().position(|task| *task == Task::Running { worker });
             let task = own.or(open.iter().rposition(|task| *task == Task::Idle));
             if let Some(task) = task.filter(|_| state.workers[worker].heard.elapsed() <= SILENCE_MAX) {

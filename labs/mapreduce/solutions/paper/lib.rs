@@ -1,7 +1,9 @@
-//! A second MapReduce, which is closer to the paper than to the handout. The tests must give it all points.
+//! An alternative MapReduce solution that follows the paper more closely than the handout. It must receive
+//! a full score.
 //!
-//! Workers have ids and send heartbeats, and a task has no time-out of its own. A worker writes only private files. The
-//! coordinator remembers the files of map tasks, and renames those of reduce tasks. Its handler blocks until there is work.
+//! Workers have IDs and send heartbeats, so there is no per-task timeout. Workers write only to private
+//! files. The coordinator records the names of map outputs and renames reduce outputs. A request for a task
+//! blocks until one is available.
 
 mod coordinator;
 mod message;

@@ -1,8 +1,8 @@
-//! The messages of the method `Next`. The map tasks and the reduce tasks are numbered together.
+//! The request and reply types of the `Next` RPC. Map and reduce tasks share a single sequence of task numbers.
 
 use serde::{Deserialize, Serialize};
 
-/// Asks for a task, and reports the files of the previous task. A repeated request has the same `turn`.
+/// Requests a task and reports the files that the previous task wrote. A retry uses the same `turn`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Next {
     pub(crate) worker: usize,

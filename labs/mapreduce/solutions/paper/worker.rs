@@ -1,4 +1,4 @@
-//! The worker. A second thread runs the tasks, and the reply to a heartbeat says when to exit.
+//! The worker. A background thread runs the tasks, and the heartbeat replies tell the main thread when to exit.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::message::{Next, Order};
 
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Sends heartbeats until the job is done, or until the thread of the tasks has failed.
+/// Sends heartbeats until the job is done or the task thread fails.
 pub fn worker(coordinator: ClientEnd, files: Arc<dyn Files>, job: Arc<dyn Job>) -> WorkerResult {
     let id: usize = call(&coordinator, "Register", &())?;
     let same_end = coordinator.clone();
